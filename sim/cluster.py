@@ -39,6 +39,8 @@ class Cluster:
         self.parameters = layout.parameters
         self.roles = layout.roles
         self.group = layout.group
+        self.servers = layout.group.servers  # the nodes whose majority decides
+        self.contenders = layout.group.contenders  # the nodes that may lead
         self.regions = layout.regions
         self.seed = Seed(seed)
         seeded = scenario.tie_break == "seeded"
@@ -46,7 +48,7 @@ class Cluster:
         self.kernel = Kernel(seeded_keys(self.load.count) if seeded else self.load.count)
         weighed = any(each.metric == "detail.bytes" for each in (*scenario.reach, *scenario.expect))
         self.costs = Costs(weigh=weighed or level in ("summary", "full"))
-        self.trace = Trace(self.kernel, level, layout.codec, digest or self.costs.weigh)
+        self.trace = Trace(self.kernel, level, digest or self.costs.weigh)
         self.tally = OperationTally(scenario.bound_ns)
         self.nodes: dict[str, Node] = {}
         self.network: Network
@@ -218,16 +220,6 @@ class Cluster:
     def now(self) -> int:
         """True time."""
         return self.kernel._now
-
-    @property
-    def servers(self) -> tuple[str, ...]:
-        """The nodes whose majority decides."""
-        return self.group.servers
-
-    @property
-    def contenders(self) -> tuple[str, ...]:
-        """The nodes that may lead."""
-        return self.group.contenders
 
     def log(self, node: str) -> ReplicatedLog | None:
         """Return the replicated log of a live process, if it has one."""

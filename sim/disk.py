@@ -16,6 +16,8 @@ from sim.kernel import Kernel
 from sim.rng import Seed
 from sim.sampling import Sampler
 
+_ZERO = Constant(0)
+
 
 class DiskFull(Exception):
     """A save found no room; the process dies of it, as etcd does."""
@@ -47,10 +49,10 @@ class Disk:
 
     def set_speed(self, write: Distribution, fsync: Distribution, seed: Seed, stream: str) -> None:
         """Draw the lengths of writing and synchronising from these from now on."""
-        self._write = Sampler(write, seed.key(f"{stream} disk write"))
+        self._write = None if write == _ZERO else Sampler(write, seed.key(f"{stream} disk write"))
         self._fsync = Sampler(fsync, seed.key(f"{stream} disk fsync"))
         self._block = []
-        self.instant = write == fsync == Constant(0)
+        self.instant = write == fsync == _ZERO
         self.assess()
 
     def assess(self) -> None:
@@ -90,7 +92,8 @@ class Disk:
         heappush(kernel.queue, (time_ns, kernel.next_key(), self._synced, self._generation))
 
     def _draw(self) -> list[int]:
-        block: list[int] = (self._write.array() + self._fsync.array()).tolist()
+        lengths = self._fsync.array()
+        block: list[int] = (lengths if self._write is None else lengths + self._write.array()).tolist()
         self._block = block
         return block
 

@@ -119,9 +119,10 @@ class Kernel(Environment):
         for left in range(events, 0, -INSTANT_MAX):
             before = self._now
             for _ in repeat(None, min(left, INSTANT_MAX)):
-                if not queue:
+                try:
+                    self._now, _, function, argument = pop(queue)
+                except IndexError:
                     return
-                self._now, _, function, argument = pop(queue)
                 function(argument)
             if self._now == before and left > INSTANT_MAX:
                 raise TimeStandsStill(f"time stands still at {before / 1e9:.9g} s")

@@ -12,7 +12,6 @@ from sim.distributions import Constant
 from sim.network.draws import FirstDraws
 from sim.network.spec import LinkSpec
 from sim.scenario import selectors
-from sim.trace import MessageCodec
 
 if TYPE_CHECKING:
     from sim.scenario import Scenario
@@ -44,7 +43,6 @@ class Layout:
         regions = scenario.network.regions
         self.regions: dict[str, str] = dict(regions.place) if regions else {}  # node -> region
         self.link: Callable[[str, str], LinkSpec] = cache(self._link)
-        self.codec = MessageCodec()
         self._first_draws: FirstDraws | None = None
 
     def first_draws(self, nodes: Iterable[str]) -> FirstDraws:

@@ -30,7 +30,8 @@ from sim.records import (
 )
 
 if TYPE_CHECKING:
-    from sim.network.network import Network, Routes
+    from sim.network.link import Send
+    from sim.network.network import Network
     from sim.rng import Stream
     from sim.trace import Listener, Trace
 
@@ -342,7 +343,7 @@ class NodeHost:
         "_waiting", "id", "now", "random", "wall",
     )  # fmt: skip
 
-    def __init__(self, node: Node, routes: Routes, random: Stream) -> None:
+    def __init__(self, node: Node, routes: dict[str, Send], random: Stream) -> None:
         self.id = node.name
         self.random = random
         self.now = node.clock.now
@@ -363,10 +364,14 @@ class NodeHost:
 
     def send(self, to: str, message: Any) -> None:
         """Send once everything saved before is durable."""
-        if self._outbox is None:
-            self._routes[to](message)
-        else:
+        if self._outbox is not None:
             self._outbox.append((to, message))
+            return
+        try:
+            route = self._routes[to]
+        except KeyError:
+            route = self._node.network.route(self.id, to)
+        route(message)
 
     def save(self, record: Any) -> None:
         """Hand a record to the disk; what is sent from now on waits for it."""
@@ -398,7 +403,8 @@ class NodeHost:
         for listener in self._synced:
             listener(self.id, count)
         for to, message in letters or ():
-            routes[to](message)
+            route = routes.get(to) or self._node.network.route(self.id, to)
+            route(message)
 
     def timer(self, name: str, callback: Callable[[], None]) -> NodeTimer:
         """Return the timer of that name; the first callback given to a name stays."""

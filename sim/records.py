@@ -7,6 +7,7 @@ exist only at the levels named in their docstrings.
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Any, Literal
 
 from protocols.api import record
@@ -406,7 +407,11 @@ Record = Any  # an instance of one of the classes above
 
 def kind_of(record_type: type) -> str:
     """Return the name of a record class in files: `LinksCut` -> "links_cut"."""
-    name = record_type.__name__
+    return _in_lower_case(record_type.__name__)
+
+
+@cache
+def _in_lower_case(name: str) -> str:
     return "".join("_" + c.lower() if c.isupper() else c for c in name).lstrip("_")
 
 

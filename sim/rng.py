@@ -27,7 +27,7 @@ _M1, _M2 = np.uint64(_MIX_1), np.uint64(_MIX_2)
 _UNIT = 2.0**-53
 
 BLOCK = 512
-_FIRST_BLOCK = 32
+FIRST_BLOCK = 32
 # Counters n, n-1 ... 1, times the golden gamma: blocks are made backwards, so that popping from
 # the end yields the words in their order whatever the size of a block.
 _STEPS: Words = np.arange(BLOCK, 0, -1, dtype=np.uint64) * np.uint64(_GOLDEN)
@@ -69,7 +69,7 @@ class Seed:
     def streams(self, names: Sequence[str]) -> dict[str, Stream]:
         """Return many streams at their beginning: their first words are drawn together, which is cheaper."""
         keys = self.keys(name_keys(names))
-        blocks = first_words(keys, _FIRST_BLOCK).tolist()
+        blocks = first_words(keys, FIRST_BLOCK).tolist()
         return {
             name: Stream(key, block) for name, key, block in zip(names, keys.tolist(), blocks, strict=True)
         }
@@ -78,6 +78,11 @@ class Seed:
 def name_keys(names: Iterable[str]) -> Words:
     """Return what `Seed.keys` needs to know of the names of streams."""
     return np.array([_name_key(name) for name in names], dtype=np.uint64)
+
+
+def block_after(drawn: int) -> int:
+    """Return how many to draw at once after so many: short runs draw little."""
+    return min(BLOCK, FIRST_BLOCK + 4 * drawn)
 
 
 def words(key: int, start: int, size: int) -> Words:
@@ -124,7 +129,7 @@ class Stream:
         if index < 4:
             self._index = index + 1
             return mix((self._key + (index + 1) * _GOLDEN) & _MASK)
-        size = _FIRST_BLOCK if index < 2 * _FIRST_BLOCK else BLOCK
+        size = block_after(index)
         block: list[int] = words(self._key, index, size).tolist()
         self._block = block
         self._index = index + size
@@ -145,7 +150,7 @@ class Stream:
 
     def chance(self, probability: float) -> bool:
         """Return True with that probability; draws one word, even for 0 and 1."""
-        return self.random() < probability
+        return (self.word() >> 11) * _UNIT < probability
 
     def choice(self, items: Sequence[T]) -> T:
         """Return one of `items`; IndexError if there are none."""

@@ -13,14 +13,11 @@ import numpy as np
 import numpy.typing as npt
 
 from sim.distributions import GRID, Constant, Distribution, Empirical, Uniform
-from sim.rng import BLOCK, words
+from sim.rng import block_after, words
 
 Words = npt.NDArray[np.uint64]
 Values = npt.NDArray[np.int64]
 Transform = Callable[[Words], Values]
-
-FIRST_BLOCK = 32
-"""Short runs draw little: the first blocks are of this size."""
 
 _SHIFT_32, _SHIFT_11 = np.uint64(32), np.uint64(11)
 _UNIT = 2.0**-53
@@ -49,7 +46,7 @@ class Sampler:
 
     def array(self) -> Values:
         """Return what `block` returns, as an array."""
-        size = FIRST_BLOCK if self.drawn < 3 * FIRST_BLOCK else BLOCK
+        size = block_after(self.drawn)
         drawn = self._transform(words(self._key, self.drawn, size))
         self.drawn += size
         return drawn
@@ -96,7 +93,7 @@ def _lookup(nodes: Words, quantiles: list[int]) -> Transform:
 
     def draw(block: Words) -> Values:
         position = block >> _SHIFT_32
-        index = np.minimum(np.searchsorted(nodes, position, side="right") - 1, last)
+        index = np.minimum(nodes.searchsorted(position, side="right") - 1, last)
         offset = (position - nodes[index]).astype(np.float64)
         offset *= slopes[index]
         offset += values[index]

@@ -52,10 +52,11 @@ class Digest:
     def flush(self) -> None:
         """Hash what has gathered."""
         buffer = self._buffer
+        pack = struct.Struct(f"<{len(buffer)}q").pack
         try:
-            packed = struct.pack(f"<{len(buffer)}q", *buffer)
+            packed = pack(*buffer)
         except struct.error:  # a seed may have 64 bits without a sign
-            packed = struct.pack(f"<{len(buffer)}q", *map(_in_64_bits, buffer))
+            packed = pack(*map(_in_64_bits, buffer))
         self._hash.update(packed)
         buffer.clear()
 
@@ -75,38 +76,31 @@ def code_of(text: str) -> int:
     return zlib.crc32(text.encode())
 
 
-class MessageCodec(dict[type, tuple[int, Callable[[Any], tuple[int, ...]]]]):
-    """For each class of message: its code, and a function that returns its integer fields.
+Codec = Callable[[int, int, Any], tuple[int, ...]]
+
+
+@lru_cache(maxsize=1024)
+def codec_of(cls: type) -> Codec:
+    """Return a function from time, link and message to integers: these two, its class, its integer fields.
 
     Log entries and texts are left out. Their effect is digested when a node saves, applies or answers.
+    The function is compiled, as those of a dataclass are: with `attrgetter` it takes 1.7 times as long.
     """
-
-    def __missing__(self, cls: type) -> tuple[int, Callable[[Any], tuple[int, ...]]]:
-        names = (
-            [f.name for f in fields(cls) if f.type in ("int", "bool", int, bool)] if is_dataclass(cls) else []
-        )
-        if len(names) == 1:
-            only = attrgetter(names[0])
-            getter: Callable[[Any], tuple[int, ...]] = lambda message: (only(message),)  # noqa: E731
-        else:
-            getter = attrgetter(*names) if names else _no_fields
-        self[cls] = found = (code_of(cls.__name__), getter)
-        return found
-
-
-def _no_fields(message: Any) -> tuple[int, ...]:
-    return ()
+    names = [f.name for f in fields(cls) if f.type in ("int", "bool", int, bool)] if is_dataclass(cls) else []
+    values = "".join(f", message.{name}" for name in names)
+    codec: Codec = eval(f"lambda at_ns, link, message: (at_ns, link, {code_of(cls.__name__)}{values})", {})
+    return codec
 
 
 class Trace:
     """The records of one run, and who is told of its events."""
 
-    __slots__ = ("_by_node", "codec", "details", "digest", "kernel", "level", "listeners", "milestones")
+    __slots__ = ("_by_node", "codecs", "details", "digest", "kernel", "level", "listeners", "milestones")
 
-    def __init__(self, kernel: Kernel, level: Level, codec: MessageCodec, digest: bool = True) -> None:
+    def __init__(self, kernel: Kernel, level: Level, digest: bool = True) -> None:
         self.kernel = kernel
         self.level = level
-        self.codec = codec
+        self.codecs: dict[type, Codec] = {}  # of the messages so far
         self.digest = Digest() if digest and level != "off" else None
         self.milestones: list[Record] = []
         self.details: list[Record] | None = [] if level in ("summary", "full") else None
@@ -134,7 +128,7 @@ class Trace:
 
     def emit(self, kind: str, node: str, *values: Any) -> None:
         """Tell those who listen to `kind`."""
-        for listener in self.of_node(node)[kind]:
+        for listener in (self._by_node.get(node) or self.of_node(node))[kind]:
             listener(node, *values)
 
     def happened(self, record: Record, *values: Any) -> None:

@@ -135,7 +135,7 @@ class Watch:
             self._trace.happened(Served(self._trace.now, node, term), term)
 
     def _stalled_since(self, since_ns: int) -> None:
-        now = self._trace.now
+        now = self._trace.kernel._now
         if now - since_ns > self._bound_ns:
             self._trace.milestone(Stalled(now, *self._leader, since_ns))
 

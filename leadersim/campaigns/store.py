@@ -153,7 +153,7 @@ class Store:
 
     def read(self, span: Span) -> Rows:
         """Return the rows of a finished chunk that summaries are made of."""
-        return {table: self._load(table, span) for table in ("elections", "losses", "runs")}
+        return {table: self._load(table, span) for table in ("losses", "runs")}
 
     def _load(self, table: str, span: Span) -> list[Row]:
         try:

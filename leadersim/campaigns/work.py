@@ -132,11 +132,11 @@ def _rows(scenario: Scenario, seed: int, names: Collection[str], tables: bool) -
     }
     rows = {
         "runs": [outcome | {name: measured[name] for name in names if name != "digest"}],
-        "elections": rows_of("elections", seed, facts.elections),
         "losses": rows_of("losses", seed, facts.losses),
     }
     if tables:
         rows |= {
+            "elections": rows_of("elections", seed, facts.elections),
             "incidents": rows_of("incidents", seed, facts.ledger),
             "leaderships": rows_of("leaderships", seed, facts.leaderships),
             "outages": rows_of("outages", seed, facts.outages),

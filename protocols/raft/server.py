@@ -380,7 +380,8 @@ class Raft:
             if command.origin == self.id and command.serial in self._proposed:
                 then, _ = self._proposed.pop(command.serial)
                 then("ok", result)
-        self.service.applied(index, entry, result)
+        if self._has_service:
+            self.service.applied(index, entry, result)
 
     def update_term(self, term: int) -> None:
         """Become a follower if a message shows a higher term (all servers 2)."""
@@ -636,25 +637,27 @@ class Raft:
         if self.pipeline is not None and self.pipeline.window > 1:
             self.pipeline.send(peers, beat)
             return
-        send, next_index, in_flight = self.host.send, self.next_index, self.in_flight
         shared_index = 0
         for peer in peers:
-            index = next_index[peer]
+            index = self.next_index[peer]
             if index != shared_index:
                 if index <= self.log.snapshot_index:
                     self.send_snapshot(peer)
                     continue
                 shared_index, message = index, self.entries_from(index)
             if message.entries:
-                in_flight[peer] = index - 1 + len(message.entries)
-            send(peer, message)
+                self.in_flight[peer] = index - 1 + len(message.entries)
+            self.host.send(peer, message)
 
     def entries_from(self, index: int) -> AppendEntries:
         """Return the message with the entries from `index` on, as many as one may have."""
         log, prev_index = self.log, index - 1
         if prev_index == log.last_index:
             return AppendEntries(self.current_term, prev_index, log.last_term, (), self.commit_index)
-        entries = log.slice(index, prev_index + self.parameters.max_entries_per_message)
+        if index == log.last_index:  # mostly
+            entries: tuple[Entry, ...] = (log.entries[-1],)
+        else:
+            entries = log.slice(index, prev_index + self.parameters.max_entries_per_message)
         return AppendEntries(
             self.current_term, prev_index, log.term_at(prev_index), entries, self.commit_index
         )
@@ -684,9 +687,9 @@ class Raft:
         if self.pipeline is not None:
             self.pipeline.on_ack(source, match)
         # An answer may be older than one that came before it: nothing ever moves back.
-        match_index, last_index = self.match_index, self.log.last_index
-        if match > match_index[source]:
-            match_index[source] = match
+        last_index = self.log.last_index
+        if match > self.match_index[source]:
+            self.match_index[source] = match
             if match > self.commit_index:
                 self._advance_commit_index()
         if source == self.id:

@@ -141,7 +141,10 @@ class StateMachineSafety(Invariant):
         index = first_index
         for entry in entries:
             known = items.get(index)
-            if known is None or known[0] is not entry:
+            if known is None:
+                if self.window.put(index, (entry, node)):
+                    self.window.prune(min(map(self._progress, self.view.servers)))
+            elif known[0] is not entry:
                 self._compare(node, index, entry)
             index += 1
         self._next[node] = index
@@ -160,11 +163,8 @@ class StateMachineSafety(Invariant):
         self.violated((node, first_index, expected), (node,), evidence)
 
     def _compare(self, node: str, index: int, entry: Entry) -> None:
-        known = self._items.get(index)
-        if known is None:
-            if self.window.put(index, (entry, node)):
-                self.window.prune(min(map(self._progress, self.view.servers)))
-        elif not same_entry(known[0], entry):
+        known = self._items[index]
+        if not same_entry(known[0], entry):
             evidence = f"index {index}: {known[1]} applied {show(known[0])}, {node} applied {show(entry)}"
             self.violated((index, node), (known[1], node), evidence)
 
@@ -235,10 +235,9 @@ class CommitOnQuorum(Invariant):
             self._count(node, index, entry, self.view.servers)
 
     def _count(self, node: str, index: int, entry: Entry, servers: tuple[str, ...]) -> None:
-        durable_log = self.view.durable_log
         missing = len(servers) // 2 + 1
         for server in servers:
-            log = durable_log(server)
+            log = self.view.durable_log(server)
             if log is None or index > log.last_index:
                 continue
             if index < log.first_index or log.entry(index) is entry or same_entry(log.entry(index), entry):

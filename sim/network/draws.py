@@ -13,10 +13,10 @@ import numpy as np
 import numpy.typing as npt
 
 from sim.network.spec import LinkSpec, Loss
-from sim.rng import BLOCK, Seed, Words, first_words, name_keys, words
-from sim.sampling import FIRST_BLOCK, Sampler, transform
+from sim.rng import BLOCK, FIRST_BLOCK, Seed, Words, first_words, name_keys, words
+from sim.sampling import Sampler, transform
 
-__all__ = ["FIRST_BLOCK", "LOST", "Block", "Chances", "LatencyDraws", "Lengths", "Rows"]
+__all__ = ["LOST", "Block", "Chances", "LatencyDraws", "Lengths", "Rows"]
 
 Rows = npt.NDArray[np.int64]
 Block = list[int]

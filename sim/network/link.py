@@ -18,7 +18,7 @@ from sim.records import Message
 from sim.rng import Seed
 from sim.sampling import Sampler
 from sim.tally import Costs
-from sim.trace import Trace, code_of, plain_fields
+from sim.trace import Trace, code_of, codec_of, plain_fields
 
 if TYPE_CHECKING:
     from sim.kernel import Kernel
@@ -81,24 +81,20 @@ class Arrival:
         else:
             self.deliver, self.lose = _digested(trace, source, target, costs)
         if took is not None:
-            self.deliver = _timed(self.deliver if full else _unpacking(self.deliver), took, self.kernel)
+            self.deliver = _timed(self.deliver, took, self.kernel, full)
 
     def _stamp(self, message: Any) -> Any:
         return message, self.kernel._now
 
 
-def _timed(deliver: Deliver, took: Callable[[int], None], kernel: Kernel) -> Deliver:
-    """Return what also tells how long each message took."""
+def _timed(deliver: Deliver, took: Callable[[int], None], kernel: Kernel, stamped: bool) -> Deliver:
+    """Return what also tells how long each message took; `stamped`: `deliver` wants the stamp too."""
 
     def timed(parcel: tuple[Any, int]) -> None:
         took(kernel._now - parcel[1])
-        deliver(parcel)
+        deliver(parcel if stamped else parcel[0])
 
     return timed
-
-
-def _unpacking(deliver: Deliver) -> Deliver:
-    return lambda parcel: deliver(parcel[0])
 
 
 def _unstamped(message: Any) -> Any:
@@ -126,16 +122,18 @@ def _untraced(source: str, target: Machine) -> tuple[Deliver, Callable[[Any, str
 def _digested(
     trace: Trace, source: str, target: Machine, costs: Costs
 ) -> tuple[Deliver, Callable[[Any, str], None]]:
-    kernel, codec, digest = trace.kernel, trace.codec, trace.digest
+    kernel, codecs, digest = trace.kernel, trace.codecs, trace.digest
     assert digest is not None
     add = digest.add
     link = code_of(f"{source}>{target.name}")
 
     def deliver(message: Any) -> None:
-        cls = type(message)
-        code, values = codec[cls]
-        add((kernel._now, link, code))
-        add(values(message))
+        cls: type = type(message)
+        try:
+            codec = codecs[cls]
+        except KeyError:
+            codec = codecs[cls] = codec_of(cls)
+        add(codec(kernel._now, link, message))
         try:
             handler = target.handlers[cls]
         except KeyError:  # it is ignored there
@@ -247,15 +245,15 @@ def _full_send(
     def draw() -> tuple[int, int, int]:
         """Return the latency, what is added to hold the message back, and the latency of a copy."""
         delay = draws.draw()
-        extra = hold.draw() if held_back.draw() else 0
-        return delay, extra, second.draw() if duplicates.draw() else LOST
+        extra = hold.draw() if spec.reorder and held_back.draw() else 0
+        return delay, extra, second.draw() if spec.duplicate and duplicates.draw() else LOST
 
     def send(message: Any) -> None:
         now: int = kernel._now
         if not draws.block:
             arrival.flush()
         delay, extra, copy_delay = draw()
-        queued = line.queueing(now, message, bytes_per_second)
+        queued = 0 if bytes_per_second is None else line.queueing(now, message, bytes_per_second)
         if delay == LOST:
             arrival.lose(message, "lost")
             return
@@ -278,20 +276,18 @@ class Line:
         self._free_at = 0
         self._last_arrival = 0
 
-    def queueing(self, now: int, message: Any, bytes_per_second: int | None) -> int:
+    def queueing(self, now: int, message: Any, bytes_per_second: int) -> int:
         """Return how long the message takes to leave: what is before it, and its own bytes."""
-        if bytes_per_second is None:
-            return 0
-        size = getattr(message, "size_bytes", DEFAULT_SIZE_BYTES)
         start = max(now, self._free_at)
-        self._free_at = start + size * 1_000_000_000 // bytes_per_second
+        self._free_at = start + size_of(message) * 1_000_000_000 // bytes_per_second
         return self._free_at - now
 
     def in_order(self, arrive: int, fifo: bool) -> int:
         """Return when it arrives if, for `fifo`, it must not overtake what was sent before."""
-        if fifo and arrive <= self._last_arrival:
-            arrive = self._last_arrival + 1
-        self._last_arrival = max(arrive, self._last_arrival)
+        if arrive > self._last_arrival:
+            self._last_arrival = arrive
+        elif fifo:
+            self._last_arrival = arrive = self._last_arrival + 1
         return arrive
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from functools import partial
 from heapq import heappush
 from typing import Any, Literal
 
@@ -87,19 +86,6 @@ class Link:
         return self._normal.draws.used + sum(lane.draws.used for lane in self._lanes.values())
 
 
-class Routes(dict[str, Send]):
-    """How to send from one node to each other; a link is made when it is first used."""
-
-    def __init__(self, link: Callable[[str], Link]) -> None:
-        super().__init__()
-        self._link = link
-
-    def __missing__(self, target: str) -> Send:
-        """Return the way over a new link. Most links of a large cluster are never used."""
-        self[target] = send = self._link(target).route
-        return send
-
-
 class Network:
     """The links of one run, made when first used."""
 
@@ -124,7 +110,15 @@ class Network:
         # What to call with the delay of each message over a link, if anything; links are made after this.
         self.timed: Callable[[str, str], Callable[[int], None] | None] = lambda source, target: None
         self.links: dict[Pair, Link] = {}
-        self.routes = {source: Routes(partial(self.link, source)) for source in nodes}
+        # How to send from each node to others. Plain tables: a look-up in a subclass takes twice as long.
+        self.routes: dict[str, dict[str, Send]] = {source: {} for source in nodes}
+
+    def route(self, source: str, target: str) -> Send:
+        """Return how to send, also if `routes` lacks it: most links of a large cluster are never used."""
+        routes = self.routes[source]
+        if target not in routes:
+            routes[target] = self.link(source, target).route
+        return routes[target]
 
     def link(self, source: str, target: str) -> Link:
         """Return the link from `source` to `target`."""

@@ -56,13 +56,14 @@ def client_names(parameters: ClientParameters) -> tuple[str, ...]:
 
 Draw = Callable[["Stream", int], tuple[Any, ...]]
 """Returns the next command of a client, given its stream of choices and the serial of the command."""
+Told = Callable[[NodeId, int], None]
 
 
 def clients(
     cluster: Cluster,
     parameters: ClientParameters,
     draw: Draw,
-    told: Callable[[NodeId, int], None] = lambda client, serial: None,
+    told: Told | None = None,
 ) -> dict[str, Added]:
     """Return the clients; `told` is called with each command that a client was told is done."""
     return {
@@ -95,8 +96,11 @@ class _Command:
 class Caller:
     """Sends commands to the server that it takes for the leader, and retries at others."""
 
-    def __init__(self, host: Host, cluster: Cluster, parameters: ClientParameters) -> None:
+    def __init__(
+        self, host: Host, cluster: Cluster, parameters: ClientParameters, told: Told | None = None
+    ) -> None:
         self._host = host
+        self._told = told
         self._cluster = cluster
         self._kernel = cluster.kernel
         self._parameters = parameters
@@ -136,10 +140,15 @@ class Caller:
         if command is None:
             return
         if reply.outcome == "ok":
-            self._turn_to(source)
-            self._cluster.watch.answered(self._host.id, source, reply.term)
-            if not self._cluster.group.resources:  # of a log, and not of a store outside
-                self._cluster.trace.emit("answered_client", source, reply.term, command.after)
+            cluster = self._cluster
+            if source != self._target:
+                self._turn_to(source)
+            cluster.watch.answered(self._host.id, source, reply.term)
+            if not cluster.group.resources:  # of a log, and not of a store outside
+                for listener in cluster.trace.listeners["answered_client"]:
+                    listener(source, reply.term, command.after)
+            if self._told is not None:
+                self._told(self._host.id, command.serial)
             self._complete(command, "ok", reply.value, source, reply.term)
             return
         # With duplicated messages another copy of this request may have been taken, and this one refused.
@@ -208,7 +217,8 @@ class Caller:
         now: int = self._kernel._now
         cluster.tally.completed(command.slot, now, outcome)
         cluster.tally.attempts += command.attempts
-        self._record(command, now, outcome, value, node, term)
+        if cluster.trace.details is not None:
+            self._record(command, now, outcome, value, node, term)
 
     def _record_what_is_open(self) -> None:
         """Record, at the end of the run, what was never completed: it may have taken effect, or not."""
@@ -218,12 +228,11 @@ class Caller:
     def _record(
         self, command: _Command, completed_at: int, outcome: Any, value: Any, node: str, term: int
     ) -> None:
-        if self._cluster.trace.details is not None:
-            done = Operation(
-                command.invoked_at, completed_at, self._host.id, command.serial, command.command,
-                outcome, value, command.attempts, node, term,
-            )  # fmt: skip
-            self._cluster.trace.detail(done)
+        done = Operation(
+            command.invoked_at, completed_at, self._host.id, command.serial, command.command,
+            outcome, value, command.attempts, node, term,
+        )  # fmt: skip
+        self._cluster.trace.detail(done)
 
 
 class OpenLoopClient(Caller):
@@ -235,11 +244,10 @@ class OpenLoopClient(Caller):
         cluster: Cluster,
         parameters: ClientParameters,
         draw: Draw,
-        told: Callable[[NodeId, int], None],
+        told: Told | None,
     ) -> None:
-        super().__init__(host, cluster, parameters)
+        super().__init__(host, cluster, parameters, told)
         self._draw = draw
-        self._told = told
         mean = parameters.rate * parameters.clients
         gaps = Constant(mean) if parameters.arrival == "steady" else Exponential(mean)
         self._gaps = Lengths(Sampler(gaps, cluster.seed.key(f"{host.id} arrivals")))
@@ -253,11 +261,6 @@ class OpenLoopClient(Caller):
     def _invoke(self) -> None:
         self._next.set(self._gaps.draw())
         self.submit(self._draw(self._choices, self._serial + 1))
-
-    def _complete(self, command: _Command, outcome: Any, value: Any, node: str, term: int) -> None:
-        if outcome == "ok":
-            self._told(self._host.id, command.serial)
-        super()._complete(command, outcome, value, node, term)
 
 
 def _may_duplicate(cluster: Cluster, client: NodeId) -> bool:

@@ -7,6 +7,7 @@ variants take turns in one process, each round gives a ratio of two times, and t
 from __future__ import annotations
 
 import gc
+import io
 import resource
 import statistics
 import subprocess
@@ -15,10 +16,11 @@ import tempfile
 import time
 import tracemalloc
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from dataclasses import dataclass
 from functools import partial
 from heapq import heappop, heappush
+from importlib import import_module
 from importlib.util import find_spec
 from itertools import count, pairwise
 from os import getloadavg
@@ -30,12 +32,14 @@ import simpy
 
 import leadersim
 from leadersim.campaigns import conduct, plan
+from leadersim.cli import status
 from leadersim.play.playground import Playground, example
 from leadersim.play.server import Server
 from sim.kernel import Kernel
 from sim.layout import Layout
 from sim.run import build, quiet_collector, simulate
-from sim.scenario import from_dict
+from sim.scenario import Scenario, from_dict, load
+from tests.benchmarks import earlier
 from tests.benchmarks.floor import record, record_kernel, replay
 from tests.benchmarks.least import Client
 from tests.benchmarks.least import build as build_least
@@ -296,16 +300,20 @@ def command_line(rounds: int) -> Iterator[Found]:
 
 def _cpu_s(rounds: int, *arguments: str) -> float:
     """Return the least that Python took: the time least disturbed by whatever else the machine does."""
-
-    def spent() -> float:
-        used = resource.getrusage(resource.RUSAGE_CHILDREN)
-        return used.ru_utime + used.ru_stime
-
-    times = [spent()]
+    times = [_children_s()]
     for _ in range(max(3, rounds)):
-        subprocess.run([sys.executable, *arguments], check=True, stdout=subprocess.DEVNULL)
-        times.append(spent())
+        _python(*arguments)
+        times.append(_children_s())
     return min(after - before for before, after in pairwise(times))
+
+
+def _python(*arguments: str) -> None:
+    subprocess.run([sys.executable, *arguments], check=True, stdout=subprocess.DEVNULL)
+
+
+def _children_s() -> float:
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return used.ru_utime + used.ru_stime
 
 
 # The page ------------------------------------------------------------------------------------------
@@ -438,7 +446,53 @@ def _dask(workers: int) -> Iterator[str]:
                 process.wait()
 
 
+# An earlier commit ---------------------------------------------------------------------------------
+
+SWEPT = {
+    "basics/leader-crash": 4, "trials/leader-crash-2s": 200, "leases/holder-crash": 100,
+    "etcd/etcd-client-crash": 30, "zookeeper/zk-client-crash": 60, "classic/bully-crash": 100,
+}  # fmt: skip
+"""The README's scenario, and a crash in each family of protocols; each with its number of seeds."""
+
+
+def against_earlier(rounds: int) -> Iterator[Found]:
+    """Writes, one run, and sweeps without `--out`, against the same of `earlier.COMMIT`."""
+    if not earlier.is_there():
+        print(f"against_earlier: left out, this clone lacks commit {earlier.COMMIT}", file=sys.stderr)
+        return
+    with tempfile.TemporaryDirectory() as folder:
+        then, writing = earlier.Earlier(folder).in_place, scenario("5s", "100/s")
+        with then():
+            old_status = import_module("sim.cli").status
+            old = partial(import_module("sim.run").run, import_module("sim.scenario").from_dict(writing))
+        new: Callable[..., object] = partial(leadersim.run, from_dict(writing))
+        found = Turns({"old": then()(lambda: old(seed=1)), "new": lambda: new(seed=1)}, 20 * rounds)
+        yield Found("100 writes/s / earlier", found.ratio("new", "old"), "<= 1")
+
+        old, new = (partial(_python, "-m", name, "run", "leader-crash") for name in ("sim", "leadersim"))
+        found = Turns({"old": then()(old), "new": new}, rounds, _children_s)
+        yield Found("leadersim run leader-crash / earlier", found.ratio("new", "old"), "<= 0.85")
+
+        for name, seeds in SWEPT.items():
+            words = f"scenarios/{name}.yaml", "--seeds", f"1..{seeds}", "--jobs", "1"
+            old, new = partial(_passes, old_status, "sweep", *words), partial(_passes, status, "run", *words)
+            bare = partial(_bare, load(words[0]), seeds)
+            found = Turns({"old": then()(old), "new": new, "bare": bare}, rounds)
+            yield Found(f"rows a second / earlier, {name}", found.ratio("old", "new"), ">= 1.4")
+            yield Found("  without invariants, verdicts and rows", found.ratio("old", "bare"))
+
+
+def _bare(swept: Scenario, seeds: int) -> None:
+    for seed in range(1, seeds + 1):
+        simulate(swept, seed, "off")
+
+
+def _passes(command_line: Callable[[Sequence[str]], int], *words: str) -> None:
+    with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):
+        assert command_line(words) == 0, f"not all runs pass: {words}"
+
+
 CASES: tuple[Callable[[int], Iterator[Found]], ...] = (
     kernel, writes, heartbeats, trials, least, services, memory, command_line, drags,
-    sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask,
+    sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask, against_earlier,
 )  # fmt: skip

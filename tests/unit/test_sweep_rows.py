@@ -96,11 +96,11 @@ def test_crash_of_ours_is_a_row_with_its_traceback(monkeypatch: pytest.MonkeyPat
 
 
 def test_row_has_only_the_metrics_that_are_asked_for() -> None:
-    """The verdict is the same; incidents, leaderships and outages are for files only."""
+    """The verdict is the same; elections, incidents, leaderships and outages are for files only."""
     rows = run_one(from_dict(TOY), 3, Work(b"", (3,), ("availability",)))
     ((row,), (whole,)) = rows["runs"], rows_of_one()["runs"]
 
-    assert list(rows) == ["runs", "elections", "losses"]
+    assert list(rows) == ["runs", "losses"]
     assert whole["digest"]
     assert row == {name: whole[name] for name in ("seed", *OUTCOME, "length_s", "availability")} | {
         "digest": ""
@@ -149,7 +149,7 @@ def test_parts_give_back_what_was_written(tmp_path: Path) -> None:
     fresh = [batch.rows for batch in conduct(made, store, jobs=1)]
     again = [batch.rows for batch in conduct(made, made.store(tmp_path / "out", resume=True), jobs=1)]
 
-    assert [{table: rows[table] for table in ("elections", "losses", "runs")} for rows in fresh] == again
+    assert [{table: rows[table] for table in ("losses", "runs")} for rows in fresh] == again
     assert sum(len(rows["runs"]) for rows in fresh) == 4
 
 

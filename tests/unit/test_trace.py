@@ -26,7 +26,7 @@ from sim.records import (
     Synced,
     TimerFired,
 )
-from sim.trace import LEVELS, Digest, Level, MessageCodec, Trace, code_of
+from sim.trace import LEVELS, Digest, Level, Trace, code_of, codec_of
 from tests.unit.world import MS, Kept, Ping, S, Unheard, World
 
 ROOT = Path(__file__).parents[2]
@@ -77,7 +77,7 @@ def test_a_digest_flushes_by_itself_without_changing() -> None:
 def test_integers_beyond_63_bits_are_digested_too(huge: int) -> None:
     """A seed may be anything below 2**64."""
     assert _digest([huge]) != _digest([huge - 1])
-    trace = Trace(Kernel(), "digest", MessageCodec())
+    trace = Trace(Kernel(), "digest")
     trace.milestone(RunStarted(0, "s", "p", huge, S, (), (), (), (), S))
     assert trace.digest is not None
     assert len(trace.digest.hexdigest()) == 32
@@ -92,7 +92,7 @@ def test_every_field_of_a_milestone_is_in_the_digest() -> None:
     ]  # fmt: skip
     digests = []
     for record in records:
-        trace = Trace(Kernel(), "digest", MessageCodec())
+        trace = Trace(Kernel(), "digest")
         trace.milestone(record)
         assert trace.digest is not None
         digests.append(trace.digest.hexdigest())
@@ -129,13 +129,14 @@ class Foreign:
 
 def test_a_codec_takes_the_integer_fields_of_a_message() -> None:
     """And its class; entries and texts are left out."""
-    codec = MessageCodec()
     messages = [Mixed(3, True, (1,), "x"), Ping(7), Empty(), Foreign()]
 
-    found = [(codec[type(m)][0], codec[type(m)][1](m)) for m in messages]
+    classes: list[type] = [type(m) for m in messages]
+    coded = [codec_of(cls)(70, 80, m) for cls, m in zip(classes, messages, strict=True)]
+    found = [(each[2], each[3:]) for each in coded]
+    assert {each[:2] for each in coded} == {(70, 80)}
     names = ["Mixed", "Ping", "Empty", "Foreign"]
     assert list(zip(map(code_of, names), [(3, True), (7,), (), ()], strict=True)) == found
-    assert {Mixed, Ping, Empty, Foreign} == set(codec)
 
 
 # The switchboard -----------------------------------------------------------------------------------
@@ -143,7 +144,7 @@ def test_a_codec_takes_the_integer_fields_of_a_message() -> None:
 
 def test_listeners_are_told_in_order_of_subscription() -> None:
     """Those to all nodes, also subscribed later, and those to one node."""
-    trace = Trace(Kernel(), "digest", MessageCodec())
+    trace = Trace(Kernel(), "digest")
     told: list[tuple[Any, ...]] = []
 
     def listener(name: str) -> Any:

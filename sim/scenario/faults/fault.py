@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass, field
+from functools import cached_property
 from math import prod
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
 
@@ -197,10 +198,11 @@ class Fault(Shape):
             return "first", self.every if self.first is None else self.first
         return ("from", self.from_ or 0) if self.when is None else ("delay", self.delay or 0)
 
-    @property
+    @cached_property
     def selectors(self) -> tuple[Selector, ...]:
         """Every selector in it, in the order of its fields."""
-        own = (value for name, value in self if name not in Fault.model_fields)
+        common = Fault.model_fields
+        own = (value for name, value in self if name not in common)
         return tuple(_selectors(tuple(own)))
 
 
