@@ -11,7 +11,7 @@ BIN := .venv/bin
 PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 PYTEST := $(BIN)/python -m pytest
 
-.PHONY: help setup demo test lint verify fix browser notebook bench soak corpus calibrate gallery matrix wheel page docs site clean
+.PHONY: help setup demo test lint verify fix browser notebook bench soak corpus alarms calibrate gallery matrix wheel page docs site clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-9s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -58,6 +58,9 @@ soak: .venv/.installed-dev ## run the long random tests (minutes)
 
 corpus: .venv/.installed-dev ## hunt for documented bugs of real systems, and renew docs/corpus.md (an hour)
 	$(BIN)/python -m tests.corpus --write docs/corpus.md
+
+alarms: .venv/.installed-dev ## hunt on in the correct protocols, and add the minutes to docs/alarms.md (an hour)
+	$(BIN)/python -m tests.corpus.alarms
 
 calibrate: .venv/.installed-dev ## compare with published and measured fail-overs, or with those of DATA=FILE (half an hour)
 	$(BIN)/python -m tests.calibration --out out/calibration $(if $(DATA),--data "$(DATA)")

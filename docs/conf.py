@@ -29,6 +29,7 @@ exclude_patterns = [
     "gallery.md",
     "leases.md",
     "corpus.md",
+    "alarms.md",
     "explain.md",
     "play.md",
     "trust.md",

@@ -29,6 +29,7 @@ LINKS = {  # from where the repository has a page to where the site has it
     "../scenarios/README.md": "reference/scenarios.md",
     "leases.md": "kubernetes.md",
     "gallery.md": "#how-libraries-fare",
+    "alarms.md": "#correct-protocols-hunted",
     "corpus.md": "#documented-bugs-hunted",
     "reference/metrics.md": "#metrics",
 }

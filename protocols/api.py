@@ -173,6 +173,13 @@ class Predicate(Protocol):
         """Return the term under which it leads, judged now by its local clock; None: it does not."""
 
 
+class Outsider(Protocol):
+    """A process that may be unable to follow a rightful leader, by the rules of its protocol."""
+
+    def stays_out_of(self, term: int) -> bool:
+        """Return whether that is so for the leader of `term`; then it need not catch up (`left_behind`)."""
+
+
 class LeaseReader(Protocol):
     """A process that may answer reads without asking anybody, for as long as it has a lease."""
 

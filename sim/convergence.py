@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from sim.kernel import Steps
 from sim.records import Led, Served
+from sim.scenario.faults.network import around
 from sim.scenario.model import Converge
-from sim.scenario.selectors import Moment, resolve
+from sim.scenario.selectors import Moment, Nodes, Selector, resolve
 from sim.world import World
 
 
@@ -15,24 +16,37 @@ class Convergence:
     def __init__(self, world: World, converge: Converge) -> None:
         self._world = world
         self._converge = converge
+        self._begin_ns = converge.heal_at_ns + converge.settle_ns
         self._long_ns = converge.within_ns // 2
         self._served = False  # a leader has, since everything was healed
         self._due, self._by = 0, ""  # the last index that was committed long before the end, and by whom
-        self._members: dict[str, set[str]] = {}  # as each server knows them, where they change
+        self._term = 0  # in which it was
+        self._away: Nodes = ()  # who stays dead or cut off
+        # Where members change: those that each server knows, all sets of voters since the heal, and since
+        # when each server is between two sets.
+        self._members: dict[str, set[str]] = {}
+        self._voters: dict[str, list[Nodes]] = {}
+        self._joint_since: dict[str, int] = {}
         world.trace.listen("membership", self._changed)
 
     def judge(self) -> Steps:
         """Restart everybody; a leader must serve within the time that the scenario says."""
         world, converge = self._world, self._converge
-        dead = self._without()
+        if converge.settle_ns:
+            for node in world.nodes.values():
+                node.start()
+            yield world.kernel.timeout(converge.settle_ns)
+        dead, cut_off = self._resolve(converge.without), self._resolve(converge.cut_off)
+        self._away = dead + cut_off
+        world.network.cut(self, around(cut_off, tuple(world.nodes), "both"), "drop")
         for name, node in world.nodes.items():
             if name in dead:
                 node.crash()
             else:
                 node.start()
-        living = [node for node in world.servers if node not in dead]
-        if 2 * len(living) <= len(world.servers) or set(world.contenders) <= set(dead):
+        if not self._can_recover():
             return
+        world.trace.listen("served", self._serves)
         world.trace.listen("committed", self._committed)
         world.trace.listen("answered_client", lambda node, term, newest: self._serves(node, term))
         world.trace.listen(
@@ -40,21 +54,31 @@ class Convergence:
         )
         # The end of the run, which may be the same instant, must not come first.
         yield world.kernel.timeout(min(converge.within_ns, world.scenario.duration_ns - 1 - world.now))
+        if not self._can_recover():
+            return
         # Without clients a leader commits once, when it is elected, and that may have been before.
         if not (self._served or (not world.group.clients and self._leader_has_served())):
-            but = f" but {', '.join(dead)}" if dead else ""
+            but = f" but {', '.join(self._away)}" if self._away else ""
             world.report("convergence", world.servers, f"no leader served after everything{but} was healed")
         self._look_for_two()
-        self._look_behind(living)
+        self._look_behind()
+        self._look_at_changes()
+        self._look_at_cut_off()
         if converge.steady_ns is not None:
             self._watch_leader(world.now + converge.steady_ns)
 
-    def _without(self) -> tuple[str, ...]:
+    def _can_recover(self) -> bool:
+        """Return whether a contender is there, and a majority of those whom any server takes for voters."""
+        world, away = self._world, set(self._away)
+        sets = [voters for known in self._voters.values() for voters in known] or [world.servers]
+        return not set(world.contenders) <= away and all(2 * len({*each} - away) > len(each) for each in sets)
+
+    def _resolve(self, who: Selector | None) -> Nodes:
         """Return who is not to be healed."""
-        if self._converge.without is None:
+        if who is None:
             return ()
         stream = self._world.seed.stream("converge without")
-        return resolve(self._converge.without, Moment(self._world, stream))
+        return resolve(who, Moment(self._world, stream))
 
     # What happens meanwhile ---------------------------------------------------------------------
 
@@ -62,27 +86,37 @@ class Convergence:
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
     ) -> None:
         self._members[node] = {*voters, *outgoing, *learners}
+        before = self._voters.get(node, []) if self._away else []
+        self._voters[node] = [*before, voters, outgoing or voters]
+        self._joint_since.pop(node, None)
+        if outgoing:
+            self._joint_since[node] = self._world.now
 
     def _committed(self, node: str, index: int, term: int) -> None:
         self._serves(node, term)
-        if index > self._due and self._world.now <= self._converge.heal_at_ns + self._long_ns:
-            self._due, self._by = index, node
+        if index > self._due and self._world.now <= self._begin_ns + self._long_ns:
+            self._due, self._by, self._term = index, node, term
 
     def _serves(self, node: str, term: int, accepted: bool = True) -> None:
         world = self._world
-        self._served |= accepted and world.believes(node) == term and node == world.leader()
+        if accepted and not self._served:
+            self._served = world.believes(node) == term and node == self._leader()
 
     # What is judged at the end ------------------------------------------------------------------
 
     def _leader_has_served(self) -> bool:
-        leader = self._world.leader()
+        leader = self._leader()
         return leader is not None and any(
             type(record) is Served and (record.node, record.term) == (leader, self._world.believes(leader))
             for record in self._world.trace.milestones
         )
 
     def _leaders(self) -> tuple[str, ...]:
-        return tuple(node for node in self._world.contenders if self._world.believes(node) is not None)
+        there = (node for node in self._world.contenders if node not in self._away)
+        return tuple(node for node in there if self._world.believes(node) is not None)
+
+    def _leader(self) -> str | None:
+        return max(self._leaders(), key=lambda node: (self._world.believes(node), node), default=None)
 
     def _look_for_two(self) -> None:
         """Report leaders that lead side by side for long."""
@@ -92,15 +126,35 @@ class Convergence:
         if len(leaders) > 1 and world.now - max(began[node] for node in leaders) > self._long_ns:
             world.report("lasting_split", leaders, "they all lead, long after everything was healed")
 
-    def _look_behind(self, living: list[str]) -> None:
+    def _look_behind(self) -> None:
         """Report members that still lack what was committed long ago."""
         world, due = self._world, self._due
+        living = [node for node in world.servers if node not in self._away]
         members = self._members.get(self._by, living)
-        logs = {node: world.log(node) for node in living if node in members}
+        logs = {node: world.log(node) for node in living if node in members and not self._stays_out(node)}
         behind = {node: log.last_index for node, log in logs.items() if log and log.last_index < due}
         if behind:
             ends = ", ".join(f"the log of {node} ends at {index}" for node, index in behind.items())
             world.report("left_behind", tuple(behind), f"index {due} was committed long ago, but {ends}")
+
+    def _stays_out(self, node: str) -> bool:
+        """Return whether the protocol keeps a member out of the leader's term (`protocols.api.Outsider`)."""
+        ask = getattr(self._world.nodes[node].process, "stays_out_of", None)
+        return ask is not None and bool(ask(self._term))
+
+    def _look_at_changes(self) -> None:
+        """Report a leader that commits, and yet stays between two sets of voters."""
+        world, leader = self._world, self._leader()
+        if leader == self._by and self._joint_since.get(leader, world.now) <= self._begin_ns:
+            evidence = f"{leader} leads, and still needs both the old and the new voters"
+            world.report("unfinished_change", (leader,), evidence)
+
+    def _look_at_cut_off(self) -> None:
+        """Report a leader that goes on alone, if its protocol promises that none does."""
+        world = self._world
+        for node in self._away:
+            if world.believes(node) is not None and "step_down" in world.protocol.promised(world.parameters):
+                world.report("step_down", (node,), f"{node} still leads, long after it was cut off")
 
     def _watch_leader(self, until_ns: int) -> None:
         """Report a leader that stops, or another one that begins, before that time."""

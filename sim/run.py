@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass, field
@@ -104,13 +105,15 @@ class Attempt:
     run: Run
     error: str = ""  # the exception that ended it
     lapsed: frozenset[str] = frozenset()  # promises whose condition was broken
-    heard: set[tuple[str, str]] = field(default_factory=set)  # kinds of events, with the kind of record saved
+    heard: Counter[tuple[str, str]] = field(
+        default_factory=Counter
+    )  # by kind, and class of record or message
 
 
 def attempt(scenario: Scenario, seed: int, steps: int, listen: Iterable[str] = ()) -> Attempt:
     """Run a scenario until a promise is broken, for at most so many steps of the engine.
 
-    It keeps what clients did. `heard` has those kinds of events in `listen` that there were.
+    It keeps what clients did. `heard` counts the events whose kinds are in `listen`.
     """
     layout = layout_of(scenario)
     if layout.protocol.runner is not None:
@@ -124,12 +127,12 @@ def _attempt(layout: Layout, seed: int, steps: int, listen: Iterable[str]) -> At
     cluster, error = build(layout, seed, digest=False), ""
     cluster.trace.details = []  # without the size of each message
     cluster.ends_at_violation = True
-    heard: set[tuple[str, str]] = set()
+    heard: Counter[tuple[str, str]] = Counter()
 
     def hear(kind: str) -> None:
         def note(node: str, *values: Any) -> None:
             if node in cluster.roles:
-                heard.add((kind, kind_of(type(values[0])) if kind == "saving" else ""))
+                heard[kind, kind_of(type(values[0])) if kind in ("saving", "received") else ""] += 1
 
         cluster.trace.listen(kind, note)
 

@@ -18,7 +18,7 @@ import yaml
 from analysis.histories import METRIC, PROPERTY
 from leadersim.hunting.search import Find, Limits, Quarry, Tally, first_world, pursue
 from leadersim.hunting.small import smallest
-from leadersim.hunting.trial import EXCEPTION, SLOW, patient, steps_of, trial
+from leadersim.hunting.trial import EXCEPTION, PATIENCE, hunted, may_be_slow, patient, steps_of, trial
 from protocols import registry
 from sim.errors import UserError
 from sim.files import write_text
@@ -97,18 +97,15 @@ def quarry_of(protocol: str, keep: Sequence[str], ignore: Sequence[str]) -> Quar
 def shortened(find: Find, budget_s: float = SHRINK_S) -> dict[str, Any]:
     """Return the smallest scenario that breaks the same promise."""
     promise = find.finding.property
-    world = patient(find.world) if promise in SLOW and "steady" not in find.world["converge"] else find.world
 
     def fails(world: dict[str, Any]) -> int | None:
-        steps = steps_of(world)
-        found = trial(world, steps)
-        if found is None or found.property != promise:
-            return None
-        is_slow = promise in SLOW and world.get("faults") and trial({**world, "faults": []}, steps)
-        return None if is_slow else found.at_ns
+        found, _ = hunted(world)
+        return found.at_ns if found is not None and found.property == promise else None
 
-    small = smallest(world, fails, budget_s)
-    found = trial(small, steps_of(small))
+    small = smallest(find.world, fails, budget_s)
+    if may_be_slow(small, promise):
+        small = patient(small)
+    found = trial(small, PATIENCE * steps_of(small))
     about = f"{promise} is broken: {found.evidence if found else find.finding.evidence}"
     expect = {"expect": {METRIC: 0}} if promise == PROPERTY else {}  # others fail a run in any case
     return {**small, "about": about, **expect}

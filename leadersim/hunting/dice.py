@@ -17,8 +17,3 @@ def scale(dice: Stream, low: float, high: float) -> float:
 def us(ns: float) -> str:
     """Return a length of time in whole microseconds, at least one."""
     return f"{max(1, round(ns / US))}us"
-
-
-def ns(written: str) -> int:
-    """Return what `us` wrote in nanoseconds."""
-    return int(written.removesuffix("us")) * US

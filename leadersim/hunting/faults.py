@@ -1,4 +1,4 @@
-"""Draws faults that a protocol has to bear: as long as its own times, some aimed at what it does."""
+"""Draws faults that a protocol has to bear: as long as its own times."""
 
 from __future__ import annotations
 
@@ -11,8 +11,6 @@ from protocols.api import Assumptions
 from sim.rng import Stream
 
 Entry = dict[str, Any]
-Event = tuple[str, str]
-"""An event of `when:`, and the record that is saved; "" if it is about none."""
 
 SHORTEST_NS = 2000
 MOST = 300
@@ -28,9 +26,9 @@ class Ground:
     span_ns: float  # faults begin within it
     pace_ns: float  # how long it takes to replace a leader
     tolerates: Assumptions  # nothing goes beyond
-    events: tuple[Event, ...]  # what this protocol was seen to do
     orders: tuple[str, ...]  # what its processes can be told: "transfer service leader"
     victims: tuple[str, ...]  # the only nodes that may crash, where memory matters; else empty
+    has_service: bool  # the servers are not the contenders
 
     def length(self, dice: Stream) -> str:
         """Return how long something lasts."""
@@ -39,55 +37,17 @@ class Ground:
         return us(dice.choice(self.times) * scale(dice, 0.05, 3))
 
 
-def faults(dice: Stream, ground: Ground, count: int, aimed: bool) -> list[Entry]:
-    """Return so many faults of any kind; `aimed`: of a few kinds, many of them aimed at events."""
-    kinds = _kinds(ground)
-    if not aimed:
-        return [_fault(dice, ground, dice.choice(kinds), aimed) for _ in range(count)]
-    kinds = [dice.choice(kinds) for _ in range(dice.randrange(1, 5))]
-    found = [_fault(dice, ground, dice.choice(kinds), aimed) for _ in range(count)]
-    found += [_upset(dice, ground)] if count and dice.chance(0.6) else []
-    return [_blink(dice, ground), *found] if count and dice.chance(0.4) else found
+def by_chance(dice: Stream, ground: Ground, count: int) -> list[Entry]:
+    """Return so many faults of any kind, at any time."""
+    return [_timing(dice, ground) | any_fault(dice, ground, dice.choice(WHO)) for _ in range(count)]
 
 
-def _upset(dice: Stream, ground: Ground) -> Entry:
-    """Take the leader away again and again, each time for so long that others elect another one."""
-    length = ground.pace_ns * scale(dice, 0.5, 3)
-    rate = max(1, round(60e9 / (length * scale(dice, 1.1, 2.5))))
-    who = dice.choice(("leader", "leader", "service leader", "minority with the leader"))
-    kinds: tuple[Entry, ...] = (
-        {"partition": [[who], ["others"]], "for": us(length)},
-        {"partition": [[who], ["others"]], "for": us(length)},
-        {"isolate": who, "for": us(length)},
-        {"cut": {"from": "all", "to": who}, "for": us(length)},
-        {"crash": list(ground.victims) or who, "restart_after": us(length)},
-    )
-    return {"rate": f"{rate}/min", **dice.choice(kinds)}
+def any_fault(dice: Stream, ground: Ground, who: str) -> Entry:
+    """Return a fault of any kind that the protocol bears, without its timing."""
+    return dice.choice(_kinds(ground))(dice, ground, who)
 
 
-def _blink(dice: Stream, ground: Ground) -> Entry:
-    """Restart nodes for a moment just after they saved or did something: only their disks know of it."""
-    saves = [record for _, record in ground.events if record]
-    when: Entry = {"event": dice.choice(ground.events)[0]}
-    if saves and dice.chance(0.6):
-        when = {"event": "saved", "record": dice.choice(saves)}
-    delay = "0s" if dice.chance(0.3) else us(ground.latency_ns * scale(dice, 0.02, 2))
-    crash = {"crash": list(ground.victims) or "that node", "restart_after": us(ground.latency_ns * 0.3)}
-    return {"when": {**when, "nth": round(scale(dice, 1, 10))}, "times": 30, "delay": delay, **crash}
-
-
-def _fault(dice: Stream, ground: Ground, kind: Kind, aimed: bool) -> Entry:
-    timing = _timing(dice, ground, aimed)
-    return {**timing, **kind(dice, ground, _who(dice, "when" in timing))}
-
-
-def _timing(dice: Stream, ground: Ground, aimed: bool) -> Entry:
-    if aimed and dice.chance(0.5):
-        event, record = dice.choice(ground.events)
-        when = {"event": event, "nth": round(scale(dice, 1, 30))} | ({"record": record} if record else {})
-        later_ns = min(ground.latency_ns * scale(dice, 0.05, 20), ground.span_ns / 2)
-        delay = "0s" if dice.chance(0.5) else us(later_ns)
-        return {"when": when, "times": round(scale(dice, 1, 30)), "delay": delay}
+def _timing(dice: Stream, ground: Ground) -> Entry:
     if dice.chance(0.7):
         gap_ns = dice.choice((ground.pace_ns, dice.choice(ground.times))) * scale(dice, 0.7, 5)
         rate = min(60_000, max(1, round(60e9 / max(gap_ns, ground.span_ns / MOST))))
@@ -97,15 +57,10 @@ def _timing(dice: Stream, ground: Ground, aimed: bool) -> Entry:
     return {"at": f"{us(start)}..{us(start + ground.latency_ns + 2000)}"}
 
 
-_WHO = (
+WHO = (
     *("leader",) * 6, *("service leader",) * 3, *("a follower",) * 2, *("a server",) * 3, "a contender",
     "minority", "majority without the leader", "minority with the leader",
 )  # fmt: skip
-
-
-def _who(dice: Stream, aimed: bool) -> str:
-    likely, who = dice.chance(0.6), dice.choice(_WHO)
-    return "that node" if aimed and likely else who
 
 
 # Kinds --------------------------------------------------------------------------------------------
@@ -226,9 +181,16 @@ def _campaign(dice: Stream, ground: Ground, who: str) -> Entry:
     return {"campaign": dice.choice(("a contender", "a follower"))}
 
 
+def orders(ground: Ground) -> list[tuple[Kind, int]]:
+    """Return the kinds of order that the processes know, each with its weight."""
+    known = {each.partition(" ")[0] for each in ground.orders}
+    kinds = {"transfer": (_transfer, 2), "members": (_members, 4), "campaign": (_campaign, 1)}
+    return [kind for name, kind in kinds.items() if name in known]
+
+
 def _kinds(ground: Ground) -> list[Kind]:
     """Return what may be done in this world; what stands there twice is drawn twice as often."""
-    tolerates, orders = ground.tolerates, ground.orders
+    tolerates = ground.tolerates
     timely = tolerates.delay_ns is None
     still = tolerates.pause_ns is None
     allowed: tuple[tuple[Kind, int, bool], ...] = (
@@ -247,8 +209,6 @@ def _kinds(ground: Ground) -> list[Kind]:
         (_step, 1, tolerates.clock_error_ns is None),
         (_rate, 1, tolerates.clock_rate_ppm != 0),
         (_slow, 1, still and timely),
-        (_transfer, 2, any(each.startswith("transfer ") for each in orders)),
-        (_members, 4, "members" in orders),
-        (_campaign, 1, "campaign" in orders),
+        *((kind, weight, True) for kind, weight in orders(ground)),
     )
     return [kind for kind, weight, fits in allowed if fits for _ in range(weight)]

@@ -10,12 +10,14 @@ from dataclasses import dataclass
 from typing import Any
 
 from leadersim.hunting.dice import us
+from leadersim.hunting.trial import attempted
 from protocols.api import ChangeMembers, TransferLeadership
 from sim.cluster import Cluster
 from sim.layout import Layout
 from sim.records import Led
 from sim.run import build, quiet_collector
 from sim.scenario import from_dict
+from sim.scenario.triggers import EVENTS
 
 STEPS = 3000
 """Where so many steps of the engine bring no second leader, a short run will hardly see one."""
@@ -36,21 +38,23 @@ class Rehearsal:
 
 
 @quiet_collector()
-def rehearse(protocol: Mapping[str, Any], latency_ns: float, lasts_ns: int) -> Rehearsal:
-    """Let a protocol elect a leader, and another one after it."""
+def rehearse(
+    protocol: Mapping[str, Any], latency_ns: float, lasts_ns: int, silent: bool = False
+) -> Rehearsal:
+    """Let a protocol elect a leader, and another one after it; `silent`: its machine dies with it."""
     about = {"schema": 1, "name": "rehearsal", "about": "The leader dies.", "duration": us(lasts_ns)}
     world = {**about, "protocol": protocol, "network": {"latency": us(latency_ns)}}
     cluster = build(Layout(from_dict(world)), 0, "off")
     try:
         cluster.start()
         orders = _orders(cluster)
-        replaced_ns, steps = _replaced(cluster)
+        replaced_ns, steps = _replaced(cluster, silent)
     except Exception:  # a bug of the protocol, which the trial will find
         return Rehearsal()
     return Rehearsal(replaced_ns, steps / max(1, cluster.now), orders)
 
 
-def _replaced(cluster: Cluster) -> tuple[int, int]:
+def _replaced(cluster: Cluster, silent: bool) -> tuple[int, int]:
     """Return after how long another node leads in place of one that dies, and the steps so far."""
     kernel, records, seen, died_ns = cluster.kernel, cluster.trace.milestones, 0, 0
     for steps in range(STEPS):
@@ -65,7 +69,7 @@ def _replaced(cluster: Cluster) -> tuple[int, int]:
             return cluster.now - died_ns, steps
         if leaders:
             died_ns = cluster.now
-            cluster.nodes[leaders[0].node].dies("crash")
+            cluster.nodes[leaders[0].node].crash(host_up=not silent)
     return 0, steps
 
 
@@ -81,3 +85,31 @@ def _orders(cluster: Cluster) -> tuple[str, ...]:
     if all(hasattr(process, "campaign") for process in contending):
         found.append("campaign")
     return tuple(found)
+
+
+# Under faults ---------------------------------------------------------------------------------------
+
+Event = tuple[str, str]
+"""An event of `when:`, and its class of record or message; "" if it has none."""
+
+
+@dataclass(frozen=True, slots=True)
+class Census:
+    """How often each event happened in the first `STEPS` steps of a world, and how long these took."""
+
+    events: Mapping[Event, int]
+    length_ns: int
+
+    @property
+    def step_ns(self) -> float:
+        """How much simulated time a step of the engine brings, at least."""
+        return self.length_ns / STEPS
+
+
+def census(world: Mapping[str, Any]) -> Census:
+    """Run the beginning of a world, and count what faults could be aimed at."""
+    # "saved" has the same records as "saving".
+    names = {kind: event for event, kind in EVENTS.items() if event != "saved"}
+    tried = attempted(world, STEPS, names)
+    events = {(names[kind], about): count for (kind, about), count in sorted(tried.heard.items())}
+    return Census(events, max(1, tried.run.records[-1].at_ns))

@@ -15,12 +15,11 @@ from functools import lru_cache
 from typing import Any
 
 from leadersim.campaigns.pools import LocalPool
-from leadersim.hunting.trial import Finding, hunted, seen_in
-from leadersim.hunting.worlds import APART, OPENINGS, Worlds
+from leadersim.hunting.trial import Finding, hunted
+from leadersim.hunting.worlds import APART, Worlds
 from sim.load import Load
 from sim.records import Led, ServiceLed
 
-SCOUTS = 8
 BLOCK = 20
 """So many worlds go to a process at a time."""
 
@@ -48,11 +47,8 @@ class Quarry:
     ignore: tuple[str, ...] = ()
 
     def worlds(self) -> Worlds:
-        """Return the worlds, whose faults are aimed at what the protocol does in the first few of them."""
-        scouting = Worlds(self.protocol, self.keep)
-        numbers = range(len(OPENINGS), len(OPENINGS) + SCOUTS)
-        seen = {event for number in numbers for event in seen_in(scouting.world(number))}
-        return Worlds(self.protocol, self.keep, tuple(sorted(seen)))
+        """Return its worlds."""
+        return Worlds(self.protocol, self.keep)
 
 
 @dataclass(slots=True)
@@ -140,7 +136,7 @@ def pursue(quarry: Quarry, first: int, limits: Limits, jobs: int, seen: Tally) -
     work = blocks(quarry, first, limits, seen, jobs)
     for found, part in map(search, work) if jobs == 1 else _side_by_side(work, jobs):
         seen.add(part)
-        if found is not None:
+        if found is not None or part.worlds < BLOCK:  # after a block that was cut short there would be a gap
             return found
     return None
 

@@ -7,7 +7,7 @@ from dataclasses import Field, fields, replace
 from typing import Any
 
 from leadersim.hunting.dice import US, scale, us
-from protocols.api import ProtocolSpec
+from protocols.api import Assumptions, ProtocolSpec
 from sim.ending import longest_timer
 from sim.rng import Stream
 
@@ -116,7 +116,7 @@ class Settings:
         return self._bound[now]
 
     def _conditions(self, parameters: Any) -> int:
-        return sum(condition is not None for condition in self.spec.conditions(parameters).values())
+        return sum(each not in (None, Assumptions()) for each in self.spec.conditions(parameters).values())
 
     def _switched(self, now: Any) -> Iterator[Any]:
         """Yield the settings with one flag or word changed."""
@@ -195,7 +195,7 @@ class _Draw:
         self._power = 0.1 + 0.7 * dice.random()
         # One world in five is nearly as people have it.
         self._bold = 0.1 if dice.chance(0.2) else 1.0
-        self._switches = dice.choice((0.03, 0.15, 0.5))
+        self._switches = dice.choice((0.1, 0.3, 0.6))
         self._calm = calm
 
     def chance(self, each: Field[Any]) -> float:
@@ -220,6 +220,8 @@ class _Draw:
             return self._near(old) if old else _whole(scale(dice, self._shortest, 10 * self._shortest))
         if unit == "flag":
             return not old
+        if each.name == "servers" and dice.chance(0.3):  # all steps are left for the clients
+            return 1
         if unit == "count":
             return dice.choice(NODES if each.name in self._sizes else (*COUNTS, old))
         if unit == "ratio":

@@ -22,8 +22,10 @@ FEWEST_SEEDS, MOST_SEEDS = 3, 15
 PATIENCE_S = 0.2
 """Work to spend on the other seeds of one world."""
 BLOCKS = ("clocks", "disk", "nodes", "tie_break", "workload", "converge", "stop_when", "reach", "initial")
+ENDINGS = ("without", "cut_off", "settle")
 PLAIN: Mapping[str, Any] = {"times": 1, "nth": 1, "delay": "0s", "clients": 1, "keys": 1}
-NEEDLESS = ("direction", "mode", "host", "silent_after", "jitter", "until", "about", "to")
+DRAWN = ("latency", "for", "restart_after")
+NEEDLESS = ("direction", "mode", "host", "silent_after", "jitter", "until", "about", "to", "fifo")
 
 
 def smallest(world: World, fails: Fails, budget_s: float) -> World:
@@ -73,6 +75,7 @@ def _simpler(world: World, at_ns: int) -> Iterator[World]:
         yield {**without(world, ("converge",)), "duration": written_duration(end_ns)}
         yield put(world, ("duration",), written_duration(end_ns))
     yield from _fewer_faults(world)
+    yield from (without(world, ("converge", key)) for key in ENDINGS if key in world.get("converge", ()))
     yield from (without(world, (block,)) for block in BLOCKS if block in world)
     network = world.get("network", {})
     yield from (without(world, ("network", key)) for key in network if key != "latency")
@@ -126,7 +129,7 @@ def _plainer(world: World) -> Iterator[World]:
             yield put(world, path, PLAIN[last])
         elif last in NEEDLESS and path[0] == "faults" and path[-2] not in ("cut", "transfer"):
             yield without(world, path)
-        elif last == "latency" and isinstance(value, Mapping):
+        elif last in DRAWN and isinstance(value, Mapping):
             yield from (put(world, path, each) for each in _lengths(value))
         elif path[0] not in ("duration", "seed") and isinstance(value, str):
             yield from (put(world, path, each) for each in _rounder(value))

@@ -24,6 +24,8 @@ MEANING = {
     "convergence": "no leader after everything was healed",
     "lasting_split": "two leaders long after everything was healed",
     "left_behind": "a member that does not catch up",
+    "unfinished_change": "a change of members that never ends",
+    "step_down": "a leader that goes on alone",
     "stability": "a loss of the leader without a reason",
     "linearizability": "answers that no order explains",
     EXCEPTION: "an exception in the protocol",

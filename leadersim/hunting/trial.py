@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from analysis.histories import PROPERTY, unordered
 from analysis.linearizability import Budget
-from leadersim.hunting.dice import ns, us
 from sim.ending import longest_timer
 from sim.load import EVENTS_MAX
 from sim.outcome import Run
 from sim.records import Violated
 from sim.run import Attempt, attempt
 from sim.scenario import from_dict
-from sim.scenario.triggers import EVENTS
+from sim.scenario.units import duration, written_duration
 
 EXCEPTION = "exception"
 """What a find is called that is an exception in the protocol's code."""
@@ -23,7 +22,10 @@ EXCEPTION = "exception"
 STEPS = (2_500, 7_500, 20_000)
 """A run of a hunt ends after so many steps of the engine: short worlds are cheap, and long ones see more."""
 
-SLOW = ("convergence", "lasting_split", "left_behind")
+STUCK = ("unfinished_change", "step_down")
+"""What no settings excuse, however hopeless they are."""
+
+SLOW = ("convergence", "lasting_split", "left_behind", *STUCK)
 """What may only need more time."""
 
 PATIENCE = 16
@@ -75,23 +77,37 @@ def hunted(world: World) -> tuple[Finding | None, Run]:
     most = steps_of(world)
     tried = attempted(world, most)
     found = broken(tried)
-    if found is not None and found.property in SLOW and "steady" not in world["converge"]:
-        recovers = trial({**world, "faults": []}, most) is None
-        is_found = recovers and trial(patient(world), PATIENCE * most) is not None
-        found = found if is_found else None
-    return found, tried.run
+    if found is None or not may_be_slow(world, found.property):
+        return found, tried.run
+    if found.property not in STUCK and any(trial(twin, most) for twin in _without_faults(world)):
+        return None, tried.run  # its settings are hopeless
+    later = trial(patient(world), PATIENCE * most)
+    return found if later is not None and later.property == found.property else None, tried.run
+
+
+def _without_faults(world: World) -> Iterator[World]:
+    """Yield the world without faults; where some servers stay dead, also with the leader among them."""
+    yield {**world, "faults": []}
+    if world["converge"].get("without") == "minority":
+        yield {
+            **world,
+            "faults": [],
+            "converge": {**world["converge"], "without": "minority with the leader"},
+        }
+
+
+def may_be_slow(world: World, broken_property: str) -> bool:
+    """Return whether more time could mend what broke. A calm world had plenty."""
+    return broken_property in SLOW and "steady" not in world["converge"]
 
 
 def patient(world: World) -> dict[str, Any]:
     """Return the world with much longer to recover, also than the longest timer."""
-    within = ns(world["converge"]["within"])
+    within = duration(world["converge"]["within"])
     longer = max(PATIENCE * within, 3 * longest_timer(from_dict(world).protocol.parameters))
-    converge = {**world["converge"], "within": us(longer)}
-    return {**world, "converge": converge, "duration": us(ns(world["duration"]) - within + longer)}
-
-
-def seen_in(world: World) -> set[tuple[str, str]]:
-    """Return the events that faults could have been aimed at in a run of that world."""
-    # "saved" has the same records as "saving".
-    events = {kind: event for event, kind in EVENTS.items() if event != "saved"}
-    return {(events[kind], record) for kind, record in attempted(world, steps_of(world), events).heard}
+    converge = {**world["converge"], "within": written_duration(longer)}
+    return {
+        **world,
+        "converge": converge,
+        "duration": written_duration(duration(world["duration"]) - within + longer),
+    }

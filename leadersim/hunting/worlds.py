@@ -8,30 +8,36 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
+from functools import lru_cache
 from typing import Any
 
-from leadersim.hunting.dice import ns, scale, us
-from leadersim.hunting.faults import Entry, Event, Ground, faults
-from leadersim.hunting.rehearsal import Rehearsal, rehearse
+from leadersim.hunting.aims import aimed, bad_network, unrest
+from leadersim.hunting.dice import scale, us
+from leadersim.hunting.faults import Entry, Ground, by_chance
+from leadersim.hunting.rehearsal import Census, Rehearsal, census, rehearse
 from leadersim.hunting.settings import Settings, times_of
 from leadersim.hunting.trial import STEPS
 from protocols import registry
 from protocols.api import Assumptions
 from sim.rng import Seed, Stream
+from sim.scenario.units import duration
 from sim.workloads.registry import keeps_log
 
 APART = 1_000_000
 """Hunts with different seeds begin so many worlds apart."""
 OPENINGS = ("", "leader", "minority with the leader")
 """Who dies for good in the first worlds of a hunt. Nothing else happens there, and nothing is changed."""
-AIMED = 0.5
-"""In so many worlds faults are aimed at events. In the others all is chance."""
-CALM = 0.1
-"""In so many worlds hardly anything goes wrong: then a leader is to stay."""
+FAMILY = 5
+"""So many worlds in a row are of one kind. Aimed ones share their settings, and a census."""
+UNAIMED = 4
+"""One of so many families is left to chance."""
+CALM = 0.3
+"""In this share of its worlds hardly anything goes wrong: then a leader is to stay."""
+PACES = 40
+"""An aimed world is long enough for so many changes of the leader."""
 PPM = 9000
 """How wrong clocks are where a protocol says nothing of them."""
-USUAL: tuple[Event, ...] = (("leader_elected", ""), ("leader_lost", ""), ("restarted", ""))
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,74 +70,164 @@ class Stage:
         return pace, max(span, 20 * self.latency_ns + 100_000), within, steady
 
 
+@dataclass(frozen=True, slots=True)
+class Family:
+    """What some aimed worlds have in common."""
+
+    cluster: Entry  # the keys of their scenarios
+    ground: Ground
+    within_ns: float  # to recover in; 0: they need not
+    endings: list[Entry]  # who may stay away when all is healed
+    seen: Census
+
+
 class Worlds:
     """The worlds of one protocol."""
 
     tries = 4
     """So many settings are drawn until one replaces a dead leader soon."""
 
-    def __init__(self, name: str, keep: Collection[str] = (), events: tuple[Event, ...] = USUAL) -> None:
-        """Draw for the protocol of that name; settings in `keep` stay at their defaults.
-
-        Faults are aimed at `events`.
-        """
+    def __init__(self, name: str, keep: Collection[str] = ()) -> None:
+        """Draw for the protocol of that name; settings in `keep` stay at their defaults."""
         self.name = name
         self.spec = registry.get(name)
         self.settings = Settings(self.spec, keep)
-        self.events = events
         self._log = keeps_log(self.spec)
-
-    def kind(self, dice: Stream, number: int) -> tuple[bool, bool, bool]:
-        """Return whether a world is one of the first of a hunt, is calm, and has faults aimed at events."""
-        first = number % APART < len(OPENINGS)
-        calm = first or dice.chance(CALM)
-        return first, calm, not calm and dice.chance(AIMED)
+        self._family = lru_cache(maxsize=1)(self._draw_family)
 
     def world(self, number: int) -> dict[str, Any]:
         """Return the scenario of that number, as a file would have it. Its seed is the number."""
         dice = Seed(number).stream(f"hunt {self.name}")
-        first, calm, aimed = self.kind(dice, number)
+        if number % APART // FAMILY % UNAIMED:
+            return self._aimed(dice, number)
+        first = number % APART < len(OPENINGS)
+        return self.unaimed(dice, number, first, first or dice.chance(CALM))
+
+    def unaimed(self, dice: Stream, number: int, first: bool = False, calm: bool = False) -> Entry:
+        """Return a world in which faults come by chance; `first`: one of the `OPENINGS`."""
         recovers = calm or dice.chance(0.35)
         stage = self.stage(dice, calm, recovers, first)
-        parameters, times, latency = stage.parameters, stage.times, stage.latency_ns
         lengths = stage.lengths(dice, max(STEPS) if recovers else STEPS[number % len(STEPS)], calm, recovers)
         pace, span, within, steady = lengths
-        ground = Ground(
-            times,
-            latency,
-            span,
-            pace,
-            stage.tolerates,
-            self.events,
-            stage.seen.orders,
-            self._victims(stage.tolerates),
-        )
+        ground = self._ground(stage, pace, span)
         count = 0 if first else dice.randrange(0, 2) if calm else round(scale(dice, 1, 10))
-        span = within if first else span
-        converge: Entry = {"heal_at": us(span), "within": us(within)}
-        if steady:
-            converge["steady"] = us(steady)
-        if first and OPENINGS[number % APART] and stage.tolerates.down_at_once is None:
-            converge["without"] = OPENINGS[number % APART]
-        network = self._network(dice, ground, calm, recovers)
-        clocks = {} if first else self._clocks(dice, ground, parameters)
-        fsync = 0 if calm or dice.chance(0.3) else latency * scale(dice, 0.1, 10)
-        if recovers:  # nobody is elected where it takes longer to save a vote than to wait for one
-            fsync = min(fsync, 0.1 * min(times))
+        ending = dice.choice(self._endings(stage)) if steady and not first else {}
+        world = self._head(number, within if first else span, within * (3 if ending else 1), steady=steady)
+        world |= self._cluster(dice, stage, ground, min(stage.times), within, calm)
+        self._end(world, ending)
+        if first:
+            world["clocks"] = {}
+            if OPENINGS[number % APART] and stage.tolerates.down_at_once is None:
+                world["converge"]["without"] = OPENINGS[number % APART]
+        return world | {"faults": by_chance(dice, ground, count)}
+
+    def _aimed(self, dice: Stream, number: int) -> Entry:
+        """Return the world of its family, with faults at events that were seen there."""
+        family = self._family(number // FAMILY)
+        pace, within = family.ground.pace_ns, family.within_ns
+        span = pace * (scale(dice, 3, 15) if within else PACES)
+        # A cluster may serve once more, and only then meet what the faults left behind.
+        settle = pace * scale(dice, 1, 3) if within and dice.chance(0.6) else 0
+        if within:  # the steps must last until the end
+            most = 0.6 * max(STEPS) * family.seen.step_ns
+            span = max(2 * pace, min(span, most - within - settle))
+        world = self._head(number, span, within, settle=settle) | family.cluster
+        if within:
+            self._end(world, dice.choice(family.endings))
+        faults = aimed(dice, replace(family.ground, span_ns=span), family.seen)
+        return world | {"faults": [*family.cluster["faults"], *faults]}
+
+    def _draw_family(self, number: int) -> Family:
+        dice = Seed(number).stream(f"hunt {self.name} family")
+        recovers = dice.chance(0.55)
+        usual = self.stage(dice, False, recovers, False)
+        slow = self._slowed(dice, usual)
+        pace = max(slow.seen.replaced_ns or dice.choice(sorted(slow.times)[-3:]), 4 * slow.latency_ns)
+        within = 5 * pace + 20 * usual.latency_ns if recovers else 0
+        ground = self._ground(slow, pace, PACES * pace)
+        # Where the cluster must recover, the bad network is a fault that ends.
+        stage = usual if recovers else slow
+        beat = pace * (scale(dice, 0.2, 1) if self._log else 1)
+        cluster = self._cluster(dice, stage, self._ground(stage, pace, 0), beat, within, False)
+        cluster["faults"] = unrest(dice, ground) + ([bad_network(dice, ground)] if recovers else [])
+        if dice.chance(0.3):  # logs stay alike then, and everybody can be elected
+            del cluster["workload"]
+        seen = census(self._head(number, 12 * pace) | cluster)
+        return Family(cluster, ground, within, self._endings(stage), seen)
+
+    def _slowed(self, dice: Stream, stage: Stage) -> Stage:
+        """Return the stage with a slow network, if leaders are still replaced: more can happen in between."""
+        latency = stage.seen.replaced_ns * scale(dice, 0.005, 0.15)
+        latency = min(latency, (stage.tolerates.delay_ns or 1e18) / 4)
+        while latency > 1.5 * stage.latency_ns:
+            seen = self._rehearse(dice, stage.parameters, latency)
+            if seen.replaced_ns:
+                return replace(stage, latency_ns=latency, seen=seen)
+            latency /= 4
+        return stage
+
+    def _rehearse(self, dice: Stream, parameters: Any, latency: float) -> Rehearsal:
+        if self.spec.runner is not None:
+            return Rehearsal()
+        protocol = {"name": self.name, **self.settings.written(parameters)}
+        return rehearse(protocol, latency, 50 * sum(times_of(self.spec, parameters)), dice.chance(0.6))
+
+    def _endings(self, stage: Stage) -> list[Entry]:
+        """Return who may stay away when all else is healed."""
+        found: list[Entry] = [{}, {}]
+        if stage.tolerates.down_at_once is None:
+            found += [{"without": "minority"}, {"without": "leader"}]
+        if "step_down" in self.spec.promised(stage.parameters):
+            found.append({"cut_off": "leader"})
+        return found
+
+    def _end(self, world: Entry, ending: Entry) -> None:
+        """Give a world one of these endings."""
+        if ending:
+            world["converge"] |= ending
+            if not self._log:  # only the dead may know the highest term, and a fenced store insists on it
+                world.pop("workload", None)
+
+    def _head(self, number: int, span: float, within: float = 0, **phases: float) -> Entry:
+        """Return the name of a world, and how long it has for faults, to recover, and for other phases."""
+        phases = {"heal_at": span, "within": within, **phases}
+        converge = {key: us(length) for key, length in phases.items() if length}
         return {
             "schema": 1,
             "name": f"hunt-{re.sub('[^a-z0-9]+', '-', self.spec.name.lower()).strip('-')}",
             "about": f"World {number} of leadersim hunt {self.name}.",
             "seed": number,
-            "duration": us(span + within + steady + 10_000),
-            "protocol": {"name": self.name, **self.settings.written(parameters)},
-            "network": network,
-            "clocks": clocks,
+            "duration": us(sum(phases.values()) + 10_000),
+            **({"converge": converge} if within else {}),
+        }
+
+    def _ground(self, stage: Stage, pace: float, span: float) -> Ground:
+        victims, has_service = self._victims(stage.tolerates), len(self.spec.roles) > 1
+        return Ground(
+            stage.times,
+            stage.latency_ns,
+            span,
+            pace,
+            stage.tolerates,
+            stage.seen.orders,
+            victims,
+            has_service,
+        )
+
+    def _cluster(
+        self, dice: Stream, stage: Stage, ground: Ground, beat: float, within: float, calm: bool
+    ) -> Entry:
+        """Return protocol, machines and clients; these send and wait on the time scale of `beat`."""
+        fsync = 0 if calm or dice.chance(0.3) else stage.latency_ns * scale(dice, 0.1, 10)
+        if within:  # nobody is elected where it takes longer to save a vote than to wait for one
+            fsync = min(fsync, 0.1 * min(stage.times))
+        return {
+            "protocol": {"name": self.name, **self.settings.written(stage.parameters)},
+            "network": self._network(dice, ground, calm, bool(within)),
+            "clocks": self._clocks(dice, ground, stage.parameters),
             "disk": _disk(dice, fsync) if fsync else {},
             "tie_break": dice.choice(("fifo", "seeded")),
-            "workload": self._workload(dice, times, latency, fsync, within, calm),
-            "faults": faults(dice, ground, count, aimed),
-            **({"converge": converge} if recovers else {}),
+            "workload": self._workload(dice, beat, stage.latency_ns, fsync, within, calm),
         }
 
     def stage(self, dice: Stream, calm: bool, recovers: bool, first: bool) -> Stage:
@@ -141,10 +237,7 @@ class Worlds:
             times, tolerates = times_of(self.spec, parameters), self._bears(dice, parameters)
             least = 0.002 if calm else scale(dice, 0.003, 0.2 if recovers else 0.7)
             latency = min(least * min(times), (tolerates.delay_ns or 1e18) / 4)
-            seen = Rehearsal()
-            if self.spec.runner is None:
-                protocol = {"name": self.name, **self.settings.written(parameters)}
-                seen = rehearse(protocol, latency, 50 * sum(times))
+            seen = self._rehearse(dice, parameters, latency)
             stage = Stage(parameters, times, tolerates, latency, seen)
             if seen.replaced_ns or dice.chance(0.2):
                 break
@@ -203,17 +296,16 @@ class Worlds:
         return {"drift": extreme if dice.chance(0.4) else between, "offset": offset}
 
     def _workload(
-        self, dice: Stream, times: list[int], latency: float, fsync: float, within: float, calm: bool
+        self, dice: Stream, beat: float, latency: float, fsync: float, within: float, calm: bool
     ) -> Entry:
         """Return clients of a replicated log, or writes to a fenced store; few or many."""
-        shortest = min(times)
         # With few commands there is time for more elections, with many the logs of two leaders differ.
-        gap_ns = shortest * (scale(dice, 0.05, 1) if dice.chance(0.6) else scale(dice, 1, 40))
+        gap_ns = beat * (scale(dice, 0.05, 1) if dice.chance(0.6) else scale(dice, 1, 40))
         if within:  # a leader has recovered when it has served somebody, so it must have time to
             busy = 5 * (latency + fsync) if self._log else 0
             gap_ns = min(max(gap_ns, within / 300, busy), within / 10)
         rate = f"{max(1, round(60e9 / gap_ns))}/min"
-        patience = max(latency * 4, shortest * scale(dice, 0.2, 2))
+        patience = max(latency * 4, beat * scale(dice, 0.2, 2))
         loyal = dice.chance(0.6) and not within  # whoever waits for a new leader must find it
         if not self._log:
             has_tokens = self.spec.runner is None
@@ -237,7 +329,7 @@ class Worlds:
 
 
 def _disk(dice: Stream, fsync_ns: float) -> Entry:
-    fsync = ns(us(fsync_ns))
+    fsync = duration(us(fsync_ns))
     slow = {
         "lognormal": {"median": us(fsync), "p99": us(4 * fsync)}
     }  # always the same shape, which is cached

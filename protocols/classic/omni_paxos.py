@@ -107,13 +107,17 @@ class OmniPaxos(Member):
             self.replies[source] = message
 
     def _check_leader(self) -> None:
-        """Elect the highest ballot that reaches a majority; raise the own one if the leader's is missing."""
+        """Elect the highest ballot that reaches a majority; raise the own one if the leader's is missing.
+
+        Beyond the paper, a promised ballot can be missing too. Its owner may have forgotten it in a crash,
+        while the promise keeps all lower ones from leading.
+        """
         ignore = not self.parameters.quorum_connected
         candidates = [r.ballot for r in self.replies.values() if r.quorum_connected or ignore]
         if self.quorum_connected or ignore:
             candidates.append(self.ballot)
         highest = max(candidates, default=-1)
-        if highest < self.elected:
+        if highest < max(self.elected, self.promised):
             self.campaign()
         elif highest > self.elected:
             self._elect(highest)

@@ -46,6 +46,14 @@ def check(parameters: RingParameters) -> Iterator[str]:
         yield "failure_timeout must be longer than hop_timeout: an election must get round the dead first"
 
 
+def conditions(parameters: RingParameters) -> dict[str, Assumptions | None]:
+    """Return when no leader is promised: an election must get round the dead before the next one begins."""
+    ends = (
+        parameters.fault_tolerant and parameters.failure_timeout > parameters.nodes * parameters.hop_timeout
+    )
+    return {} if ends else {"convergence": None}
+
+
 @message
 class Probe:
     """An identity on its way round the ring, in a round of elections."""
@@ -204,5 +212,5 @@ SPEC = ProtocolSpec(
     roles=roles(RingMember),
     check=check,
     assume=lambda parameters: Assumptions(delay_ns=parameters.hop_timeout // 2),
-    conditions=lambda parameters: {} if parameters.fault_tolerant else {"convergence": None},
+    conditions=conditions,
 )

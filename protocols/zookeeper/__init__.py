@@ -20,6 +20,7 @@ from protocols.zookeeper.parameters import (
     check,
     check_ensemble,
     conditions,
+    ensemble_conditions,
 )
 from protocols.zookeeper.recipes import Contender, CreateWatch, NaiveCreate
 from protocols.zookeeper.server import QuorumPeer
@@ -35,7 +36,8 @@ ENSEMBLE = ProtocolSpec(
     roles=(Role("contender", "n", lambda parameters: parameters.nodes, _ENSEMBLE_SERVER, ZooKeeperStorage),),
     check=check_ensemble,
     presets=ENSEMBLE_PRESETS,
-    promises=("primary_order",),
+    promises=("primary_order", "step_down"),
+    conditions=ensemble_conditions,
 )
 
 

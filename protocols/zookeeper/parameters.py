@@ -81,7 +81,18 @@ class ZooKeeperParameters(EnsembleParameters):
     )
 
 
+def ensemble_conditions(parameters: EnsembleParameters) -> dict[str, Assumptions | None]:
+    """Return when no leader is promised: a follower that connects too early has no time to try again."""
+    tries_again = parameters.connect_retry < parameters.init_limit * parameters.tick_time
+    return {} if tries_again else {"convergence": None, "stability": None}
+
+
 def conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions | None]:
+    """Return what the promises of the servers take, and those of their clients."""
+    return ensemble_conditions(parameters) | _client_conditions(parameters)
+
+
+def _client_conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions | None]:
     """Return when no two contenders lead at once, and tokens rise: a leader stops when it is Disconnected.
 
     Nobody stands still, and sessions are longer than a server needs to notice that it serves alone. A

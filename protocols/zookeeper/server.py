@@ -94,6 +94,10 @@ class QuorumPeer:
         self.history.report()
         self._look()
 
+    def stays_out_of(self, term: int) -> bool:
+        """Return whether it has promised a newer epoch: then it waits for a later leader, however long."""
+        return term < self.history.accepted_epoch
+
     # Changes of role ----------------------------------------------------------------------------
 
     def look(self, reason: str) -> None:
@@ -530,7 +534,7 @@ class Follower:
     def _promise(self, epoch: int) -> None:
         """Promise to follow that epoch, unless a newer one was promised (Learner.registerWithLeader)."""
         history = self.history
-        if epoch < history.accepted_epoch:
+        if self.peer.stays_out_of(epoch):
             self.peer.look("promised a newer epoch")
             return
         self.epoch = epoch

@@ -39,6 +39,7 @@ PROMISED: tuple[type[Invariant], ...] = (
     leadership.ExclusiveLeadership,
     leadership.TokenOrder,
     leadership.ReadLease,
+    log.SameMembers,
     zookeeper.PrimaryOrder,
     zookeeper.EphemeralLifetime,
 )
@@ -47,6 +48,8 @@ ELSEWHERE = {
     "convergence": "Soon after everything was healed (`converge`), a leader serves.",
     "lasting_split": "Long after everything was healed, no two nodes still think that they lead.",
     "left_behind": "Long after everything was healed, every member has what was committed.",
+    "unfinished_change": "Long after everything was healed, no change of members is still under way.",
+    "step_down": "A leader that is cut off for long stops leading (`converge: cut_off`), where promised.",
     "stability": "Where nothing happens any more, the leader stays the same (`converge: steady`).",
     "linearizability": (
         "Clients' answers fit one order of all commands, in which each takes effect between its question and "

@@ -51,6 +51,16 @@ class MajorityVote(Invariant):
 
     name = "majority_vote"
 
+    def __init__(self, history: History, report: Report) -> None:
+        super().__init__(history, report)
+        self._ever: set[str] = set()  # who was a voter at any time, where members change
+
+    def membership(
+        self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
+    ) -> None:
+        """Remember the voters. One that was removed may still have to lead (Dissertation §4.2.2)."""
+        self._ever.update(voters, outgoing)
+
     def vote_granted(self, node: str, candidate: str, term: int) -> None:
         """Compare with the vote on the server's disk."""
         vote = self.view.durable_vote(node)
@@ -62,6 +72,8 @@ class MajorityVote(Invariant):
         """Count the votes. A server that has gone on to a later term may have given one."""
         if self.view.durable_vote(node) is None:
             return
+        if self._ever and node not in self._ever:
+            self.violated((node, term), (node,), f"{node} leads in term {term}, though it never was a voter")
         for voters in self.history.voters.get(node, (self.view.servers,)):
             votes = {voter: self.view.durable_vote(voter) or (0, None) for voter in voters}
             given = [voter for voter, vote in votes.items() if vote[0] > term or vote == (term, node)]

@@ -282,6 +282,29 @@ class DurableTerm(Invariant):
             self.violated((node, last), (node,), evidence)
 
 
+class SameMembers(Invariant):
+    """Servers whose logs end with the same entry know the same voters (Raft §6, §7).
+
+    Their logs are identical then, and the newest configuration in a log is in force. One that a snapshot or a
+    truncation got wrong takes bad luck to split the cluster. It is judged whenever somebody campaigns.
+    """
+
+    name = "same_members"
+
+    def campaigned(self, node: str, term: int) -> None:
+        """Compare the servers whose last entries are known."""
+        voters = self.history.voters
+        first: dict[tuple[int, int], str] = {}
+        for server, end in self.history.ends.items():
+            other = first.setdefault(end, server)
+            if end[1] > 0 and voters.get(server) != voters.get(other):
+                known = " against ".join(
+                    " + ".join(map(", ".join, voters.get(n, ()))) for n in (other, server)
+                )
+                evidence = f"{other} and {server} have the same log up to index {end[0]}, but voters {known}"
+                self.violated((other, server), (other, server), evidence)
+
+
 class MonotoneCommit(Invariant):
     """The commit index of a process never decreases and never exceeds its own log (Raft §5.3, Figure 2).
 

@@ -80,6 +80,8 @@ class Arrival:
             self.deliver, self.lose = _full(trace, source, target, costs)
         else:
             self.deliver, self.lose = _digested(trace, source, target, costs)
+        if trace.listeners.get("received"):
+            self.deliver = _announced(self.deliver, trace, target, full)
         if took is not None:
             self.deliver = _timed(self.deliver, took, self.kernel, full)
 
@@ -95,6 +97,22 @@ def _timed(deliver: Deliver, took: Callable[[int], None], kernel: Kernel, stampe
         deliver(parcel if stamped else parcel[0])
 
     return timed
+
+
+def _announced(deliver: Deliver, trace: Trace, target: Machine, stamped: bool) -> Deliver:
+    """Return what also tells listeners of each message that reaches a process."""
+
+    def announced(parcel: Any) -> None:
+        if target.process is not None:
+            trace.emit("received", target.name, content(parcel[0] if stamped else parcel))
+        deliver(parcel)
+
+    return announced
+
+
+def content(message: Any) -> Any:
+    """Return what a segment of a connection carries, or the message itself."""
+    return getattr(message, "carried", message)
 
 
 def _unstamped(message: Any) -> Any:
@@ -164,7 +182,7 @@ def _full(
     kernel = trace.kernel
 
     def keep(message: Any, sent_at: int, outcome: str) -> None:
-        shown = getattr(message, "carried", message)
+        shown = content(message)
         name = type(shown).__name__
         trace.detail(Message(kernel._now, sent_at, source, target.name, name, outcome, plain_fields(shown)))
 
@@ -196,12 +214,13 @@ class Lane:
     network as without it.
     """
 
-    __slots__ = ("discard", "draws", "send")
+    __slots__ = ("discard", "draws", "only", "send")
 
     def __init__(
         self, spec: LinkSpec, seed: Seed, name: str, arrival: Arrival, line: Line, first: Block | None = None
     ) -> None:
         self.draws = LatencyDraws(spec, seed, name, first)
+        self.only = spec.only
         self.send: Send
         self.discard: Callable[[], object]
         if spec.plain and not arrival.stamped:

@@ -8,9 +8,9 @@ from typing import Any, Literal
 
 from protocols.api import Refused
 from sim.network.draws import Block
-from sim.network.link import Arrival, Lane, Line, Machine, Send
+from sim.network.link import Arrival, Lane, Line, Machine, Send, content
 from sim.network.spec import LinkSpec
-from sim.records import LinksCut, LinksHealed
+from sim.records import LinksCut, LinksHealed, kind_of
 from sim.rng import Seed
 from sim.tally import Costs
 from sim.trace import Trace
@@ -36,19 +36,24 @@ class Link:
         self.refusals: Lane | None = None
 
     @property
-    def lane(self) -> Lane:
-        """The lane in use when the link is not cut."""
-        return next(reversed(self._lanes.values())) if self._lanes else self._normal
-
-    @property
     def route(self) -> Send:
         """The function that sends a message over this link as things are."""
-        if not self._cuts:
-            return self.lane.send
-        return self._lose if "drop" in self._cuts.values() else self._held.append
+        if self._cuts:
+            return self._lose if "drop" in self._cuts.values() else self._held.append
+        return self._send if self._lanes else self._normal.send
+
+    def _lane_of(self, message: Any) -> Lane:
+        """Return the lane of the newest degradation that is about such messages, or else the usual one."""
+        for lane in reversed(self._lanes.values()):
+            if lane.only is None or lane.only == kind_of(type(content(message))):
+                return lane
+        return self._normal
+
+    def _send(self, message: Any) -> None:
+        self._lane_of(message).send(message)
 
     def _lose(self, message: Any) -> None:
-        self.lane.discard()
+        self._lane_of(message).discard()
         self._arrival.lose(message, "cut")
 
     @property
@@ -68,7 +73,7 @@ class Link:
             return False
         held, self._held = self._held, []
         for message in held:
-            self.lane.send(message)
+            self._send(message)
         return True
 
     def degrade(self, token: object, spec: LinkSpec, stream: str) -> None:

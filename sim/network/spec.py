@@ -31,6 +31,7 @@ class LinkSpec:
     fifo: bool = False  # nothing overtakes
     bytes_per_second: int | None = None  # None: without limit
     extra_latency: Distribution | None = None  # added to `latency`: jitter on a measured base
+    only: str | None = None  # of a degradation: the one class of message that it treats so
 
     @property
     def plain(self) -> bool:

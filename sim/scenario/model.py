@@ -26,10 +26,14 @@ class Converge(Shape):
 
     within_ns: Length = Field(alias="within", description="a leader must serve so soon after heal_at")
     heal_at_ns: Duration = Field(alias="heal_at", description="when every fault ends and every process runs")
+    settle_ns: Duration = Field(
+        0, alias="settle", description="within, without and cut_off begin so long after heal_at (default 0s)"
+    )
     steady_ns: Length | None = Field(
         None, alias="steady", description="then the same leader must lead for so long without a break"
     )
     without: Someone | None = Field(None, description="who is dead from heal_at on, such as minority")
+    cut_off: Someone | None = Field(None, description="who runs but is isolated from then on, such as leader")
 
 
 class Initial(Shape):
@@ -126,9 +130,14 @@ class Scenario(Shape):
         duration = info.context.duration_ns
         if value is None or duration is None:
             return value
-        end = value.heal_at_ns + value.within_ns + (value.steady_ns or 0)
+        end = value.heal_at_ns + value.settle_ns + value.within_ns + (value.steady_ns or 0)
         if end > duration:
-            parts = "heal_at + within" if value.steady_ns is None else "heal_at + within + steady"
+            parts = (
+                "heal_at"
+                + " + settle" * bool(value.settle_ns)
+                + " + within"
+                + " + steady" * bool(value.steady_ns)
+            )
             written = f"found {parts} = {written_duration(end)}"
             raise ValueError(f"{written}, expected it inside the run of {written_duration(duration)}")
         info.context.heal_at_ns = value.heal_at_ns

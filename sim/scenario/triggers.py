@@ -34,14 +34,18 @@ EVENTS: dict[str, str] = {
     "resumed": "resumed",
     "saving": "saving",  # a record was handed to the disk, and is not durable yet
     "saved": "saved",  # a record became durable
+    "received": "received",  # a message of another node reached the process
     **{kind: kind for kind in NOTES},  # what protocols report
 }
 """The events of scenarios, and what `sim.trace` calls them."""
 
+ClassName = Annotated[str, Field(pattern=r"^[a-z][a-z0-9_]*$")]
+"""How a scenario writes a class of record or message: RequestVote is request_vote."""
+
 _WITH_RECORD = ("saving", "saved")
 _MAY_LAST = ("leader_elected", "leader_serves")
 _WITHOUT_TERM = (
-    *("crashed", "restarted", "paused", "resumed", *_WITH_RECORD),
+    *("crashed", "restarted", "paused", "resumed", "received", *_WITH_RECORD),
     *(kind for kind, values in NOTES.items() if "term" not in values),
 )
 _TERM = re.compile(r"(==|!=|<=|>=|<|>)?\s*(0|[1-9][0-9]{0,17})")
@@ -88,10 +92,11 @@ class Trigger(Shape):
     nth: Annotated[int, Field(ge=1, le=10**9)] = Field(
         1, description="every how many of these (1: every one)"
     )
-    record: str | None = Field(
-        None,
-        pattern=r"^[a-z][a-z0-9_]*$",
-        description="with saving and saved: this class of record only, such as hard_state",
+    record: ClassName | None = Field(
+        None, description="with saving and saved: this class of record only, such as hard_state"
+    )
+    message: ClassName | None = Field(
+        None, description="with received: this class of message only, such as request_vote"
     )
     lasting: Length | None = Field(
         None,
@@ -105,6 +110,8 @@ class Trigger(Shape):
             wrong.append((("event",), f"unknown event '{self.event}'{nearest(self.event, EVENTS)}"))
         if self.record is not None and self.event not in _WITH_RECORD:
             wrong.append((("record",), f"only {' and '.join(_WITH_RECORD)} have a record, not {self.event}"))
+        if self.message is not None and self.event != "received":
+            wrong.append((("message",), f"only received has a message, not {self.event}"))
         if self.term is not None and self.event in _WITHOUT_TERM:
             wrong.append((("term",), f"the event {self.event} has no term"))
         if self.lasting is not None and self.event not in _MAY_LAST:
@@ -146,7 +153,8 @@ class Trigger(Shape):
             return False
         if self.term is not None and not self.term.holds(values[self._term_position]):
             return False
-        return self.record is None or kind_of(type(values[0])) == self.record
+        named = self.record or self.message
+        return named is None or kind_of(type(values[0])) == named
 
     @property
     def _term_position(self) -> int:

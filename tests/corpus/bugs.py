@@ -112,7 +112,10 @@ def _leases() -> Iterator[Bug]:
 
 def _patched() -> Iterator[Bug]:
     for number, (target, wrong, broken) in KNOWN.items():
-        about = next((_about(each) for each in wrong.values() if _about(each)), f"It is not so that {broken}")
+        about = next(
+            (_about(each) for each in wrong.values() if callable(each) and _about(each)),
+            f"It is not so that {broken}",
+        )
         protocol = CLASSIC.get(number, "etcd")
         yield Bug(number, protocol, about, patch.multiple(target, **wrong))
 

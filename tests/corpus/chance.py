@@ -14,7 +14,7 @@ from typing import Any
 from leadersim.hunting.search import Quarry
 from leadersim.hunting.settings import Settings
 from leadersim.hunting.worlds import Stage, Worlds
-from sim.rng import Stream
+from sim.rng import Seed, Stream
 
 
 class PlainSettings(Settings):
@@ -41,10 +41,6 @@ class PlainWorlds(Worlds):
         kept = [name for name in counts if name not in self.settings.sizes]
         self.settings = PlainSettings(self.spec, [*keep, *kept])
 
-    def kind(self, dice: Stream, number: int) -> tuple[bool, bool, bool]:
-        """Return that a world is none of the special ones."""
-        return False, False, False
-
     def stage(self, dice: Stream, calm: bool, recovers: bool, first: bool) -> Stage:
         """Return settings without what a rehearsal tells of time; what can be ordered is known."""
         stage = super().stage(dice, calm, recovers, first)
@@ -52,7 +48,7 @@ class PlainWorlds(Worlds):
 
     def world(self, number: int) -> dict[str, Any]:
         """Return the scenario of that number without late messages and partial partitions."""
-        world = super().world(number)
+        world = self.unaimed(Seed(number).stream(f"hunt {self.name}"), number)
         network = world["network"].items()
         world["network"] = {name: value for name, value in network if name not in ("duplicate", "reorder")}
         world["faults"] = [_whole(fault) for fault in world["faults"] if not _is_special(fault)]

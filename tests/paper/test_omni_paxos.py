@@ -44,6 +44,16 @@ def test_the_highest_ballot_of_a_member_that_reaches_a_majority_is_elected() -> 
     assert list(begun().leaders()) == ["n5"]
 
 
+def test_a_promise_for_a_forgotten_ballot_does_not_end_all_elections() -> None:
+    """n1 had prepared a high ballot, and crashed before it saved it. The leader hears of it late."""
+    bench = begun()
+    bench.tell("n1", "n5", Prepare(50))
+    assert not bench.leaders()
+    rounds(bench, times=3)
+
+    assert list(bench.leaders()) == ["n5"]
+
+
 def test_a_dead_leader_is_replaced_in_two_rounds() -> None:
     """One to notice that its ballot is missing, one to elect a raised one; the first was answered."""
     bench = begun()

@@ -8,6 +8,8 @@ from typing import Any
 import pytest
 
 from leadersim import run
+from protocols.raft.membership import Membership
+from protocols.raft.timers import CheckQuorum
 from sim.cluster import Cluster
 from sim.invariants import Report
 from sim.records import Crashed, FaultEnded, FaultStarted, Led, Resumed, RunEnded, Started, Violated
@@ -176,6 +178,83 @@ def test_leader_that_stops_without_a_reason_is_a_violation(crash_ms: int, violat
     at(cluster, 9900)
 
     assert [record.property for record in of(cluster, Violated)] == violated
+
+
+def violations(faults: list[dict[str, Any]], protocol: dict[str, Any], **ending: str) -> list[str]:
+    """Return what is broken in a cluster that is healed after 3 s."""
+    clients = {"workload": {"name": "database-primary", "rate": "20/s"}} if protocol["name"] == "raft" else {}
+    converge = {"heal_at": "3s", "within": "4s", **ending}
+    cluster = at(world(faults, protocol=protocol, converge=converge, **clients), 9900)
+    return [record.property for record in of(cluster, Violated)]
+
+
+def test_a_leader_that_is_cut_off_must_step_down_where_promised(monkeypatch: pytest.MonkeyPatch) -> None:
+    """That is what CheckQuorum is for. Without it the old leader may go on beside the new one."""
+    checking = {"name": "raft", "check_quorum": True}
+    assert violations([], {"name": "raft"}, cut_off="leader") == []
+    assert violations([], checking, cut_off="leader") == []
+
+    monkeypatch.setattr(CheckQuorum, "became_leader", lambda self: None)
+    assert violations([], checking, cut_off="leader") == ["step_down"]
+
+
+JOINT = {"name": "raft", "membership": "joint", "voter_stickiness": True, "voters": 2}
+
+
+def test_a_change_of_members_must_end(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A leader that does nothing when the joint configuration is committed needs both sets for ever."""
+    change = [{"at": "2s", "members": {"voters": "n3"}}]
+    assert violations(change, JOINT) == []
+
+    monkeypatch.setattr(Membership, "committed", lambda self: None)
+    assert violations(change, JOINT) == ["unfinished_change"]
+
+
+def test_no_leader_is_asked_for_without_a_majority_of_the_voters() -> None:
+    """Four of five servers live, but only one of the two that vote."""
+    assert violations([], JOINT, without="n1") == []
+
+
+def test_leaders_that_take_turns_have_converged() -> None:
+    """Each holds the lock for a millisecond, so that none does when the time is over."""
+    assert violations([], {"name": "lock-server", "hold_for": "1ms"}) == []
+
+
+def test_a_ring_promises_no_leader_where_elections_overtake_each_other() -> None:
+    """To skip two dead members takes 100 ms, and the next election begins after 60."""
+    ring = {"name": "ring", "heartbeat_interval": "20ms", "failure_timeout": "60ms"}
+
+    assert violations([], ring, without="minority with the leader") == []
+
+
+@pytest.mark.parametrize(("promised", "violated"), [(9, []), (1, ["left_behind"])])
+def test_a_zookeeper_that_promised_a_newer_epoch_may_stay_behind(promised: int, violated: list[str]) -> None:
+    """It could not follow the leader of epoch 1 even if it heard of it."""
+
+    def keep_out(cluster: Cluster) -> None:
+        server: Any = cluster.nodes["n1"].process
+        server.history.accept(promised)
+        cluster.network.cut("out", [("n2", "n1"), ("n3", "n1")], "drop")
+
+    clients = {"name": "database-primary", "rate": "50/s"}
+
+    assert converged("8s", keep_out, protocol={"name": "zookeeper-ensemble"}, workload=clients) == violated
+
+
+def test_zookeeper_promises_no_leader_where_followers_connect_only_once() -> None:
+    """A leader listens after 50 ms. Followers come at once, and give up before they would try again."""
+    slow = {"tick_time": "50ms", "connect_retry": "1s", "cold_step": ["50ms", "50ms"]}
+
+    assert violations([], {"name": "zookeeper-ensemble", **slow}) == []
+
+
+def test_a_cluster_settles_before_its_leader_dies() -> None:
+    """At the heal there is none, as all are down."""
+    converge = {"heal_at": "3s", "settle": "2s", "within": "3s", "without": "leader"}
+    cluster = at(world([{"at": "1s", "crash": "all"}], converge=converge), 9900)
+
+    assert [record.at_ns for record in of(cluster, Crashed)] == [SECOND] * 3 + [5 * SECOND]
+    assert of(cluster, Violated) == []
 
 
 def test_run_stops_when_something_happens() -> None:

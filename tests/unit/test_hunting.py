@@ -13,7 +13,7 @@ import pytest
 
 import leadersim
 from leadersim.cli import status
-from leadersim.hunting.dice import ns
+from leadersim.hunting import search
 from leadersim.hunting.rehearsal import rehearse
 from leadersim.hunting.settings import times_of
 from leadersim.hunting.small import places, put, smallest, without
@@ -26,6 +26,8 @@ from protocols.raft import make_spec
 from protocols.raft.server import Raft
 from sim.errors import UserError
 from sim.scenario import from_dict
+from sim.scenario.units import duration
+from tests.corpus.alarms import FIRST, hunt_on
 from tests.corpus.bugs import corpus
 from tests.corpus.chance import ByChance
 
@@ -142,14 +144,49 @@ def test_a_cluster_that_must_recover_has_a_network_and_disks_to_do_so() -> None:
     worlds = Worlds("raft")
     recovering = [world for world in map(worlds.world, range(200)) if "converge" in world]
     assert {world["network"].get("loss", "0%") for world in recovering} == {"0%", "1%"}
-    slow = [world for world in recovering if world["disk"]]
+    slow = [world for world in recovering if world["disk"] and "workload" in world]
     assert len(slow) > 10
     for world in slow:
         fsync = world["disk"]["fsync"]
-        fsync_ns = ns(fsync if isinstance(fsync, str) else fsync["lognormal"]["median"])
+        fsync_ns = duration(fsync if isinstance(fsync, str) else fsync["lognormal"]["median"])
         parameters = from_dict(world).protocol.parameters
         assert fsync_ns <= 0.1 * min(times_of(worlds.spec, parameters)) + 1000
         assert 60e9 / int(world["workload"]["rate"].removesuffix("/min")) > 4.5 * fsync_ns
+
+
+def test_faults_are_aimed_at_what_the_settings_of_their_world_bring() -> None:
+    """Nobody asks for pre-votes where that switch is off."""
+    worlds = map(Worlds("raft").world, range(200))
+    switched = [w["protocol"].get("pre_vote") for w in worlds if "'message': 'pre_vote" in str(w["faults"])]
+
+    assert set(switched) == {True}
+
+
+def test_a_world_is_the_same_without_those_before_it() -> None:
+    """Though five share a census: a worker may begin in the middle of them."""
+    in_order = list(map(Worlds("raft").world, range(5, 14)))
+
+    assert Worlds("raft").world(13) == in_order[-1]
+
+
+def test_a_hunt_that_runs_out_of_time_leaves_no_gap(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Else `--from` would pass over worlds: a later block may get further than one that was cut short."""
+    parts = [(None, search.Tally(worlds=count)) for count in (search.BLOCK, 3, 9)]
+    monkeypatch.setattr(search, "_side_by_side", lambda work, jobs: iter(parts))
+
+    assert leadersim.hunt("raft", seconds=1, jobs=2).tally.worlds == search.BLOCK + 3
+
+
+def test_minutes_without_an_alarm_add_up_and_stop_at_one(tmp_path: Path) -> None:
+    """The protocol that is not finished fails in every world."""
+    table = tmp_path / "alarms.md"
+    table.write_text("| bully | 2.0 | 70 | 0 |\n| lock-not-finished | 0.0 | 7 | 0 |\n")
+
+    assert hunt_on(table, "bully", 0.5, 1) == ""
+    assert hunt_on(table, "lock-not-finished", 5, 1).endswith(f"--from {FIRST + 7}")
+    clean, stopped = (int(row.split("|")[3]) for row in table.read_text().splitlines())
+    assert clean > 70
+    assert stopped == 7
 
 
 def test_settings_that_are_kept_do_not_change() -> None:

@@ -58,6 +58,17 @@ BROKEN: dict[str, tuple[type[Invariant], list[Event], tuple[str, ...], str]] = {
         ("n1",),
         "n1 leads in term 3 with 1 of 3 votes on disk",
     ),
+    "a learner is elected": (
+        MajorityVote,
+        [
+            ("membership", "n1", ("n2",), (), ("n1",)),
+            ("vote", "n1", 3, "n1"),
+            ("vote", "n2", 3, "n1"),
+            ("led", "n1", 3),
+        ],
+        ("n1",),
+        "n1 leads in term 3, though it never was a voter",
+    ),
     "half of the votes are no majority": (
         MajorityVote,
         [("membership", "n1", ("n1", "n2"), (), ()), ("vote", "n1", 3, "n1"), ("led", "n1", 3)],

@@ -14,6 +14,7 @@ from sim.invariants.log import (
     LeaderCompleteness,
     LogMatching,
     MonotoneCommit,
+    SameMembers,
     StateMachineSafety,
 )
 from tests.unit.invariant_replay import Event, Replay, replay
@@ -37,6 +38,18 @@ INHERITED: list[Event] = [
 ]
 
 BROKEN: dict[str, Broken] = {
+    "two servers read other voters from one log; a third one has a longer log": (
+        SameMembers,
+        [
+            ("appended", "n1", 0, 0, (A1,)),
+            ("appended", "n2", 0, 0, (A1,)),
+            ("appended", "n3", 0, 0, (A1, B1)),
+            *(("membership", node, (node,), (), ()) for node in ("n1", "n2", "n3")),
+            ("campaigned", "n1", 2),
+        ],
+        ("n1", "n2"),
+        "n1 and n2 have the same log up to index 1, but voters n1 against n2",
+    ),
     # Leader Append-Only: a leader never overwrites or deletes entries in its log (Raft §5.3).
     "a leader truncates": (
         LeaderAppendOnly,

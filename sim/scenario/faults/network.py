@@ -13,6 +13,7 @@ from sim.scenario.faults.fault import NETWORK, Fault, Mode, Needed, Ongoing
 from sim.scenario.network import LinkChanges
 from sim.scenario.selectors import Nodes, Targets
 from sim.scenario.shapes import Length, Shape, mistakes
+from sim.scenario.triggers import ClassName
 
 if TYPE_CHECKING:
     from sim.kernel import Steps
@@ -208,6 +209,7 @@ class _Degrading(LinkChanges):
         "all", alias="from", validate_default=True, description="links from these (default all)"
     )
     to: Targets = Field("all", validate_default=True, description="links to these (default all)")
+    message: ClassName | None = Field(None, description="this class of message only, such as request_vote")
 
 
 class Degrade(Fault):
@@ -226,10 +228,15 @@ class Degrade(Fault):
 
     def begin(self, on: Ongoing) -> None:
         """Let the links behave differently."""
-        network, changes = on.world.network, self.degrade.changes()
+        network, changes = on.world.network, {**self.degrade.changes(), "only": self.degrade.message}
         specs = {pair: replace(network.spec(*pair), **changes) for pair in between(*on.groups)}
         network.degrade(on, specs, f"fault {on.index} at {on.env.now}")
         on.at_end(lambda: network.restore(on))
+
+    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
+        """Return its links; degradations of different classes of message do not contradict each other."""
+        only = f" of {self.degrade.message}" if self.degrade.message else ""
+        return frozenset((what + only, link) for what, link in super().touches(groups))
 
     @property
     def duplicates(self) -> bool:
