@@ -182,7 +182,9 @@ def test_leader_that_stops_without_a_reason_is_a_violation(crash_ms: int, violat
 
 def violations(faults: list[dict[str, Any]], protocol: dict[str, Any], **ending: str) -> list[str]:
     """Return what is broken in a cluster that is healed after 3 s."""
-    clients = {"workload": {"name": "database-primary", "rate": "20/s"}} if protocol["name"] == "raft" else {}
+    clients: dict[str, Any] = {}
+    if protocol["name"] == "raft":
+        clients["workload"] = {"name": "database-primary", "rate": "20/s"}
     converge = {"heal_at": "3s", "within": "4s", **ending}
     cluster = at(world(faults, protocol=protocol, converge=converge, **clients), 9900)
     return [record.property for record in of(cluster, Violated)]
