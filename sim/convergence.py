@@ -46,7 +46,7 @@ class Convergence:
                 node.start()
         if not self._can_recover():
             return
-        world.trace.listen("served", self._serves)
+        world.trace.listen("led", self._led)
         world.trace.listen("committed", self._committed)
         world.trace.listen("answered_client", lambda node, term, newest: self._serves(node, term))
         world.trace.listen(
@@ -96,6 +96,11 @@ class Convergence:
         self._serves(node, term)
         if index > self._due and self._world.now <= self._begin_ns + self._long_ns:
             self._due, self._by, self._term = index, node, term
+
+    def _led(self, node: str, term: int) -> None:
+        """To lead is to serve where there is neither a log nor a store, also under a term led before."""
+        if self._world.log(node) is None and not self._world.group.resources:
+            self._serves(node, term)
 
     def _serves(self, node: str, term: int, accepted: bool = True) -> None:
         world = self._world

@@ -222,6 +222,19 @@ def test_leaders_that_take_turns_have_converged() -> None:
     assert violations([], {"name": "lock-server", "hold_for": "1ms"}) == []
 
 
+def test_a_leader_that_comes_back_in_its_term_has_converged() -> None:
+    """As a client of ZooKeeper does that connects again, though it is gone when the time is over."""
+
+    def flicker(cluster: Cluster) -> None:
+        leader = cluster.nodes[cluster.leader() or ""]
+        term = leader.belief or 0
+        leader.disbelieve("disconnected")
+        leader.believe(term)
+        leader.disbelieve("disconnected")
+
+    assert converged("8s", flicker, protocol={"name": "zookeeper"}) == []
+
+
 def test_a_ring_promises_no_leader_where_elections_overtake_each_other() -> None:
     """To skip two dead members takes 100 ms, and the next election begins after 60."""
     ring = {"name": "ring", "heartbeat_interval": "20ms", "failure_timeout": "60ms"}
