@@ -8,9 +8,16 @@ from typing import Any
 
 from protocols.api import Assumptions, Setting, parameter
 from protocols.lease.client import one_of, rate_is_a_share, seconds, shortened
-from protocols.raft.parameters import ETCD_3_4, ETCD_3_5, RaftParameters, extended, heartbeat, timeouts
+from protocols.raft.parameters import (
+    ETCD_3_4,
+    ETCD_3_5,
+    RaftParameters,
+    extended,
+    heartbeat,
+    service_conditions,
+    timeouts,
+)
 from protocols.raft.parameters import check as check_raft
-from protocols.raft.parameters import conditions as conditions_of_raft
 
 MS = 1_000_000
 SECOND = 1000 * MS
@@ -116,8 +123,7 @@ def conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
     bounds = Assumptions(
         clock_rate_ppm=round(parameters.rate_bound * 1_000_000), pause_ns=parameters.pause_bound
     )
-    serving = {"convergence": None} if "convergence" in conditions_of_raft(parameters) else {}
-    return {"exclusive_leadership": bounds if kept else None, **serving}
+    return {"exclusive_leadership": bounds if kept else None, **service_conditions(parameters)}
 
 
 def check(parameters: EtcdParameters) -> Iterator[str]:

@@ -29,7 +29,7 @@ from protocols.lease.lock_server import (
     check_lease,
 )
 from protocols.raft import server_role
-from protocols.raft.parameters import RaftParameters
+from protocols.raft.parameters import RaftParameters, service_conditions
 from protocols.raft.parameters import check as check_raft
 from protocols.raft.service import Member, NoService, Proposal
 
@@ -191,4 +191,5 @@ SPEC = ProtocolSpec(
     term_name="token",
     assume=assume_bounds,
     exclusive_leadership=True,
+    conditions=service_conditions,
 )

@@ -263,6 +263,13 @@ def test_zookeeper_promises_no_leader_where_followers_connect_only_once() -> Non
     assert violations([], {"name": "zookeeper-ensemble", **slow}) == []
 
 
+def test_a_lock_promises_no_holder_where_its_servers_promise_no_leader() -> None:
+    """Connections are idle at once, and lose the requests for votes."""
+    idle = {"name": "replicated-lock", "idle_timeout": "1us"}
+
+    assert violations([{"at": "1s", "crash": "servers"}], idle) == []
+
+
 def test_a_cluster_settles_before_its_leader_dies() -> None:
     """At the heal there is none, as all are down."""
     converge = {"heal_at": "3s", "settle": "2s", "within": "3s", "without": "leader"}
