@@ -36,7 +36,8 @@ class Convergence:
             for node in world.nodes.values():
                 node.start()
             yield world.kernel.timeout(converge.settle_ns)
-        dead, cut_off = self._resolve(converge.without), self._resolve(converge.cut_off)
+        dead = self._resolve(converge.without)
+        cut_off = self._resolve(converge.cut_off, dead)
         self._away = dead + cut_off
         world.network.cut(self, around(cut_off, tuple(world.nodes), "both"), "drop")
         for name, node in world.nodes.items():
@@ -73,12 +74,12 @@ class Convergence:
         sets = [voters for known in self._voters.values() for voters in known] or [world.servers]
         return not set(world.contenders) <= away and all(2 * len({*each} - away) > len(each) for each in sets)
 
-    def _resolve(self, who: Selector | None) -> Nodes:
-        """Return who is not to be healed."""
+    def _resolve(self, who: Selector | None, named: Nodes = ()) -> Nodes:
+        """Return who is not to be healed; "another follower" is none of `named`."""
         if who is None:
             return ()
         stream = self._world.seed.stream("converge without")
-        return resolve(who, Moment(self._world, stream))
+        return resolve(who, Moment(self._world, stream, named=named))
 
     # What happens meanwhile ---------------------------------------------------------------------
 

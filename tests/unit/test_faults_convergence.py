@@ -270,6 +270,14 @@ def test_a_lock_promises_no_holder_where_its_servers_promise_no_leader() -> None
     assert violations([{"at": "1s", "crash": "servers"}], idle) == []
 
 
+def test_one_follower_stays_dead_and_another_is_cut_off() -> None:
+    converge = {"heal_at": "3s", "within": "3s", "without": "a follower", "cut_off": "another follower"}
+    cluster = at(world(converge=converge), 3001)
+    leader = cluster.leader() or ""
+
+    assert [node.up for name, node in cluster.nodes.items() if cluster.network.is_cut(leader, name)] == [True]
+
+
 def test_a_cluster_settles_before_its_leader_dies() -> None:
     """At the heal there is none, as all are down."""
     converge = {"heal_at": "3s", "settle": "2s", "within": "3s", "without": "leader"}
