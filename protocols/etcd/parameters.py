@@ -12,6 +12,7 @@ from protocols.raft.parameters import (
     ETCD_3_4,
     ETCD_3_5,
     RaftParameters,
+    check_request_timeout,
     extended,
     heartbeat,
     service_conditions,
@@ -136,8 +137,7 @@ def check(parameters: EtcdParameters) -> Iterator[str]:
         yield f"ttl is a whole number of seconds in etcd, not {seconds(parameters.ttl)}"
     if not parameters.obey_done:
         yield "obey_done: a leader that ignores the end of its session leads beside the next one"
-    if parameters.request_timeout <= parameters.batch_delay:
-        yield "request_timeout must be longer than batch_delay, or every write comes too late"
+    yield from check_request_timeout(parameters, parameters.request_timeout)
     # etcd refuses less than five (`server/embed/config.go`, Validate).
     if 5 * heartbeat(parameters) > parameters.election:
         yield (

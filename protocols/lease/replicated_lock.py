@@ -29,7 +29,7 @@ from protocols.lease.lock_server import (
     check_lease,
 )
 from protocols.raft import server_role
-from protocols.raft.parameters import RaftParameters, service_conditions
+from protocols.raft.parameters import RaftParameters, check_request_timeout, service_conditions
 from protocols.raft.parameters import check as check_raft
 from protocols.raft.service import Member, NoService, Proposal
 
@@ -46,6 +46,8 @@ def check(parameters: ReplicatedLockParameters) -> Iterator[str]:
     """Yield one sentence for each rule that the settings break."""
     yield from check_lease(parameters)
     yield from check_raft(replace(parameters, nodes=parameters.servers))
+    if not parameters.unsafe:
+        yield from check_request_timeout(parameters, parameters.request_timeout)
 
 
 # The state machine --------------------------------------------------------------------------------

@@ -28,6 +28,7 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("lock-server", {"server_clock": "wall"}, "a wall clock may be set"),
     ("lock-server", {"restart_wait": False}, "must wait for the longest"),
     ("lock-server", {"durable": "nothing"}, "gives the same out again"),
+    ("replicated-lock", {"request_timeout": 1000, "batch_delay": 1000}, "longer than batch_delay"),
     ("replicated-lock", {"renew_fraction": 1.0}, "before its first renewal"),
     ("database-row", {"renew_interval": 30 * SECOND}, "before its first renewal"),
     ("database-row", {"time": "client"}, "let the database read its own"),
