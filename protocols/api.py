@@ -354,6 +354,7 @@ NOTES: dict[str, tuple[str, ...]] = {
     "session_closed": ("session",),  # the transaction that closes it was applied here
     "znode_created": ("path", "session"),  # an ephemeral node of that session
     "znode_removed": ("path", "session", "deleted"),  # by that session; deleted: by its wish, not its end
+    "session_renewed": ("session", "length"),  # the leader lets it last so many nanoseconds from now
     "session_expired": ("session",),  # the leader finds that its time is over, and will close it
 }
 

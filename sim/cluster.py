@@ -234,6 +234,10 @@ class Cluster:
         image: Any = self.nodes[node].disk.image
         return (image.current_term, image.voted_for) if hasattr(image, "voted_for") else None
 
+    def clock(self, node: str) -> int:
+        """Return what a node's monotonic clock shows."""
+        return self.nodes[node].clock.now()
+
     def reads_alone(self, node: str) -> bool:
         """Return whether a live process answers reads now without asking anybody."""
         process: Any = self.nodes[node].process

@@ -35,6 +35,10 @@ INSTANT_MAX = 1_000_000
 class TimeStandsStill(RuntimeError):
     """Something happens again and again, and takes no time."""
 
+    def __str__(self) -> str:
+        """Return at which instant; that is its argument, in nanoseconds."""
+        return f"time stands still at {self.args[0] / 1e9:.9g} s"
+
 
 # SimPy's URGENT events precede all others of their instant: their keys are this much lower.
 _PRIORITY_STEP = 1 << 62
@@ -113,6 +117,15 @@ class Kernel(Environment):
         with suppress(StopSimulation):
             self._do(events)
 
+    def end_instant(self) -> None:
+        """Do what is left to do at this instant; raise TimeStandsStill if that has no end."""
+        with suppress(StopSimulation):
+            for _ in range(INSTANT_MAX):
+                if not self.queue or self.queue[0][0] > self._now:
+                    return
+                self.step()
+            raise TimeStandsStill(self._now)
+
     def _do(self, events: int) -> None:
         """Do so many things, or all that is queued; raise TimeStandsStill if time does not go on."""
         queue, pop = self.queue, heappop
@@ -125,7 +138,7 @@ class Kernel(Environment):
                     return
                 function(argument)
             if self._now == before and left > INSTANT_MAX:
-                raise TimeStandsStill(f"time stands still at {before / 1e9:.9g} s")
+                raise TimeStandsStill(before)
 
     def stop(self) -> None:
         """End `run` before the next event; what is queued stays queued."""

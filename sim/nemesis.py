@@ -28,7 +28,7 @@ class Nemesis:
         self._held: Held = {}
         self._lengths: dict[int, Lengths] = {}  # of faults that draw them, by their index
         for index, fault in enumerate(scenario.faults):
-            self._schedule(index, fault, world.seed.stream(f"fault {index}"))
+            self._schedule(index, fault, world.seed.stream(f"fault {fault.stream_at(index)}"))
         if scenario.stop_when is not None:
             stream = world.seed.stream("stop when")
             scenario.stop_when.watch(world, stream, lambda node: world.stop("stop_when"))
@@ -62,7 +62,7 @@ class Nemesis:
             for time_ns in range(first, until, fault.every):
                 yield time_ns + _jitter(fault, stream)
         elif (rate := fault.often(self._world.group)) is not None:
-            key = self._world.seed.key(f"fault {index} gaps")
+            key = self._world.seed.key(f"fault {fault.stream_at(index)} gaps")
             gaps = Lengths(Sampler(Exponential(rate.period_ns), key))
             time_ns = first + gaps.draw()
             while time_ns < until:
@@ -90,16 +90,17 @@ class Nemesis:
         if fault.at_once and fault.name not in AT_ONCE:
             self._record_end(on)
         if fault.lasts and fault.length_ns is not None:
-            yield self._env.timeout(self._length_ns(index, fault.length_ns))
+            yield self._env.timeout(self._length_ns(on, fault.length_ns))
             self._end(on)
 
-    def _length_ns(self, index: int, length: int | Distribution) -> int:
+    def _length_ns(self, on: Ongoing, length: int | Distribution) -> int:
         """Return how long a fault lasts this time."""
         if isinstance(length, int):
             return length
-        if index not in self._lengths:
-            self._lengths[index] = Lengths(Sampler(length, self._world.seed.key(f"fault {index} lengths")))
-        return max(1, self._lengths[index].draw())
+        if on.index not in self._lengths:
+            key = self._world.seed.key(f"fault {on.stream_number} lengths")
+            self._lengths[on.index] = Lengths(Sampler(length, key))
+        return max(1, self._lengths[on.index].draw())
 
     def _follow(self, on: Ongoing, steps: Steps) -> Steps:
         """Go through the steps of a fault that is a process; it is over after the last one."""

@@ -98,6 +98,10 @@ def _left_of(cluster: Cluster) -> Run:
     )
 
 
+OVERTIME = 3
+"""A healed cluster without a leader gets so many times its steps more."""
+
+
 @dataclass(eq=False, slots=True)
 class Attempt:
     """A run that ended when the first promise was broken, or after so many steps."""
@@ -111,7 +115,7 @@ class Attempt:
 
 
 def attempt(scenario: Scenario, seed: int, steps: int, listen: Iterable[str] = ()) -> Attempt:
-    """Run a scenario until a promise is broken, for at most so many steps of the engine.
+    """Run a scenario until a promise is broken, for at most so many steps of the engine and `OVERTIME`.
 
     It keeps what clients did. `heard` counts the events whose kinds are in `listen`.
     """
@@ -140,7 +144,7 @@ def _attempt(layout: Layout, seed: int, steps: int, listen: Iterable[str]) -> At
         hear(kind)
     try:
         cluster.begin()
-        cluster.kernel.run_at_most(steps)
+        _run_at_most(cluster, steps)
         cluster.finish()
     except UserError:
         raise
@@ -148,6 +152,16 @@ def _attempt(layout: Layout, seed: int, steps: int, listen: Iterable[str]) -> At
         error = f"{type(raised).__name__}: {raised}"
         cluster.trace.milestone(RunEnded(cluster.now, "exception"))
     return Attempt(_left_of(cluster), error, cluster.bounds.lapsed, heard)
+
+
+def _run_at_most(cluster: Cluster, steps: int) -> None:
+    """Run for so many steps, and on where a busy loop may have used them up: it must not hide itself."""
+    kernel, converge = cluster.kernel, cluster.scenario.converge
+    kernel.run_at_most(steps)
+    if not cluster.ended and converge and cluster.now >= converge.heal_at_ns and cluster.leader() is None:
+        kernel.run_at_most(OVERTIME * steps)
+    if not cluster.ended:
+        kernel.end_instant()
 
 
 @quiet_collector()

@@ -50,7 +50,7 @@ def phrase(fault: Mapping[str, Any]) -> str:
 
     kind = next(key for key in fault if key in FAULTS or key == NAME)
     length = fault.get("for", fault.get("restart_after"))
-    lasted = f"for {length}, " if length else ""
+    lasted = f"for {_length(length)}, " if length else ""
     who = _short(fault[kind])
     who = f"the {who}" if who in ("leader", "service leader", "followers", "servers") else who
     named = f"{_NOUNS[kind]} of {who}" if kind in _NOUNS else who if kind == NAME else f"{kind} {who}"
@@ -64,15 +64,30 @@ def when(fault: Mapping[str, Any]) -> str:
     if "every" in fault:
         return f"every {fault['every']}"
     often = fault.get("rate", fault.get("seen"))
-    return f"at {_short(fault['when'])}" if often is None else str(often)
+    return _event(fault["when"]) if often is None else str(often)
+
+
+def _event(trigger: Mapping[str, Any]) -> str:
+    """Return an event in words: `on receiving renew reply`, `on leader elected, 1 in 3`."""
+    event = {"received": "receiving"}.get(trigger["event"], trigger["event"])
+    what = f"{event} {trigger.get('message', trigger.get('record', ''))}".strip()
+    only = [f"{key} {_short(trigger[key])}" for key in ("node", "term", "lasting") if key in trigger]
+    if trigger.get("nth", 1) > 1:
+        only.append(f"1 in {trigger['nth']}")
+    return ", ".join((f"on {_short(what)}", *only))
+
+
+def _length(length: Any) -> str:
+    """Return a length of time, also one that is drawn."""
+    ends = length.get("uniform") if isinstance(length, Mapping) else None
+    return " to ".join(ends) if ends else _short(length)
 
 
 def _short(value: Any) -> str:
     """Return a target, or what is done to it, in as few words as possible."""
     if isinstance(value, Mapping):
         return ", ".join(
-            _short(part) if key in ("event", "of", "record") else f"{key} {_short(part)}"
-            for key, part in value.items()
+            _short(part) if key == "of" else f"{key} {_short(part)}" for key, part in value.items()
         )
     if isinstance(value, list | tuple):
         return " | ".join(map(_short, value))

@@ -25,8 +25,8 @@ from sim.files import write_text
 from sim.invariants import PROPERTIES
 from sim.scenario.shapes import nearest
 
-SHRINK_S = 25.0
-"""Work to make a find small in, as `sim.load.work_s` counts it."""
+SHRINK_S = 12.0
+"""Work to make a find small in, as `sim.load.work_s` counts it. With many clients CPU time is twice that."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,7 @@ from typing import Any
 
 from analysis.metrics import Metrics
 from leadersim.checked import simulate
-from leadersim.hunting.small import put, smallest
+from leadersim.hunting.small import put, smallest, spared
 from leadersim.hunting.symptom import Symptom
 from leadersim.remedies import Remedy, remedies
 from sim.errors import UserError
@@ -125,22 +125,15 @@ def _faults(trials: _Trials, world: World) -> Iterator[Part]:
     wrong, spare = len(trials.failing), []
     faults = range(len(world.get("faults", ())))
     for index in faults:
-        part = _part((index,), trials.left(_spared(world, index)), wrong)
+        part = _part((index,), trials.left(spared(world, index)), wrong)
         spare += [] if part.necessary else [index]
         yield part
     if len(spare) < len(faults):
         return
     for one, other in list(combinations(spare, 2))[:PAIRS_MAX]:
-        part = _part((one, other), trials.left(_spared(world, one, other)), wrong)
+        part = _part((one, other), trials.left(spared(world, one, other)), wrong)
         if part.necessary:
             yield part
-
-
-def _spared(world: World, *faults: int) -> World:
-    """Return the world without these faults; the others keep their numbers, and so what they draw."""
-    nothing = {"at": "0s", "heal": True}
-    kept = [nothing if index in faults else fault for index, fault in enumerate(world["faults"])]
-    return {**world, "faults": kept}
 
 
 def _part(faults: tuple[int, ...], left: int, wrong: int) -> Part:

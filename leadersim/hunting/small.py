@@ -1,117 +1,183 @@
-"""Makes a failing world small: the first simpler one that fails in the same way, again and again."""
+"""Makes a failing world small: any simpler one that fails in the same way, again and again."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from itertools import combinations, islice
 from typing import Any
 
 from protocols.registry import get as protocol_named
 from sim.errors import UserError
 from sim.load import work_s
+from sim.scenario import from_dict
 from sim.scenario.units import duration, written_duration
 
 World = dict[str, Any]
 Path = tuple[str | int, ...]
 Fails = Callable[[World], int | None]
 """Returns when a world fails in the way at hand, in nanoseconds; None if it does not."""
+Step = Callable[[World], Iterator[World]]
+"""Yields worlds that are simpler in one respect."""
 
 SIZES = ("nodes", "servers")
-FEWEST_SEEDS, MOST_SEEDS = 3, 15
-"""A simpler world draws other numbers, so that it may fail under another seed. So many are tried."""
-PATIENCE_S = 0.2
-"""Work to spend on the other seeds of one world."""
+SEEDS = (0, 3, 15)
+"""A simpler world draws other numbers, and may fail under another seed. So many are tried, by round."""
+MORE_SEEDS = (60, 240)
+"""Further rounds, as long as a reader would have to follow more than these."""
+FEW_FAULTS, FEW_NODES = 2, 3
 BLOCKS = ("clocks", "disk", "nodes", "tie_break", "workload", "converge", "stop_when", "reach", "initial")
 ENDINGS = ("without", "cut_off", "settle")
-PLAIN: Mapping[str, Any] = {"times": 1, "nth": 1, "delay": "0s", "clients": 1, "keys": 1}
+PLAIN: Mapping[str, Any] = {"clients": 1, "keys": 1}
 DRAWN = ("latency", "for", "restart_after")
-NEEDLESS = ("direction", "mode", "host", "silent_after", "jitter", "until", "about", "to", "fifo")
+NEEDLESS = (
+    *("times", "nth", "delay", "jitter", "until", "stream", "about"),
+    *("direction", "mode", "host", "silent_after", "to", "fifo"),
+)
 
 
 def smallest(world: World, fails: Fails, budget_s: float) -> World:
-    """Return the smallest world that was found to fail, within so much work (`sim.load.work_s`)."""
-    end = work_s() + budget_s
-    tried: set[str] = set()
-    while work_s() < end:
-        begun = work_s()
-        at_ns = fails(world)
-        if at_ns is None:
-            return world
-        pace_s = max(work_s() - begun, 1e-4)
-        seeds = range(1, 1 + min(MOST_SEEDS, max(FEWEST_SEEDS, int(PATIENCE_S / pace_s))))
-        simpler = _first(_simpler(world, at_ns), fails, tried, seeds, end)
-        if simpler is None:
-            return world
-        world = simpler
-    return world
+    """Return the smallest world that was found to fail, within so much work (`sim.load.work_s`).
+
+    Nodes and faults go first, while the world is long and rough enough to fail under other seeds.
+    """
+    begun = work_s()
+    at_ns = fails(world)
+    if at_ns is None:
+        return world
+    best = _Best(world, at_ns, fails)
+    best.simplify((_three_nodes,), max(SEEDS), begun + budget_s * 0.2)
+    for seeds in (*SEEDS, *MORE_SEEDS):
+        steps: list[Step] = [_three_nodes]
+        if len(best.world.get("faults", ())) > FEW_FAULTS:
+            steps.append(_fewer_faults)
+        best.simplify(steps, seeds, begun + budget_s * 0.6)
+    steps = [
+        _fewer_faults,
+        _fewer_nodes,
+        best.shorter,
+        _fewer_blocks,
+        _usual_settings,
+        _single_times,
+        _plainer,
+    ]
+    for seeds in SEEDS:
+        best.simplify(steps, seeds, begun + budget_s)
+    return best.world
 
 
-def _first(
-    worlds: Iterable[World], fails: Fails, tried: set[str], seeds: Iterable[int], end: float
-) -> World | None:
-    for world in worlds:
-        shape = repr({**world, "seed": 0})
-        if shape in tried:
-            continue
-        tried.add(shape)
-        for seed in dict.fromkeys((world["seed"], *seeds)):
-            if work_s() > end:
-                return None
+@dataclass(slots=True)
+class _Best:
+    """The simplest world so far that fails, and when it does."""
+
+    world: World
+    at_ns: int
+    fails: Fails
+    tried: set[str] = field(default_factory=set)
+
+    def simplify(self, steps: Sequence[Step], seeds: int, end_s: float) -> None:
+        """Take these steps in turns, until none helps. Each goes on where it has just helped."""
+        before = None
+        while self.world is not before:
+            before = self.world
+            for step in steps:
+                passed = 0
+                while work_s() < end_s and (simpler := next(islice(step(self.world), passed, None), None)):
+                    passed += not self._take(simpler, seeds, end_s)
+
+    def _take(self, simpler: World, seeds: int, end_s: float) -> bool:
+        """Go on with a world if it fails, under its own seed or one of so many others."""
+        for seed in (simpler["seed"], *range(1, 1 + seeds)):
+            world = {**simpler, "seed": seed}
+            if work_s() > end_s or repr(world) in self.tried:
+                continue
+            self.tried.add(repr(world))
             try:
-                if fails({**world, "seed": seed}) is not None:
-                    return {**world, "seed": seed}
+                at_ns = self.fails(world)
             except UserError:  # what is left makes no scenario
                 break
-    return None
+            if at_ns is not None:
+                self.world, self.at_ns = world, at_ns
+                return True
+        return False
+
+    def shorter(self, world: World) -> Iterator[World]:
+        """Yield the world with an end soon after its failure."""
+        end_ns = -(-self.at_ns * 101 // 100 // 1_000_000) * 1_000_000 + 5_000_000
+        if end_ns < duration(world["duration"]):
+            yield {**without(world, ("converge",)), "duration": written_duration(end_ns)}
+            yield put(world, ("duration",), written_duration(end_ns))
+
+
+def _sizes(world: World) -> dict[str, int]:
+    settings = world["protocol"]
+    usual = protocol_named(settings["name"]).parameters()
+    found = {key: settings.get(key, getattr(usual, key, None)) for key in SIZES}
+    return {key: size for key, size in found.items() if isinstance(size, int)}
+
+
+def spared(world: World, *faults: int) -> World:
+    """Return the world without the faults at these places; the others draw what they drew."""
+    kept = [(index, fault) for index, fault in enumerate(world["faults"]) if index not in faults]
+    moved = [
+        fault if new == old or "stream" in fault else {**fault, "stream": old}
+        for new, (old, fault) in enumerate(kept)
+    ]
+    return {**world, "faults": moved}
 
 
 # What is simpler ------------------------------------------------------------------------------------
 
 
-def _simpler(world: World, at_ns: int) -> Iterator[World]:
-    """Yield worlds that are simpler in one respect, the largest steps first."""
-    end_ns = -(-at_ns * 101 // 100 // 1_000_000) * 1_000_000 + 5_000_000
-    if end_ns < duration(world["duration"]):
-        yield {**without(world, ("converge",)), "duration": written_duration(end_ns)}
-        yield put(world, ("duration",), written_duration(end_ns))
-    yield from _fewer_faults(world)
-    yield from (without(world, ("converge", key)) for key in ENDINGS if key in world.get("converge", ()))
-    yield from (without(world, (block,)) for block in BLOCKS if block in world)
-    network = world.get("network", {})
-    yield from (without(world, ("network", key)) for key in network if key != "latency")
-    yield from _usual_settings(world)
-    yield from _fewer_nodes(world)
-    yield from _single_times(world)
-    yield from _plainer(world)
-
-
 def _fewer_faults(world: World) -> Iterator[World]:
-    """Yield the world with half of its faults, and without each of them."""
-    faults = list(world.get("faults", ()))
-    half = len(faults) // 2
-    if half > 1:
-        yield {**world, "faults": faults[:half]}
-        yield {**world, "faults": faults[half:]}
-    for index in range(len(faults)):
-        yield {**world, "faults": faults[:index] + faults[index + 1 :]}
+    """Yield the world without each of its faults."""
+    yield from (spared(world, index) for index in range(len(world.get("faults", ()))))
 
 
-def _usual_settings(world: World) -> Iterator[World]:
-    settings = world["protocol"]
-    own = [key for key in settings if key not in ("name", "preset", "unsafe", *SIZES)]
-    if len(own) > 1:
-        yield {**world, "protocol": {key: value for key, value in settings.items() if key not in own}}
-    yield from (without(world, ("protocol", key)) for key in own)
+def _three_nodes(world: World) -> Iterator[World]:
+    """Yield the world with `FEW_NODES` in a role that has more."""
+    for key, size in _sizes(world).items():
+        if size > FEW_NODES:
+            yield {**world, "protocol": _fitted({**world["protocol"], key: FEW_NODES})}
 
 
 def _fewer_nodes(world: World) -> Iterator[World]:
     """Yield the world with fewer nodes, the fewest first."""
+    for key, size in _sizes(world).items():
+        for fewer in range(1, size):
+            yield {**world, "protocol": _fitted({**world["protocol"], key: fewer})}
+
+
+def _fitted(settings: World) -> World:
+    """Return the settings without the one or two that need more nodes, as a priority for each does."""
+    for dropped in (keys for count in range(3) for keys in combinations(_own(settings), count)):
+        left = {key: value for key, value in settings.items() if key not in dropped}
+        with suppress(UserError):
+            from_dict(
+                {"schema": 1, "name": "fitted", "about": "Settings.", "duration": "1s", "protocol": left}
+            )
+            return left
+    return settings
+
+
+def _own(settings: World) -> list[str]:
+    return [key for key in settings if key not in ("name", "preset", "unsafe", *SIZES)]
+
+
+def _fewer_blocks(world: World) -> Iterator[World]:
+    yield from (without(world, ("converge", key)) for key in ENDINGS if key in world.get("converge", ()))
+    yield from (without(world, (block,)) for block in BLOCKS if block in world)
+    yield from (without(world, ("network", key)) for key in world.get("network", ()) if key != "latency")
+
+
+def _usual_settings(world: World) -> Iterator[World]:
     settings = world["protocol"]
-    usual = protocol_named(settings["name"]).parameters()
-    for key in SIZES:
-        now = settings.get(key, getattr(usual, key, 0))
-        if isinstance(now, int):
-            yield from (put(world, ("protocol", key), fewer) for fewer in range(1, now))
+    own = _own(settings)
+    if len(own) > 1:
+        yield {**world, "protocol": {key: value for key, value in settings.items() if key not in own}}
+    yield from (without(world, ("protocol", key)) for key in own)
 
 
 def _single_times(world: World) -> Iterator[World]:

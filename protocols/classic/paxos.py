@@ -110,6 +110,7 @@ class MultiPaxos(Member):
             self.host.send(source, Nack(self.promised))
             return
         self._promise(message.ballot)
+        self.host.note("vote_granted", source, message.ballot)
         self.host.send(source, Promise(message.ballot))
 
     def on_promise(self, source: NodeId, message: Promise) -> None:

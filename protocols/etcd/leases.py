@@ -105,9 +105,14 @@ class Lessor:
     def renew(self, lease: LeaseId, answer: Answer) -> None:
         """Give a lease its whole TTL again, if this member still leads."""
 
+        def renewed(ttl_ns: int) -> None:
+            if ttl_ns > 0:
+                self._member.host.note("session_renewed", lease, ttl_ns)
+            answer(ttl_ns)
+
         def then(certain: bool) -> None:
             if certain:
-                self._renew(lease, answer)
+                self._renew(lease, renewed)
             else:
                 answer(NOT_PRIMARY)
 
@@ -184,6 +189,8 @@ class Lessor:
                 for lease in leases:
                     self._member.propose(LeaseRevoke(lease))
 
+        for lease in leases:
+            self._member.host.note("session_expired", lease)
         self._ensure_leadership(then)
 
     def _due_checkpoints(self, now: int) -> tuple[tuple[LeaseId, int], ...]:

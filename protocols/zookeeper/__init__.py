@@ -54,7 +54,7 @@ def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> 
         check=check,
         term_name="czxid",
         presets=PRESETS,
-        promises=("primary_order", "ephemeral_lifetime"),
+        promises=("primary_order", "ephemeral_lifetime", "session_lifetime"),
         conditions=conditions,
     )
 

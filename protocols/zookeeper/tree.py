@@ -183,6 +183,7 @@ class SessionTracker:
 
     def __init__(self, host: Host, tick_ns: int, expire: Callable[[int], None]) -> None:
         self._now = host.now
+        self._note_renewed = host.noter("session_renewed")
         self._tick_ns = tick_ns
         self._phase_ns = host.random.randrange(0, tick_ns)  # System.nanoTime begins anywhere
         self._expire = expire
@@ -212,6 +213,7 @@ class SessionTracker:
         """Begin its timeout anew. Return False if the session is unknown or is being closed."""
         if session not in self._timeouts:
             return False
+        self._note_renewed(session, self._timeouts[session])
         due, old = self.round_up(self._now() + self._timeouts[session]), self._due.get(session)
         if due != old:
             if old is not None:

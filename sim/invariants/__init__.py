@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from protocols.api import ProtocolSpec
-from sim.invariants import leadership, log, zookeeper
+from sim.invariants import leadership, log, services
 from sim.invariants.base import JUDGED, Handler, History, Invariant, Report, View, handlers
 
 __all__ = [
@@ -39,9 +39,13 @@ PROMISED: tuple[type[Invariant], ...] = (
     leadership.ExclusiveLeadership,
     leadership.TokenOrder,
     leadership.ReadLease,
+    leadership.TermOrigin,
+    leadership.AnswerOrigin,
     log.SameMembers,
-    zookeeper.PrimaryOrder,
-    zookeeper.EphemeralLifetime,
+    log.NeedlessTruncation,
+    services.PrimaryOrder,
+    services.EphemeralLifetime,
+    services.SessionLifetime,
 )
 
 ELSEWHERE = {

@@ -68,6 +68,9 @@ class View(Protocol):
     def durable_vote(self, node: str) -> tuple[int, str | None] | None:
         """Return the term on a node's disk and who has its vote in it; None if that is no `VotingStorage`."""
 
+    def clock(self, node: str) -> int:
+        """Return what the node's monotonic clock shows, in nanoseconds."""
+
     def reads_alone(self, node: str) -> bool:
         """Return whether the live process answers reads now without asking anybody (`LeaseReader`)."""
 
@@ -155,6 +158,12 @@ class Window(Generic[T]):
         for index in [index for index in self.items if index < self.first]:
             del self.items[index]
         self.prune_at = self.last + PRUNE_EVERY
+
+
+def forget_oldest(known: dict[Any, Any]) -> None:
+    """Keep a table at `RETAINED_MAX` items; call it after each new one."""
+    if len(known) > RETAINED_MAX:
+        del known[next(iter(known))]
 
 
 def same_entry(one: Entry, other: Entry) -> bool:
@@ -303,8 +312,7 @@ class History:
             # The newest term is what the servers converge to, so it takes the fast place.
             other, record = (other, record) if other[0].term < record[0].term else (record, other)
             self.older[index, other[0].term] = other
-            if len(self.older) > RETAINED_MAX:
-                del self.older[next(iter(self.older))]
+            forget_oldest(self.older)
         return self.appends.put(index, record)
 
     # Committing ---------------------------------------------------------------------------------

@@ -6,16 +6,14 @@ accepts an effect of an old leader.
 
 from __future__ import annotations
 
-from sim.invariants.base import History, Invariant, Report
-
-TERMS_MAX = 20_000
+from sim.invariants.base import History, Invariant, Report, forget_oldest
 
 
 class ElectionSafety(Invariant):
     """At most one node ever leads in a term (Raft §5.2, Figure 3; SB2).
 
     Not two at once, and not one after the other either. This holds for every protocol whose terms are terms,
-    revisions or fencing tokens, and nothing excuses it. The latest `TERMS_MAX` terms are remembered.
+    revisions or fencing tokens, and nothing excuses it. The latest `RETAINED_MAX` terms are remembered.
     """
 
     name = "election_safety"
@@ -38,15 +36,15 @@ class ElectionSafety(Invariant):
         if leader != node:
             evidence = f"term {term}: led by {leader} and by {node}"
             self.violated((term, leader, node), (leader, node), evidence)
-        elif len(leaders) > TERMS_MAX:
-            del leaders[next(iter(leaders))]
+        forget_oldest(leaders)
 
 
 class MajorityVote(Invariant):
     """A server votes once in a term, and whoever is elected has the votes of a majority (Raft §5.2).
 
     A broken vote takes bad luck to bring two leaders in one term. So votes are judged themselves: those on
-    disks, as a server that restarts knows of no others. Who keeps no votes there is left out.
+    disks, as a server that restarts knows of no others. Where disks show no votes, those count that were
+    noted (`vote_granted`), and the leader's own. A protocol that does neither is left out.
     """
 
     name = "majority_vote"
@@ -54,6 +52,7 @@ class MajorityVote(Invariant):
     def __init__(self, history: History, report: Report) -> None:
         super().__init__(history, report)
         self._ever: set[str] = set()  # who was a voter at any time, where members change
+        self._noted: dict[tuple[int, str], set[str]] = {}  # the voters, by term and candidate
 
     def membership(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
@@ -64,24 +63,66 @@ class MajorityVote(Invariant):
     def vote_granted(self, node: str, candidate: str, term: int) -> None:
         """Compare with the vote on the server's disk."""
         vote = self.view.durable_vote(node)
-        if vote is not None and vote[0] == term and vote[1] not in (None, candidate):
+        if vote is None:
+            self._noted.setdefault((term, candidate), set()).add(node)
+            forget_oldest(self._noted)
+        elif vote[0] == term and vote[1] not in (None, candidate):
             evidence = f"{node} votes for {candidate} in term {term}, in which it voted for {vote[1]}"
             self.violated((node, term), (node,), evidence)
 
     def led(self, node: str, term: int) -> None:
-        """Count the votes. A server that has gone on to a later term may have given one."""
-        if self.view.durable_vote(node) is None:
+        """Count the votes."""
+        on_disk = self.view.durable_vote(node) is not None
+        if not on_disk and (term, node) not in self._noted:
             return
         if self._ever and node not in self._ever:
             self.violated((node, term), (node,), f"{node} leads in term {term}, though it never was a voter")
         for voters in self.history.voters.get(node, (self.view.servers,)):
-            votes = {voter: self.view.durable_vote(voter) or (0, None) for voter in voters}
-            given = [voter for voter, vote in votes.items() if vote[0] > term or vote == (term, node)]
+            given = [voter for voter in voters if self._has_voted(voter, term, node)]
             if 2 * len(given) <= len(voters):
-                evidence = f"{node} leads in term {term} with {len(given)} of {len(voters)} votes on disk"
-                self.violated((node, term), (node, *(voter for voter in given if voter != node)), evidence)
+                evidence = f"{node} leads in term {term} with {len(given)} of {len(voters)} votes"
+                nodes = (node, *(voter for voter in given if voter != node))
+                self.violated((node, term), nodes, f"{evidence} on disk" if on_disk else evidence)
 
     service_led = led
+
+    def _has_voted(self, voter: str, term: int, candidate: str) -> bool:
+        """Return whether it has, or may have: a disk in a later term does not tell."""
+        vote = self.view.durable_vote(voter)
+        if vote is None:
+            return voter == candidate or voter in self._noted.get((term, candidate), ())
+        return vote[0] > term or vote == (term, candidate)
+
+
+class TermOrigin(Invariant):
+    """A term spreads only after a server has campaigned in it (Raft §5.1).
+
+    Each new term deposes the leader. So a mere question must begin none, as with pre-vote (Dissertation
+    §9.6). A candidate enters its term before it campaigns: the second server in a term is judged.
+    """
+
+    name = "term_origin"
+
+    def __init__(self, history: History, report: Report) -> None:
+        super().__init__(history, report)
+        self._highest = 0  # of the campaigns, and of the terms that servers began the run with
+        self._terms: dict[str, int] = {}
+
+    def campaigned(self, node: str, term: int) -> None:
+        """Others may enter that term from now on."""
+        self._highest = max(self._highest, term)
+
+    def term_seen(self, node: str, term: int) -> None:
+        """Look for another server in a term without a campaign."""
+        if node not in self._terms:
+            self._highest = max(self._highest, term)
+        self._terms[node] = term
+        if term > self._highest:
+            nodes = tuple(each for each, seen in self._terms.items() if seen == term)
+            if len(nodes) > 1:
+                self.violated(
+                    term, nodes, f"{nodes[0]} and {nodes[1]} are in term {term}, which no campaign began"
+                )
 
 
 class MonotoneTerm(Invariant):
@@ -190,6 +231,29 @@ class AnswerOrder(Invariant):
         if term < newest:
             evidence = f"{node} answered in term {term} what was asked after an answer from term {newest}"
             self.violated((node, term), (node,), evidence)
+
+
+class AnswerOrigin(Invariant):
+    """Only the leader of a term confirms commands in that term (Raft §8).
+
+    A leader that was deposed must not answer the reads that still wait: no majority has confirmed them.
+    """
+
+    name = "answer_origin"
+
+    def __init__(self, history: History, report: Report) -> None:
+        super().__init__(history, report)
+        self._led: dict[tuple[str, int], None] = {}
+
+    def led(self, node: str, term: int) -> None:
+        """Remember it: an answer may arrive long after."""
+        self._led[node, term] = None
+        forget_oldest(self._led)
+
+    def answered_client(self, node: str, term: int, newest: int) -> None:
+        """Require that the node has led that term."""
+        if (node, term) not in self._led:
+            self.violated((node, term), (node,), f"{node} answered in term {term}, which it never led")
 
 
 class ReadLease(Invariant):

@@ -204,6 +204,34 @@ class CommittedImmutable(Invariant):
             self.violated((node, from_index), (node,), evidence)
 
 
+class NeedlessTruncation(Invariant):
+    """A follower removes no entry that its present leader made (Raft §5.3, §7).
+
+    It cannot conflict with that leader's log, and the leader may have counted the copy. It takes bad luck
+    until a committed entry is lost that way. Only entries on disk count: no others were acknowledged.
+    """
+
+    name = "needless_truncation"
+
+    def __init__(self, history: History, report: Report) -> None:
+        super().__init__(history, report)
+        self._terms: dict[str, int] = {}
+
+    def term_seen(self, node: str, term: int) -> None:
+        """Remember whose follower it is."""
+        self._terms[node] = term
+
+    def truncated(self, node: str, from_index: int) -> None:
+        """Compare the log with the disk, which does not know of the truncation yet."""
+        log, saved = self.view.log(node), self.view.durable_log(node)
+        if log is None or saved is None or saved.last_index < max(log.last_index + 1, saved.first_index):
+            return
+        index = saved.last_index
+        if (term := saved.entry(index).term) == self._terms.get(node):
+            evidence = f"{node} removed index {index}, which it had from its present leader, of term {term}"
+            self.violated((node, index), (node,), evidence)
+
+
 class CommitOnQuorum(Invariant):
     """What is committed is on the disks of a majority of the servers (Raft §5.3, §5.4, Figure 2).
 

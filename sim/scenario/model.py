@@ -8,6 +8,7 @@ from pydantic import ConfigDict, Field, PrivateAttr, ValidationInfo, field_valid
 from pydantic.json_schema import GenerateJsonSchema
 from pydantic_core import core_schema
 
+from sim.scenario import class_names
 from sim.scenario.choices import Protocol, Workload
 from sim.scenario.expectations import Expect, Reach
 from sim.scenario.faults import Fault, FaultField, orders, overlaps
@@ -164,6 +165,17 @@ class Scenario(Shape):
         overlaps.check(value, info.context)
         if (protocol := info.data.get("protocol")) is not None:
             orders.check(value, protocol, info.context)
+            named = {
+                (at, *keys): name for at, each in enumerate(value) for keys, name in each.classes.items()
+            }
+            class_names.check(named, protocol.spec)
+        return value
+
+    @field_validator("stop_when")
+    @classmethod
+    def _known_class(cls, value: Trigger | None, info: ValidationInfo[Context]) -> Trigger | None:
+        if value is not None and (protocol := info.data.get("protocol")) is not None:
+            class_names.check(value.classes, protocol.spec)
         return value
 
     @property

@@ -121,6 +121,11 @@ class Trigger(Shape):
             raise mistakes(wrong)
         return self
 
+    @property
+    def classes(self) -> dict[tuple[str, ...], str]:
+        """The class of message or record that it names, by its key."""
+        return {(key,): name for key in ("record", "message") if (name := getattr(self, key))}
+
     # In the run ---------------------------------------------------------------------------------
 
     def watch(self, world: World, stream: Stream, then: Callable[[str], None]) -> None:

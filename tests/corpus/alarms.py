@@ -16,6 +16,8 @@ from sim.files import write_text
 
 TABLE = Path(__file__).parents[2] / "docs" / "alarms.md"
 ROW = re.compile(r"^\| ([a-z-]+) \| ([\d.]+) \| (\d+) \| (\d+) \|$", re.M)
+PROTOCOLS = [row[1] for row in ROW.finditer(TABLE.read_text("utf-8"))]
+"""The shipped ones that are meant to be correct."""
 FIRST = first_world(100)
 """Far from the worlds that tests and the corpus see."""
 
@@ -34,13 +36,12 @@ def hunt_on(table: Path, protocol: str, budget_s: float, jobs: int) -> str:
 
 def main() -> int:
     """Hunt in the protocols that are named, or in all of the table; return 1 after an alarm."""
-    known = [row[1] for row in ROW.finditer(TABLE.read_text("utf-8"))]
     ask = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    ask.add_argument("protocols", nargs="*", choices=[*known, []])
+    ask.add_argument("protocols", nargs="*", choices=[*PROTOCOLS, []])
     ask.add_argument("--for", dest="budget_s", type=float, default=300, help="CPU seconds for each")
     given = ask.parse_args()
     alarms = []
-    for protocol in given.protocols or known:
+    for protocol in given.protocols or PROTOCOLS:
         alarms.append(hunt_on(TABLE, protocol, given.budget_s, cores()))
         print(alarms[-1] or f"{protocol}: nothing found", flush=True)
     return int(any(alarms))

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cache, partial
 from typing import Any
 from unittest.mock import patch
 
@@ -28,10 +28,8 @@ CLASSIC = {
 
 WHY_NOT: dict[str, str] = {
     "B06": "harmless; probes without an owner cost messages",
-    "B16": "harmless; two may lead under different ballots in any case, and write nothing that differs",
     "E04": "harmless where one leader is promised: the client ends its session before its key goes",
     "E09": "harmless once leaders last; the lock of a dead client is held until then",
-    "E10": "rare; a renewal must wait in the leader while the lease ends",
     "E11": "harmless; the client begins another session",
     "E13": "unreachable; nothing compacts the store",
     "E15": "harmless; a contender makes no other key before its resignation is answered",
@@ -43,16 +41,12 @@ WHY_NOT: dict[str, str] = {
     "R16": "rare; a follower must have entries of its own beyond those that a short message brings",
     "R23": "harmless; it costs elections, and the next timeouts differ",
     "R25": "harmless; each server draws from a stream of its own, so that even their only draws differ",
-    "X15": "it deposes a leader once, which is judged only in calm worlds",
     "X17": "rare; the best log must have the lowest term, and a third server stay dead",
     "X20": "harmless; the transfer fails, and the old leader goes on",
     "X25b": "harmless; the transfer fails, and the old leader goes on",
     "X32": "rare; a learner must miss its promotion, and another voter stay dead",
-    "X33": "rare; a late snapshot must meet entries that were just acknowledged",
     "Z02": "harmless; each change wakes all that wait, which costs messages",
-    "Z05": "rare; a session must end unnoticed, and its node be there still",
     "Z10": "unreachable; nobody deletes the parent",
-    "Z13": "rare; a clock must step while its server leads, and the holder not be cut off",
     "Z15": "harmless; nobody follows such a leader, which gives up after initLimit",
     "Z16": "harmless; nobody answers where the leader was, and the server looks again",
     "Z22": "harmless; whoever has a quorum of votes has all that was committed",
@@ -79,6 +73,7 @@ def _about(wrong: Any) -> str:
     return (getattr(wrong, "__doc__", None) or "").strip().split("\n")[0]
 
 
+@cache
 def corpus() -> dict[str, Bug]:
     """Return all bugs by number."""
     found = [*_raft(), *_leases(), *_patched(), *_zookeeper()]

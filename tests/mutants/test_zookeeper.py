@@ -301,7 +301,9 @@ def test_a_mistake_is_found_where_the_right_servers_only_change_the_leader(
 
 def test_sessions_do_not_expire_because_a_wall_clock_jumps() -> None:
     """ZOOKEEPER-1366: a step of a minute must not end all sessions."""
-    assert findings(JUMP, 2, Mutant(service, "SessionTracker", WallClock, ())) == {"a change of leader"}
+    mutant = Mutant(service, "SessionTracker", WallClock, ())
+
+    assert findings(JUMP, 2, mutant) == {"a change of leader", "session_lifetime"}
     assert findings(JUMP, 2) == set()
 
 

@@ -2,21 +2,10 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 import leadersim
-from leadersim.campaigns.pools import cores
-
-REGRESSIONS = Path(__file__).parents[2] / "scenarios" / "regressions"
-"""What a long hunt finds is written here. Commit it with the repair, and a line in scenarios/README.md."""
-
-PROTOCOLS = (
-    "bully", "database-row", "dynamodb", "etcd", "kubernetes", "lock-server", "multi-paxos", "omni-paxos",
-    "paxos-lease", "raft", "redlock", "replicated-lock", "ring", "viewstamped-replication", "zk-create-watch",
-    "zookeeper", "zookeeper-ensemble",
-)  # fmt: skip
+from tests.corpus.alarms import PROTOCOLS
 
 
 @pytest.mark.slow
@@ -28,17 +17,6 @@ def test_nothing_is_found(protocol: str) -> None:
     assert not found
     # A hunt without trouble has shown nothing. The first three worlds have nine elections at most.
     assert found.tally.elections > 9
-
-
-@pytest.mark.soak
-@pytest.mark.parametrize("protocol", PROTOCOLS)
-def test_nothing_is_found_in_five_minutes(protocol: str) -> None:
-    """On each core, in worlds that the short test does not see."""
-    found = leadersim.hunt(protocol, seconds=300, seed=1, jobs=cores())
-    if found:
-        found.write(REGRESSIONS / f"hunt-{protocol}.yaml")
-
-    assert not found
 
 
 @pytest.mark.parametrize("protocol", ["etcd-naive-key-per-node", "etcd-naive-blind-put"])

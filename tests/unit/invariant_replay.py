@@ -17,10 +17,10 @@ from sim.invariants.base import Handler, Invariant
 Event = tuple[Any, ...]
 """A kind, the node, and the values of that kind (`sim.invariants.base.KINDS`).
 
-Four more kinds are for tests. `disk` (entries, first_index) is what a node has on its disk from now on; else
+Five more kinds are for tests. `disk` (entries, first_index) is what a node has on its disk from now on; else
 what it appends is durable at once. `compacted` (first_index) drops what is below that index from its log.
 `lease` (holds) says whether the node may read alone from now on, and `vote` (term, candidate) what its disk
-has of its vote.
+has of its vote. `clock` (ns) is what its clock shows.
 """
 
 Violation = tuple[str, tuple[str, ...], str]
@@ -62,6 +62,7 @@ class Replay:
         self.logs = {server: ListLog() for server in servers}
         self.disks: dict[str, ListLog] = {}
         self.leases: dict[str, bool] = {}
+        self.clocks: dict[str, int] = {}
         self.votes: dict[str, tuple[int, str | None]] = {}
         self.violations: list[Violation] = []
         self._down: dict[str, bool] = {}
@@ -85,6 +86,10 @@ class Replay:
     def durable_vote(self, node: str) -> tuple[int, str | None] | None:
         """Return the vote that was said to be on disk."""
         return self.votes.get(node)
+
+    def clock(self, node: str) -> int:
+        """Return what its clock was said to show."""
+        return self.clocks.get(node, 0)
 
     def reads_alone(self, node: str) -> bool:
         """Return whether it was said to have a read lease."""
@@ -121,6 +126,9 @@ class Replay:
 
     def _on_vote(self, node: str, term: int, candidate: str | None) -> None:
         self.votes[node] = term, candidate
+
+    def _on_clock(self, node: str, ns: int) -> None:
+        self.clocks[node] = ns
 
     def _on_lease(self, node: str, holds: bool) -> None:
         self.leases[node] = holds

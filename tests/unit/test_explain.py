@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from leadersim.cli import status
+from leadersim.cli.wording import phrase
 
 INCIDENT = """
 schema: 1
@@ -45,6 +46,22 @@ def test_the_pause_was_necessary_and_the_cut_was_not(
     assert len(told["smallest"]["faults"]) == 1
     setting = told["remedies"][0]["set"]
     assert status(["run", incident, "--set", setting]) == 0
+
+
+def test_leaving_a_fault_out_ends_no_other_one(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """A partition from the start keeps all from leading; a pause after it in the list has no part in that."""
+    faults = "faults=[{at: 0s, isolate: servers}, {at: 5s, pause: n1, for: 1s}]"
+    expect = "expect={detail.leaderships: '>= 1'}"
+
+    assert status(["explain", incident, "--set", faults, "--set", expect, "--json"]) == 0
+    assert [part["necessary"] for part in json.loads(capsys.readouterr().out)["faults"]] == [True, False]
+
+
+def test_a_fault_of_a_hunt_is_told_in_words() -> None:
+    when = {"event": "received", "nth": 3, "message": "renew_reply"}
+    fault = {"when": when, "pause": "leader", "for": {"uniform": ["1s", "2s"]}, "stream": 4}
+
+    assert phrase(fault) == "pause of the leader (for 1s to 2s, on receiving renew reply, 1 in 3)"
 
 
 def test_either_of_two_faults_is_enough(incident: str, capsys: pytest.CaptureFixture[str]) -> None:

@@ -47,3 +47,30 @@ def test_a_fault_begins_when_a_message_arrives() -> None:
 def test_other_events_have_no_message() -> None:
     with pytest.raises(UserError, match="only received has a message, not crashed"):
         messages([{"when": {"event": "crashed", "message": "ping"}, "crash": "n1"}])
+
+
+@pytest.mark.parametrize(
+    ("parts", "told"),
+    [
+        (
+            {"faults": [{"at": "1s", "degrade": {"message": "requst_vote", "loss": "5%"}, "for": "1s"}]},
+            "degrade.message: unknown message 'requst_vote'; did you mean 'request_vote'",
+        ),
+        (
+            {"faults": [{"when": {"event": "saved", "record": "hardstate"}, "crash": "n1"}]},
+            "when.record: unknown record 'hardstate'; did you mean 'hard_state'",
+        ),
+        ({"stop_when": {"event": "received", "message": "prevote"}}, "stop_when.message: unknown message"),
+    ],
+)
+def test_a_misspelt_class_is_refused(parts: dict[str, Any], told: str) -> None:
+    """It would match nothing, and the run would pass without its fault."""
+    with pytest.raises(UserError, match=told):
+        run(scenario() | parts, seed=1)
+
+
+def test_a_class_of_another_protocol_matches_nothing() -> None:
+    """One scenario may have faults for Raft and for ZooKeeper."""
+    crash = {"when": {"event": "received", "message": "quorum_ping"}, "crash": "n1"}
+
+    assert Crashed not in map(type, run(scenario([crash], duration="2s"), seed=1).records)

@@ -16,7 +16,7 @@ from leadersim.cli import status
 from leadersim.hunting import search
 from leadersim.hunting.rehearsal import rehearse
 from leadersim.hunting.settings import times_of
-from leadersim.hunting.small import places, put, smallest, without
+from leadersim.hunting.small import places, put, smallest, spared, without
 from leadersim.hunting.trial import hunted, patient, steps_of, trial
 from leadersim.hunting.worlds import Worlds
 from protocols import registry
@@ -25,6 +25,7 @@ from protocols.lease.client import contenders
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
 from sim.errors import UserError
+from sim.records import Crashed
 from sim.scenario import from_dict
 from sim.scenario.units import duration
 from tests.corpus.alarms import FIRST, hunt_on
@@ -257,6 +258,54 @@ def test_smallest_world_keeps_only_what_the_failure_needs() -> None:
     assert (small["duration"], "clocks" in small) == ("13135ms", False)
 
 
+def test_a_rare_failure_gets_more_seeds_while_its_world_is_large() -> None:
+    """With three nodes it shows under one seed of fifty."""
+
+    def fails(world: dict[str, Any]) -> int | None:
+        nodes = world["protocol"]["nodes"]
+        return 1 if nodes == 5 or (nodes, world["seed"]) == (3, 50) else None
+
+    assert smallest(LARGE, fails, budget_s=5)["protocol"]["nodes"] == 3
+
+
+def test_settings_that_need_more_nodes_go_with_the_nodes() -> None:
+    """Priorities and voters are for five, and the failure needs them as long as there are five."""
+    five = {"priorities": "1 2 2 1 2", "voters": 5}
+
+    def fails(world: dict[str, Any]) -> int | None:
+        settings = world["protocol"]
+        return 1 if (settings["nodes"], five.keys() & settings) in ((5, five.keys()), (3, set())) else None
+
+    world = put(LARGE, ("protocol",), {"name": "raft", "nodes": 5, "membership": "single", **five})
+
+    assert smallest(world, fails, budget_s=5)["protocol"] == {"name": "raft", "nodes": 3}
+
+
+def test_faults_draw_what_they_drew_when_another_one_is_taken_away() -> None:
+    """Else a rare failure would vanish with a fault that has no part in it."""
+    crash = {"rate": "5/s", "crash": "a server", "restart_after": {"uniform": ["1ms", "900ms"]}}
+    world = {**LARGE, "schema": 1, "name": "a", "about": "b", "duration": "5s"}
+    world["faults"] = [{"at": "1s", "heal": True}, {"at": "2s", "heal": True}, crash]
+
+    def crashes(world: dict[str, Any]) -> list[Any]:
+        return [each for each in leadersim.run(world).records if type(each) is Crashed]
+
+    assert crashes(spared(spared(world, 0), 0)) == crashes(world) != crashes({**world, "faults": [crash]})
+
+
+def test_a_healed_cluster_without_a_leader_gets_more_steps() -> None:
+    """Its contenders poll in vain, and that uses the steps up."""
+    world = {
+        "schema": 1, "name": "busy", "about": "The leader dies, and no lease ever ends.", "seed": 1,
+        "duration": "601s", "protocol": {"name": corpus()["K09"].protocol},
+        "converge": {"heal_at": "10s", "within": "590s", "without": "leader"},
+    }  # fmt: skip
+
+    # Two contenders ask every 3.2 s on average, in three steps or four: 1,100 to 1,500 in all.
+    assert getattr(trial(world, steps=600), "property", None) == "convergence"
+    assert trial(world, steps=200) is None
+
+
 def test_places_can_be_changed_and_taken_away() -> None:
     """What was there stays as it was."""
     paths = dict(places(LARGE))
@@ -271,10 +320,10 @@ def test_a_cluster_that_never_recovers_is_found_in_a_busy_world() -> None:
     """It gets much longer before that counts, and as many more steps as that takes."""
     world = {
         "schema": 1, "name": "stuck", "about": "The leader dies, and no lease ever ends.", "seed": 1,
-        "duration": "700000000us", "protocol": {"name": corpus()["K09"].protocol},
+        "duration": "2500s", "protocol": {"name": corpus()["K09"].protocol},
         "faults": [{"at": "20s..21s", "crash": "leader"}],
         "workload": {"name": "external-store", "rate": "60/min", "fenced": True},
-        "converge": {"heal_at": "60000000us", "within": "600000000us"},
+        "converge": {"heal_at": "60000000us", "within": "2400s"},
     }  # fmt: skip
     right = {**world, "protocol": {"name": "kubernetes"}}
 

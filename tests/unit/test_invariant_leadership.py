@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from sim.invariants.base import Invariant
+from sim.invariants.base import RETAINED_MAX, Invariant
 from sim.invariants.leadership import (
-    TERMS_MAX,
     AnswerOrder,
+    AnswerOrigin,
     ElectionSafety,
     ExclusiveLeadership,
     Fencing,
@@ -15,6 +15,7 @@ from sim.invariants.leadership import (
     MonotoneTerm,
     ReadLease,
     StaleWrite,
+    TermOrigin,
     TokenOrder,
 )
 from tests.unit.invariant_replay import Event, Replay, replay
@@ -57,6 +58,32 @@ BROKEN: dict[str, tuple[type[Invariant], list[Event], tuple[str, ...], str]] = {
         [("vote", "n1", 3, "n1"), ("vote", "n2", 2, "n1"), ("vote", "n3", 3, None), ("led", "n1", 3)],
         ("n1",),
         "n1 leads in term 3 with 1 of 3 votes on disk",
+    ),
+    "no disk shows votes, and those that were noted are for another one or another term": (
+        MajorityVote,
+        [
+            *(("vote_granted", "n1", "n1", 3), ("vote_granted", "n2", "n1", 2)),
+            *(("vote_granted", "n3", "n2", 3), ("led", "n1", 3)),
+        ],
+        ("n1",),
+        "n1 leads in term 3 with 1 of 3 votes",
+    ),
+    "a term spreads in which nobody campaigned": (
+        TermOrigin,
+        [("term_seen", node, term) for term in (1, 2) for node in ("n1", "n2")],
+        ("n1", "n2"),
+        "n1 and n2 are in term 2, which no campaign began",
+    ),
+    "a deposed leader answers in the term of the next; its earlier answer was only late": (
+        AnswerOrigin,
+        [
+            ("led", "n1", 1),
+            ("led", "n2", 2),
+            ("answered_client", "n1", 1, 0),
+            ("answered_client", "n1", 2, 0),
+        ],
+        ("n1",),
+        "n1 answered in term 2, which it never led",
     ),
     "a learner is elected": (
         MajorityVote,
@@ -184,6 +211,14 @@ LEGAL: dict[str, tuple[type[Invariant], list[Event]]] = {
         ElectionSafety,
         [("led", "n1", 1), ("led", "n2", 2), ("followed", "n2", "x"), ("led", "n2", 2)],
     ),
+    "a leader did not note its own vote": (MajorityVote, [("vote_granted", "n2", "n1", 3), ("led", "n1", 3)]),
+    "a term is from before the run, and the next one from a campaign": (
+        TermOrigin,
+        [
+            *(("term_seen", "n1", 4), ("term_seen", "n2", 0), ("term_seen", "n2", 4)),
+            *(("term_seen", "n2", 5), ("campaigned", "n2", 5), ("term_seen", "n1", 5)),
+        ],
+    ),
     "a restart forgets a term that was not durable (Raft Figure 2)": (
         MonotoneTerm,
         [
@@ -264,11 +299,11 @@ def test_election_safety_remembers_a_bounded_number_of_terms() -> None:
     """Memory does not grow with the number of elections, and the newest terms are the ones kept."""
     run = Replay((ElectionSafety,))
 
-    for term in range(TERMS_MAX + 500):
+    for term in range(RETAINED_MAX + 500):
         run.event("led", "n1", term)
-    run.event("led", "n2", TERMS_MAX + 499)
+    run.event("led", "n2", RETAINED_MAX + 499)
 
     (invariant,) = run.invariants
     assert isinstance(invariant, ElectionSafety)
-    assert len(invariant.leaders) == TERMS_MAX
+    assert len(invariant.leaders) == RETAINED_MAX
     assert [nodes for _, nodes, _ in run.violations] == [("n1", "n2")]

@@ -14,6 +14,7 @@ from sim.invariants.log import (
     LeaderCompleteness,
     LogMatching,
     MonotoneCommit,
+    NeedlessTruncation,
     SameMembers,
     StateMachineSafety,
 )
@@ -36,8 +37,19 @@ INHERITED: list[Event] = [
     ("led", "n1", 2),
     ("committed", "n1", 1, 2),
 ]
+SAVED: list[Event] = [
+    ("term_seen", "n2", 1),
+    ("appended", "n2", 0, 0, (A1, B1, C1)),
+    ("disk", "n2", (A1, B1)),
+]
 
 BROKEN: dict[str, Broken] = {
+    "a follower removes what it has acknowledged to its present leader": (
+        NeedlessTruncation,
+        [*SAVED, ("truncated", "n2", 2)],
+        ("n2",),
+        "n2 removed index 2, which it had from its present leader, of term 1",
+    ),
     "two servers read other voters from one log; a third one has a longer log": (
         SameMembers,
         [
@@ -352,6 +364,11 @@ LEGAL: dict[str, tuple[type[Invariant], list[Event]]] = {
         LeaderAppendOnly,
         former_leader("followed", "n1", "higher_term"),
     ),
+    "a follower does in a later term": (
+        NeedlessTruncation,
+        [*SAVED, ("term_seen", "n2", 2), ("truncated", "n2", 2)],
+    ),
+    "a follower drops what it has not saved": (NeedlessTruncation, [*SAVED, ("truncated", "n2", 3)]),
     "a leader that crashed does": (LeaderAppendOnly, former_leader("crashed", "n1")),
     "a new leader appends where truncations and snapshots left its log": (
         LeaderAppendOnly,

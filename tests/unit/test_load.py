@@ -8,6 +8,8 @@ from typing import Any
 import pytest
 
 from leadersim import run
+from leadersim.hunting.trial import Finding, trial
+from protocols import registry
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
 from sim import load
@@ -33,6 +35,16 @@ def test_a_protocol_that_never_waits_is_refused(monkeypatch: pytest.MonkeyPatch)
 
     with pytest.raises(UserError, match="time stands still at 0 s: restless acts again and again"):
         simulate(from_dict(scenario()), 1, protocol=restless)
+
+
+def test_a_hunt_finds_a_protocol_that_never_waits(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its steps are used up long before the engine would notice."""
+    monkeypatch.setattr("sim.kernel.INSTANT_MAX", 1000)
+    monkeypatch.setitem(registry._registered, "restless", make_spec("restless", process=Restless))
+
+    found = trial(scenario() | {"protocol": {"name": "restless"}, "seed": 1}, steps=100)
+
+    assert found == Finding("exception", "TimeStandsStill: time stands still at 0 s", 0)
 
 
 @pytest.mark.parametrize(

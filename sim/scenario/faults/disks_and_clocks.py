@@ -88,7 +88,7 @@ class DiskFault(Fault):
     def _synchronise(on: Ongoing, node: Node, when: str, fsync: Distribution | None) -> None:
         """Let synchronising take so long; None: as long as usual. Draws come from streams of their own."""
         world = on.world
-        stream = f"{node.name} {when} {on.index} at {world.now}"
+        stream = f"{node.name} {when} {on.stream_number} at {world.now}"
         if fsync is None:
             world.set_usual_disk_speed(node, stream)
         else:

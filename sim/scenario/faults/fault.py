@@ -109,6 +109,9 @@ class Fault(Shape):
     times: Annotated[int, Field(ge=1, le=10**6)] | None = Field(
         None, description="with when: how many times at most (default 1)"
     )
+    stream: Annotated[int, Field(ge=0, le=10**6)] | None = Field(
+        None, description="which random numbers it draws (default: its place in the list, from 0)"
+    )
     about: str = Field("", description="why; shown in results")
     for_: Lasting | None = Field(None, alias="for", description="for how long (default: until healed)")
 
@@ -147,9 +150,18 @@ class Fault(Shape):
         links = ((a, b) for a in groups[0] for b in groups[-1] if a != b)
         return frozenset((self.acts_on, each) for each in (groups[0] if len(groups) == 1 else links))
 
+    def stream_at(self, index: int) -> int:
+        """Return the number in the names of its random streams, if it stands at that place in `faults:`."""
+        return index if self.stream is None else self.stream
+
     def ends(self, other: Fault) -> bool:
         """Return whether it ends `other`, if that is on."""
         return False
+
+    @property
+    def classes(self) -> dict[tuple[str, ...], str]:
+        """The classes of message or record that it names, by their keys."""
+        return {("when", *keys): name for keys, name in self.when.classes.items()} if self.when else {}
 
     @property
     def duplicates(self) -> bool:
@@ -246,6 +258,11 @@ class Ongoing:
     def env(self) -> Kernel:
         """The SimPy environment; times are integer nanoseconds."""
         return self.world.kernel
+
+    @property
+    def stream_number(self) -> int:
+        """For the names of further streams."""
+        return self.fault.stream_at(self.index)
 
     @property
     def nodes(self) -> list[Node]:

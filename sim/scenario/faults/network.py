@@ -230,13 +230,20 @@ class Degrade(Fault):
         """Let the links behave differently."""
         network, changes = on.world.network, {**self.degrade.changes(), "only": self.degrade.message}
         specs = {pair: replace(network.spec(*pair), **changes) for pair in between(*on.groups)}
-        network.degrade(on, specs, f"fault {on.index} at {on.env.now}")
+        network.degrade(on, specs, f"fault {on.stream_number} at {on.env.now}")
         on.at_end(lambda: network.restore(on))
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
         """Return its links; degradations of different classes of message do not contradict each other."""
         only = f" of {self.degrade.message}" if self.degrade.message else ""
         return frozenset((what + only, link) for what, link in super().touches(groups))
+
+    @property
+    def classes(self) -> dict[tuple[str, ...], str]:
+        """With that of the messages which it is about."""
+        return super().classes | (
+            {("degrade", "message"): self.degrade.message} if self.degrade.message else {}
+        )
 
     @property
     def duplicates(self) -> bool:

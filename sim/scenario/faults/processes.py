@@ -137,7 +137,7 @@ class Slow(Fault):
 
         usual = on.world.scenario.nodes.service_time
         base = Constant(SLOW_BASE_NS) if usual == Constant(0) else usual
-        key = on.world.seed.key(f"{node.name} service fault {on.index}")
+        key = on.world.seed.key(f"{node.name} service fault {on.stream_number}")
         node.set_service_time(Lengths(Sampler(base, key)), factor)
 
 

@@ -1,4 +1,4 @@
-"""The properties of Zab and of ZooKeeper's sessions: quiet on good histories, firing on bad ones."""
+"""The properties of Zab and of sessions: quiet on good histories, firing on bad ones."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from protocols.zookeeper.messages import Txn, zxid_of
 from sim.invariants.base import Invariant
 from sim.invariants.leadership import ElectionSafety
 from sim.invariants.log import StateMachineSafety
-from sim.invariants.zookeeper import EphemeralLifetime, PrimaryOrder
+from sim.invariants.services import EphemeralLifetime, PrimaryOrder, SessionLifetime
 from tests.unit.invariant_replay import Event, replay
 
 
@@ -101,3 +101,23 @@ def test_ephemeral_nodes_that_end_with_their_session_are_as_they_should_be() -> 
 def test_ephemeral_lifetime_fires(events: list[Event]) -> None:
     """Each way to break it."""
     assert names(EphemeralLifetime, *OPENED, *events) == ["ephemeral_lifetime"]
+
+
+RENEWED, EXPIRED = ("session_renewed", "s1", 7, 50), ("session_expired", "s1", 7)
+
+
+@pytest.mark.parametrize(
+    ("events", "evidence"),
+    [
+        ([("clock", "s1", 149), EXPIRED], ["s1 ended session 7 1e-09 s before its time"]),
+        ([("clock", "s1", 150), EXPIRED, RENEWED], ["s1 renewed session 7, which had expired"]),
+        ([("clock", "s1", 150), EXPIRED, EXPIRED], []),  # it tries again to close it
+        ([("clock", "s1", 150), EXPIRED, ("service_led", "s1", 2), RENEWED], []),
+        ([("session_expired", "s2", 7), RENEWED], []),  # a deposed leader can close nothing
+    ],
+)
+def test_a_session_lasts_as_long_as_its_leader_said(events: list[Event], evidence: list[str]) -> None:
+    """It was renewed at 100 for 50."""
+    found = replay((SessionLifetime,), [("clock", "s1", 100), RENEWED, *events])
+
+    assert [said for _, _, said in found] == evidence

@@ -1,11 +1,12 @@
-"""What is checked only where a protocol promises it: the order of Zab, and the sessions of ZooKeeper."""
+"""What is checked only where a protocol promises it: the order of Zab, and the sessions of clients."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 
 from protocols.api import Entry
-from sim.invariants.base import History, Invariant, Report, show
+from sim.invariants.base import History, Invariant, Report, forget_oldest, show
 
 COUNTER_BITS = 32
 
@@ -102,3 +103,41 @@ class EphemeralLifetime(Invariant):
         self._open.pop(node, None)
         self._owners.pop(node, None)
         self._partial.discard(node)
+
+
+class SessionLifetime(Invariant):
+    """A leader lets a session last as long as it said, and renews none that it has found expired.
+
+    A client counts on both (Gray and Cheriton, "Leases", SOSP 1989). It takes bad luck until two clients
+    lead, so the leader is judged itself. Its monotonic clock counts, however wrong that is. The next leader
+    begins anew: the end of a session may have been lost with the last one.
+    """
+
+    name = "session_lifetime"
+
+    def __init__(self, history: History, report: Report) -> None:
+        super().__init__(history, report)
+        # When each session ends, by leader; None: it has expired.
+        self._ends: defaultdict[str, dict[int, int | None]] = defaultdict(dict)
+
+    def service_led(self, node: str, term: int) -> None:
+        """Begin anew."""
+        self._ends[node] = {}
+
+    def session_renewed(self, node: str, session: int, length: int) -> None:
+        """Remember until when."""
+        ends = self._ends[node]
+        if ends.get(session, 0) is None:
+            self.violated((node, session), (node,), f"{node} renewed session {session}, which had expired")
+        ends[session] = self.view.clock(node) + length
+        forget_oldest(ends)
+
+    def session_expired(self, node: str, session: int) -> None:
+        """Compare with the last renewal."""
+        ends = self._ends[node]
+        end, now = ends.get(session), self.view.clock(node)
+        if end is not None and now < end:
+            evidence = f"{node} ended session {session} {(end - now) / 1e9:.3g} s before its time"
+            self.violated((node, session), (node,), evidence)
+        ends[session] = None
+        forget_oldest(ends)
