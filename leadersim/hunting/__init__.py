@@ -17,16 +17,17 @@ import yaml
 
 from analysis.histories import METRIC, PROPERTY
 from leadersim.hunting.search import Find, Limits, Quarry, Tally, first_world, pursue
-from leadersim.hunting.small import smallest
+from leadersim.hunting.small import fewest_faults, smallest
 from leadersim.hunting.trial import EXCEPTION, PATIENCE, hunted, may_be_slow, patient, steps_of, trial
 from protocols import registry
 from sim.errors import UserError
 from sim.files import write_text
 from sim.invariants import PROPERTIES
+from sim.load import work_s
 from sim.scenario.shapes import nearest
 
-SHRINK_S = 12.0
-"""Work to make a find small in, as `sim.load.work_s` counts it. With many clients CPU time is twice that."""
+SHRINK_S = 16.0
+"""Work to make a find small in, as `sim.load.work_s` counts it. With many clients CPU time is more."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +103,15 @@ def shortened(find: Find, budget_s: float = SHRINK_S) -> dict[str, Any]:
         found, _ = hunted(world)
         return found.at_ns if found is not None and found.property == promise else None
 
-    small = smallest(find.world, fails, budget_s)
+    def seems_to_fail(world: dict[str, Any]) -> int | None:
+        found = trial(world, steps_of(world))
+        return found.at_ns if found is not None and found.property == promise else None
+
+    small, end_s = find.world, work_s() + budget_s
+    if may_be_slow(small, promise):  # to make sure takes many times as long: do that once for all faults
+        guess = fewest_faults(small, seems_to_fail, budget_s / 2)
+        small = small if fails(guess) is None else guess
+    small = smallest(small, fails, end_s - work_s())
     if may_be_slow(small, promise):
         small = patient(small)
     found = trial(small, PATIENCE * steps_of(small))

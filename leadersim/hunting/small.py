@@ -68,6 +68,14 @@ def smallest(world: World, fails: Fails, budget_s: float) -> World:
     return best.world
 
 
+def fewest_faults(world: World, fails: Fails, budget_s: float) -> World:
+    """Return a world that is known to fail without the faults that it does not need; all else stays."""
+    best, end_s = _Best(world, 0, fails), work_s() + budget_s
+    for seeds in SEEDS[:-1]:
+        best.simplify((_fewer_faults,), seeds, end_s)
+    return best.world
+
+
 @dataclass(slots=True)
 class _Best:
     """The simplest world so far that fails, and when it does."""
@@ -132,15 +140,20 @@ def spared(world: World, *faults: int) -> World:
 
 
 def _fewer_faults(world: World) -> Iterator[World]:
-    """Yield the world without each of its faults."""
-    yield from (spared(world, index) for index in range(len(world.get("faults", ()))))
+    """Yield the world without each of its faults, the last first: a hunt lists the plain ones first."""
+    yield from (spared(world, index) for index in reversed(range(len(world.get("faults", ())))))
 
 
 def _three_nodes(world: World) -> Iterator[World]:
     """Yield the world with `FEW_NODES` in a role that has more."""
     for key, size in _sizes(world).items():
         if size > FEW_NODES:
-            yield {**world, "protocol": _fitted({**world["protocol"], key: FEW_NODES})}
+            fewer = {**world, "protocol": _fitted({**world["protocol"], key: FEW_NODES})}
+            yield fewer
+            for path, victims in places(world):  # a minority of three is one node
+                if path[-1] == "crash" and isinstance(victims, list):
+                    fewer = put(fewer, path, victims[:1])
+            yield fewer
 
 
 def _fewer_nodes(world: World) -> Iterator[World]:

@@ -281,6 +281,18 @@ def test_settings_that_need_more_nodes_go_with_the_nodes() -> None:
     assert smallest(world, fails, budget_s=5)["protocol"] == {"name": "raft", "nodes": 3}
 
 
+def test_a_minority_that_crashes_gets_smaller_with_the_cluster() -> None:
+    """Where two of three are down, the protocol promises nothing."""
+
+    def fails(world: dict[str, Any]) -> int | None:
+        down = sum(len(fault["crash"]) for fault in world["faults"])
+        return 1 if 0 < 2 * down < world["protocol"]["nodes"] else None
+
+    small = smallest({**LARGE, "faults": [{"at": "1s", "crash": ["n1", "n2"]}]}, fails, budget_s=5)
+
+    assert (small["protocol"]["nodes"], small["faults"][0]["crash"]) == (3, ["n1"])
+
+
 def test_faults_draw_what_they_drew_when_another_one_is_taken_away() -> None:
     """Else a rare failure would vanish with a fault that has no part in it."""
     crash = {"rate": "5/s", "crash": "a server", "restart_after": {"uniform": ["1ms", "900ms"]}}
