@@ -50,10 +50,11 @@ def phrase(fault: Mapping[str, Any]) -> str:
 
     kind = next(key for key in fault if key in FAULTS or key == NAME)
     length = fault.get("for", fault.get("restart_after"))
-    lasted = f"for {_length(length)}, " if length else ""
+    lasted = f"for {_short(length)}, " if length else ""
     who = _short(fault[kind])
     who = f"the {who}" if who in ("leader", "service leader", "followers", "servers") else who
-    named = f"{_NOUNS[kind]} of {who}" if kind in _NOUNS else who if kind == NAME else f"{kind} {who}"
+    noun = "bad network with" if kind == "degrade" else kind
+    named = f"{_NOUNS[kind]} of {who}" if kind in _NOUNS else who if kind == NAME else f"{noun} {who}"
     return f"{named} ({lasted}{when(fault)})"
 
 
@@ -77,14 +78,10 @@ def _event(trigger: Mapping[str, Any]) -> str:
     return ", ".join((f"on {_short(what)}", *only))
 
 
-def _length(length: Any) -> str:
-    """Return a length of time, also one that is drawn."""
-    ends = length.get("uniform") if isinstance(length, Mapping) else None
-    return " to ".join(ends) if ends else _short(length)
-
-
 def _short(value: Any) -> str:
     """Return a target, or what is done to it, in as few words as possible."""
+    if isinstance(value, Mapping) and "uniform" in value:
+        return " to ".join(map(_short, value["uniform"]))
     if isinstance(value, Mapping):
         return ", ".join(
             _short(part) if key == "of" else f"{key} {_short(part)}" for key, part in value.items()

@@ -68,9 +68,11 @@ def explain(world: World, symptom: Symptom, budget_s: float = 12.0) -> Explanati
     Raises:
         UserError: the scenario cannot be run.
     """
+    end_s = work_s() + budget_s
     trials = _Trials(world, symptom, budget_s * 2 / 3)
     faults = tuple(_faults(trials, world))
-    found, tried = _remedies(trials, world, budget_s / 3)
+    # A rare failure takes many clean runs to rule out: remedies also get what the faults have left.
+    found, tried = _remedies(trials, world, max(budget_s / 3, end_s - work_s()))
     least = smallest(world, symptom.shown_at, budget_s / 3)
     return Explanation(symptom, trials.runs, len(trials.failing), faults, found, tried, least)
 
