@@ -356,6 +356,8 @@ NOTES: dict[str, tuple[str, ...]] = {
     "znode_removed": ("path", "session", "deleted"),  # by that session; deleted: by its wish, not its end
     "session_renewed": ("session", "length"),  # the leader lets it last so many nanoseconds from now
     "session_expired": ("session",),  # the leader finds that its time is over, and will close it
+    # what only the process can tell; that promise is not judged any more (`ProtocolSpec.conditions`)
+    "condition_broken": ("property",),
 }
 
 

@@ -75,7 +75,7 @@ class Bounds:
         self.bounds = bounds_of(cluster)
         assumed = cluster.protocol.assumed(cluster.parameters)
         self._stable_storage, self._down_at_once = assumed.stable_storage, assumed.down_at_once
-        self._conditions = cluster.protocol.conditions(cluster.parameters)
+        self._conditions = dict(cluster.protocol.conditions(cluster.parameters))
         self._down: set[str] = set()
         self._most_down = 0
         rules = [
@@ -95,6 +95,7 @@ class Bounds:
         cluster.trace.listen("paused", self._paused)
         cluster.trace.listen("resumed", self._resumed)
         cluster.trace.listen("crashed", self._resumed)
+        cluster.trace.listen("condition_broken", self._lapse)
         if any(each and each.down_at_once is not None for each in (assumed, *self._conditions.values())):
             self._count_down(not self._stable_storage)
 
@@ -148,6 +149,10 @@ class Bounds:
         }
         kept = all(self._measures[name]()[0] <= most for name, most in limits.items() if most is not None)
         return kept and (condition.down_at_once is None or self._most_down <= condition.down_at_once)
+
+    def _lapse(self, node: str, property: str) -> None:
+        if property in self._conditions:  # what is promised without a condition cannot be taken back
+            self._conditions[property] = None
 
     def _said(self, bound: Bound, measured: int, who: str) -> str:
         assert bound.assumed is not None

@@ -99,17 +99,13 @@ def shortened(find: Find, budget_s: float = SHRINK_S) -> dict[str, Any]:
     """Return the smallest scenario that breaks the same promise."""
     promise = find.finding.property
 
-    def fails(world: dict[str, Any]) -> int | None:
-        found, _ = hunted(world)
-        return found.at_ns if found is not None and found.property == promise else None
-
-    def seems_to_fail(world: dict[str, Any]) -> int | None:
-        found = trial(world, steps_of(world))
+    def fails(world: dict[str, Any], surely: bool = True) -> int | None:
+        found = hunted(world)[0] if surely else trial(world, steps_of(world))
         return found.at_ns if found is not None and found.property == promise else None
 
     small, end_s = find.world, work_s() + budget_s
     if may_be_slow(small, promise):  # to make sure takes many times as long: do that once for all faults
-        guess = fewest_faults(small, seems_to_fail, budget_s / 2)
+        guess = fewest_faults(small, lambda world: fails(world, surely=False), budget_s / 2)
         small = small if fails(guess) is None else guess
     small = smallest(small, fails, end_s - work_s())
     if may_be_slow(small, promise):

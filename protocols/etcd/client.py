@@ -32,7 +32,7 @@ from protocols.etcd.messages import (
     WatchResponse,
     only_reads,
 )
-from protocols.etcd.parameters import MS, SECOND, EtcdParameters
+from protocols.etcd.parameters import MS, RETRY_WAIT, SECOND, EtcdParameters
 from protocols.script import Sleep
 
 BACKOFF_BASE = SECOND  # gRPC, doc/connection-backoff.md
@@ -291,8 +291,6 @@ class EtcdClient:
 
 # Sessions ----------------------------------------------------------------------------------------
 
-RETRY_WAIT = 500 * MS
-"""How often keep-alives are sent at most, and how long a session waits to open a new stream."""
 DEADLINE_INTERVAL = SECOND
 FIRST_DEADLINE = 5 * SECOND
 """How soon the first keep-alive must be answered, whatever the TTL (`defaultTTL`)."""

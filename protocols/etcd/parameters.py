@@ -22,6 +22,8 @@ from protocols.raft.parameters import check as check_raft
 
 MS = 1_000_000
 SECOND = 1000 * MS
+RETRY_WAIT = 500 * MS
+"""How often keep-alives are sent at most, and how long a session waits to open a new stream."""
 RECIPES = ("election", "mutex")
 DEADLINES = ("reply", "request")
 
@@ -113,7 +115,7 @@ class EtcdParameters(RaftParameters):
 def conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
     """Return when no two contenders lead at once: a session must end at its client before it does in etcd.
 
-    Nobody leads where etcd's own servers may elect no leader.
+    Nobody leads where etcd's own servers may elect no leader, or where batches make renewals too late.
     """
     kept = (
         parameters.deadline == "request"
@@ -124,7 +126,15 @@ def conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
     bounds = Assumptions(
         clock_rate_ppm=round(parameters.rate_bound * 1_000_000), pause_ns=parameters.pause_bound
     )
-    return {"exclusive_leadership": bounds if kept else None, **service_conditions(parameters)}
+    found = {"exclusive_leadership": bounds if kept else None, **service_conditions(parameters)}
+    return found | ({"convergence": None} if _batches_end_sessions(parameters) else {})
+
+
+def _batches_end_sessions(parameters: EtcdParameters) -> bool:
+    """Return whether a session may end between two renewals, each of which waits for a batch."""
+    ttl = max(parameters.ttl, parameters.minimum_ttl)
+    lasts = parameters.validity if parameters.deadline == "request" else ttl
+    return 2 * parameters.batch_delay > max(0, lasts - ttl // 3 - RETRY_WAIT)
 
 
 def check(parameters: EtcdParameters) -> Iterator[str]:

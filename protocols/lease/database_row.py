@@ -308,6 +308,7 @@ class Database:
         self._locked = False  # while a commit is on its way to the disk
         self._waiting: deque[tuple[NodeId, Statement, int]] = deque()  # for the lock, since when
         self._unacknowledged: deque[tuple[int, NodeId, RowReply]] = deque()  # by the standby
+        self._unshipped: deque[tuple[int, Row]] = deque()  # commits, with when they are due to be sent
         self._ship = host.timer("ship", self._on_ship)
         self._alive = host.timer("keep alive", self._on_keep_alive)
         self._silence = host.timer("silence", self._promote)
@@ -380,14 +381,16 @@ class Database:
     # Replication --------------------------------------------------------------------------------
 
     def _ship_later(self) -> None:
-        if self.parameters.replication_delay:
-            self._ship.set(self.parameters.replication_delay)
-        else:
-            self._on_ship()
+        self._unshipped.append((self.host.now() + self.parameters.replication_delay, self.row))
+        self._on_ship()
 
     def _on_ship(self) -> None:
-        if self.standby is not None and self.primary:
-            self.host.send(self.standby, Wal(self.timeline, self.row))
+        assert self.standby is not None
+        now, unshipped = self.host.now(), self._unshipped
+        while unshipped and unshipped[0][0] <= now:
+            self.host.send(self.standby, Wal(self.timeline, unshipped.popleft()[1]))
+        if unshipped:
+            self._ship.set(unshipped[0][0] - now)
 
     def _on_keep_alive(self) -> None:
         if self.standby is not None and self.primary:
@@ -417,10 +420,10 @@ class Database:
         """Answer the clients whose commits the standby has; send what it lacks."""
         if not self.primary or ack.timeline != self.timeline:
             return
-        if ack.serial < self.row.serial:
-            self._ship_later()
-        else:
+        if ack.serial >= self.row.serial:
             self.connected = self.complete = True
+        elif not self._unshipped:
+            self._ship_later()
         while self._unacknowledged and self._unacknowledged[0][0] <= ack.serial:
             _, client, reply = self._unacknowledged.popleft()
             self.host.send(client, reply)
@@ -442,6 +445,7 @@ class Database:
         self.connected = self.complete = False
         self._waiting.clear()
         self._unacknowledged.clear()
+        self._unshipped.clear()
         self.row = EMPTY
         self.host.save(Promoted(timeline, False, False))
         self.host.save(EMPTY)

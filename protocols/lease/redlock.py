@@ -116,6 +116,18 @@ def check(parameters: RedlockParameters) -> Iterator[str]:
         )
 
 
+def conditions(parameters: RedlockParameters) -> dict[str, Assumptions | None]:
+    """Return when a holder is promised: a quorum above a majority bears fewer dead nodes.
+
+    Clients that keep the nodes which they locked in vain can lock each other out for ever.
+    """
+    if not parameters.release_failed:
+        return {"convergence": None}
+    if parameters.quorum > parameters.servers // 2 + 1:
+        return {"convergence": Assumptions(down_at_once=parameters.servers - parameters.quorum)}
+    return {}
+
+
 def assume(parameters: RedlockParameters) -> Assumptions:
     """Return the bounds within which no two clients hold the lock at once.
 
@@ -321,8 +333,7 @@ SPEC = ProtocolSpec(
     term_name="value",
     assume=assume,
     exclusive_leadership=True,
-    # Clients that keep the nodes which they locked in vain can lock each other out for ever.
-    conditions=lambda parameters: {} if parameters.release_failed else {"convergence": None},
+    conditions=conditions,
     ordered_terms=False,
     independent_servers=True,
 )

@@ -37,7 +37,7 @@ ENSEMBLE = ProtocolSpec(
     check=check_ensemble,
     presets=ENSEMBLE_PRESETS,
     promises=("primary_order", "step_down"),
-    conditions=ensemble_conditions,
+    conditions=lambda parameters: ensemble_conditions(parameters, parameters.nodes),
 )
 
 

@@ -6,6 +6,7 @@ connected again. That its session has expired it can only hear from a server.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable
 from typing import Any
 
@@ -39,7 +40,10 @@ Done = Callable[[str, Any], None]
 
 
 class ZooKeeperClient:
-    """One handle. `changed(state)` is called when its state changes, `event(event)` when a watch fires."""
+    """One handle. `changed(state)` is called when its state changes, `event(event)` when a watch fires.
+
+    `late()` is for checkers. It follows an answer that took more than a sixth of the session's timeout.
+    """
 
     def __init__(
         self,
@@ -48,11 +52,13 @@ class ZooKeeperClient:
         parameters: ZooKeeperParameters,
         changed: Callable[[str], None],
         event: Callable[[WatchedEvent], None],
+        late: Callable[[], None],
     ) -> None:
         self._host = host
         self._parameters = parameters
         self._changed = changed
         self._event = event
+        self._late = late
         self.connections = Connections(host, self._delivered, self._closed, lambda port: False)
         # The list of servers begins anywhere (StaticHostProvider shuffles it).
         first = host.random.randrange(0, len(servers))
@@ -65,7 +71,8 @@ class ZooKeeperClient:
         self.last_zxid = 0
         self._xid = 0
         self._connection: Connection | None = None
-        self._pending: dict[int, tuple[tuple[Any, ...], Done]] = {}
+        self._pending: dict[int, tuple[tuple[Any, ...], Done, int]] = {}  # with when it was sent
+        self._pinged_at: deque[int] = deque()  # of the pings that are not answered yet
         self._watched: dict[str, dict[str, None]] = {"data": {}, "exist": {}, "child": {}}
         self._sent_at = 0
         self._connect_timer = host.timer("connect", self._on_connect_timer)
@@ -105,6 +112,7 @@ class ZooKeeperClient:
             self.connections.close(connection)
         self._silence_timer.cancel()
         self._ping_timer.cancel()
+        self._pinged_at.clear()
         low, high = self._parameters.reconnect_delay
         self._connect_timer.set(self._host.random.randrange(low, max(high, low + 1)))
         self._become(DISCONNECTED)
@@ -117,7 +125,7 @@ class ZooKeeperClient:
 
     def _fail_all(self, error: str) -> None:
         pending, self._pending = self._pending, {}
-        for _, done in pending.values():
+        for _, done, _ in pending.values():
             done(error, None)
 
     # What the server says -----------------------------------------------------------------------
@@ -130,6 +138,8 @@ class ZooKeeperClient:
         match packet:
             case Answer():
                 self._on_answer(packet)
+            case ClientPong():
+                self._time_answer(self._pinged_at.popleft())
             case WatchedEvent():
                 self.last_zxid = max(self.last_zxid, packet.zxid)
                 for kind in FIRED_BY[packet.kind]:
@@ -168,10 +178,15 @@ class ZooKeeperClient:
 
     def _on_answer(self, answer: Answer) -> None:
         self.last_zxid = max(self.last_zxid, answer.zxid)
-        (name, *arguments), done = self._pending.pop(answer.xid)
+        (name, *arguments), done, sent_at = self._pending.pop(answer.xid)
         if name in READS and arguments[1] and not answer.error:
             self._watched[watch_left_by(name, answer.value)][arguments[0]] = None
         done(answer.error, answer.value)
+        self._time_answer(sent_at)
+
+    def _time_answer(self, sent_at: int) -> None:
+        if self._host.now() - sent_at > self.timeout // 6:
+            self._late()
 
     # Calls and pings ----------------------------------------------------------------------------
 
@@ -181,7 +196,7 @@ class ZooKeeperClient:
             done(CONNECTION_LOSS, None)
             return
         self._xid += 1
-        self._pending[self._xid] = operation, done
+        self._pending[self._xid] = operation, done, self._host.now()
         self._send(Call(self._xid, operation))
 
     def _send(self, packet: Any) -> None:
@@ -195,8 +210,12 @@ class ZooKeeperClient:
         self._ping_timer.set(gap - PING_EARLY_NS if gap > 2 * PING_EARLY_NS else gap)
 
     def _on_ping_timer(self) -> None:
-        self._send(ClientPing())
+        self._ping()
         self._schedule_ping()
+
+    def _ping(self) -> None:
+        self._send(ClientPing())
+        self._pinged_at.append(self._sent_at)
 
 
 class KazooClient(ZooKeeperClient):
@@ -226,5 +245,5 @@ class KazooClient(ZooKeeperClient):
             return
         if self._host.now() - self._sent_at >= self.read_timeout // 2 - 400 * MS:
             self._unanswered = True
-            self._send(ClientPing())
+            self._ping()
         self._schedule_ping()

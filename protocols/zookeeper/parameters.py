@@ -81,15 +81,20 @@ class ZooKeeperParameters(EnsembleParameters):
     )
 
 
-def ensemble_conditions(parameters: EnsembleParameters) -> dict[str, Assumptions | None]:
-    """Return when no leader is promised: a follower that connects too early has no time to try again."""
+def ensemble_conditions(parameters: EnsembleParameters, servers: int) -> dict[str, Assumptions | None]:
+    """Return when no leader is promised.
+
+    A follower that connects too early needs time to try again. A server with a quorum needs `finalize_wait`
+    of silence between the votes that all others repeat; their clocks may be a quarter faster.
+    """
+    falls_silent = parameters.notification_max > 1.25 * (servers - 1) * parameters.finalize_wait
     tries_again = parameters.connect_retry < parameters.init_limit * parameters.tick_time
-    return {} if tries_again else {"convergence": None, "stability": None}
+    return {} if tries_again and falls_silent else {"convergence": None, "stability": None}
 
 
 def conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions | None]:
     """Return what the promises of the servers take, and those of their clients."""
-    return ensemble_conditions(parameters) | _client_conditions(parameters)
+    return ensemble_conditions(parameters, parameters.servers) | _client_conditions(parameters)
 
 
 def _client_conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions | None]:
@@ -98,6 +103,7 @@ def _client_conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions
     Nobody stands still, and sessions are longer than a server needs to notice that it serves alone. A
     follower needs twice syncLimit ticks. A leader counts a follower that it brings up to date for initLimit.
     A leader is Disconnected after two thirds of its session: with clocks 10 % off, a sixth is left.
+    No answer to a leader may take longer than that; the leader itself notes one that does.
     """
     ticks = max(2 * parameters.sync_limit, parameters.init_limit) + 3
     # Servers grant 2 to 20 ticks, whatever a client asks for.

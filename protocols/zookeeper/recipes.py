@@ -80,7 +80,9 @@ class Contender:
         self.host = host
         self.parameters = parameters
         self.recipe = (recipe or BY_NAME[parameters.recipe])(self)
-        self.client = self.recipe.client(host, group.servers, parameters, self._on_state, self._wake)
+        self.client = self.recipe.client(
+            host, group.servers, parameters, self._on_state, self._wake, self._on_late
+        )
         self.handlers: Mapping[type, Handler] = self.client.connections.handlers
         self.leading: int | None = None
         self.resigned = False
@@ -106,6 +108,11 @@ class Contender:
         if self.leading is not None:
             self.leading = None
             self.host.follow(reason)
+
+    def _on_late(self) -> None:
+        """A leader counts silence from an answer's arrival, but its session runs from the request's."""
+        if self.leading is not None:
+            self.host.note("condition_broken", "exclusive_leadership")
 
     def resign(self) -> None:
         """Wake the recipe, which leaves the lead to the next candidate."""

@@ -12,12 +12,13 @@ from typing import Any
 import pytest
 
 import leadersim
+from leadersim import hunting
 from leadersim.cli import status
 from leadersim.hunting import search
 from leadersim.hunting.rehearsal import rehearse
 from leadersim.hunting.settings import times_of
 from leadersim.hunting.small import places, put, smallest, spared, without
-from leadersim.hunting.trial import hunted, patient, steps_of, trial
+from leadersim.hunting.trial import Finding, hunted, patient, steps_of, trial
 from leadersim.hunting.worlds import Worlds
 from protocols import registry
 from protocols.lease import lock_server
@@ -31,6 +32,7 @@ from sim.scenario.units import duration
 from tests.corpus.alarms import FIRST, hunt_on
 from tests.corpus.bugs import corpus
 from tests.corpus.chance import ByChance
+from tests.unit.faults_testing import scenario
 
 
 class HoldsOn(lock_server.LockContender):
@@ -370,3 +372,15 @@ def test_rehearsal_tells_how_long_a_leader_takes_to_replace() -> None:
     # A message before and after the lease, and up to one interval of polls.
     assert 1.99e9 < seen.replaced_ns < 2.11e9
     assert rehearse({**lease, "nodes": 1}, 1e6, 60_000_000_000).replaced_ns == 0
+
+
+def test_a_quick_guess_that_does_not_hold_is_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without its fault this world only seems to fail: with patience it recovers."""
+    fault, slow = {"at": "1s", "crash": "leader"}, Finding("convergence", "no leader", duration("7s"))
+    world = scenario([fault], seed=1, converge={"heal_at": "3s", "within": "4s"})
+    monkeypatch.setattr(hunting, "trial", lambda world, steps: slow)
+    monkeypatch.setattr(
+        hunting, "hunted", lambda world: (slow if world["faults"] and "converge" in world else None, None)
+    )
+
+    assert hunting.shortened(search.Find(1, world, slow))["faults"] == [fault]

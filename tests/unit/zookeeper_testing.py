@@ -59,6 +59,7 @@ class StillClient:
         parameters: Any,
         changed: Callable[[str], None],
         event: Callable[[WatchedEvent], None],
+        late: Any,
     ) -> None:
         self.state = DISCONNECTED
         self.session = 0
