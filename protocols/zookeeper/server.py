@@ -260,6 +260,9 @@ class Leader:
 
     def on_packet(self, connection: Connection, packet: Any) -> None:
         """Take what a follower says."""
+        if not self.listening:  # an earlier leadership accepted that connection, and heard nothing on it
+            self.peer.connections.close(connection)
+            return
         now = self.host.now()
         learner: Learner | None = connection.owner
         if learner is None:

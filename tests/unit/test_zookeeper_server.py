@@ -239,3 +239,24 @@ def test_a_leader_that_does_not_listen_yet_is_tried_again() -> None:
     bench.settle()
 
     assert bench.led("n3") == [1]
+
+
+def test_a_late_word_to_an_earlier_leadership_does_not_keep_the_next_from_starting() -> None:
+    """It comes between the election and the start. A leader that never starts would never give up."""
+    bench = Ensemble(warm_step=(1, 2), cold_step=(1, 2))
+    bench.disk("n2", 1)
+    bench.elect("n1", "n2")
+    bench.fire("n2", "step")
+    bench.tell("n1", "n2", Open(77, QUORUM))
+    bench.crash("n1")
+    bench.fire("n2", "limit")
+    bench.fire("n2", "step")
+    bench.drop()
+    bench.elect("n3")
+    bench.finish("n2")
+
+    bench.tell("n1", "n2", Segment(77, True, 0, FollowerInfo(0)))
+    bench.fire("n2", "step")
+
+    assert bench.leader("n2").listening
+    assert bench.hosts["n2"].timers["limit"].after_ns is not None
