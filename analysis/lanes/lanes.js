@@ -1,4 +1,4 @@
-/* made by `make page` of 5a2d571daa671f2e5edd8401fb950dbb9b8acfda7d3b1b8de1c508ab40c04c7b
+/* made by `make page` of e44fd4e0093e081a226fd348730d2a161090e556836ae6ab153a759bd431e0b2
   With Preact:
   The MIT License (MIT)
   

@@ -54,12 +54,20 @@ class Play(Page):
 
     def drag(self, what: Any, x: float, y: float) -> None:
         """Take something by the mouse and let go of it at a point of the lanes, in shares of them."""
-        box, lanes = what.bounding_box(), self.page.locator(".stage svg").bounding_box()
-        mouse = self.page.mouse
-        mouse.move(box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
-        mouse.down()
-        mouse.move(lanes["x"] + lanes["width"] * x, lanes["y"] + lanes["height"] * y, steps=6)
-        mouse.up()
+        self.take(what)
+        self.move(x, y)
+        self.page.mouse.up()
+
+    def take(self, what: Any) -> None:
+        """Press the mouse in the middle of something."""
+        box = what.bounding_box()
+        self.page.mouse.move(box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
+        self.page.mouse.down()
+
+    def move(self, x: float, y: float) -> None:
+        """Move the mouse to a point of the lanes, in shares of them."""
+        lanes = self.page.locator(".stage svg").bounding_box()
+        self.page.mouse.move(lanes["x"] + lanes["width"] * x, lanes["y"] + lanes["height"] * y, steps=6)
 
 
 def test_a_cut_does_damage_and_a_fence_prevents_it(browser: Any, server: Server) -> None:
@@ -93,6 +101,19 @@ def test_a_fault_is_dragged_in_and_moved(browser: Any, server: Server) -> None:
     assert len(set(digests)) == 4
     # It was dropped on the leader, so it is about the leader, whoever that is under another seed.
     opened.until(lambda: "pause=leader@" in opened.page.url)
+    assert opened.complaints == []
+
+
+@pytest.mark.parametrize(("setup", "taken"), [("", ".tool:has-text('Pause')"), ("pause=n2@12:9", ".sleeve")])
+def test_a_hand_that_rests_keeps_its_fault(browser: Any, server: Server, setup: str, taken: str) -> None:
+    """A fault that rests on n5 becomes one of "the leader". The same drag must still take it on to n1."""
+    opened = Play(browser, server, f"seed=1&{setup}".rstrip("&"))
+    opened.take(opened.page.locator(taken))
+    opened.move(0.3, 0.72)
+    opened.until(lambda: "pause=leader@" in opened.page.url)
+    opened.move(0.5, 0.2)
+
+    assert "n1 paused from" in opened.page.get_by_role("slider").get_attribute("aria-label")
     assert opened.complaints == []
 
 

@@ -4,7 +4,7 @@ import type { Layout } from '../layout';
 import { FixedSleeve, type Sleeve, frames } from '../Faults';
 import { pressed } from '../Lanes';
 import { TOOLS, type Picture, type Put, type Setup } from './setup';
-import { leaderAt, now, put as change, remove, set } from './state';
+import { leaderAt, now, put as change, putChosen, remove, set } from './state';
 
 const SHORTEST = 0.5, FIRST = 0.3;
 const clamp = (value: number, low: number, high: number) => Math.min(high, Math.max(low, value));
@@ -36,16 +36,15 @@ export function Hand({ g, all, one, put, picture, chosen }: { g: Layout; all: Sl
     down.stopPropagation();
     const svg = (down.currentTarget as SVGElement).ownerSVGElement!, box = svg.getBoundingClientRect();
     const grabbed = g.at(down.clientX - box.left) / 1e6;
-    let held = put;
     set({ chosen: put });
     svg.setPointerCapture(down.pointerId);
     const move = (e: PointerEvent) => {
       const by = g.at(e.clientX - box.left) / 1e6 - grabbed;
       // While it moves, a fault stays with its nodes, whoever leads; `rest` in state.ts gives it back its meaning.
       const who = aims ? { who: names } : {};
-      if (part === 'end') held = change(held, { ...who, ...ended(length + by) });
-      else if (part === 'start') { const at = clamp(start + by, FIRST, start + length - SHORTEST); held = change(held, { ...who, at, for: start + length - at }); }
-      else { const lane = g.lane(e.clientY - box.top); held = change(held, { ...moved(start + by), ...(aims && alone && lane >= 0 ? { who: [picture.nodes[lane]] } : who) }); }
+      if (part === 'end') putChosen({ ...who, ...ended(length + by) });
+      else if (part === 'start') { const at = clamp(start + by, FIRST, start + length - SHORTEST); putChosen({ ...who, at, for: start + length - at }); }
+      else { const lane = g.lane(e.clientY - box.top); putChosen({ ...moved(start + by), ...(aims && alone && lane >= 0 ? { who: [picture.nodes[lane]] } : who) }); }
     };
     const up = () => ['pointermove', 'pointerup', 'pointercancel'].forEach((name, i) => svg.removeEventListener(name, (i ? up : move) as EventListener));
     ['pointermove', 'pointerup', 'pointercancel'].forEach((name, i) => svg.addEventListener(name, (i ? up : move) as EventListener));

@@ -9,7 +9,7 @@ import { Hand, Invitation, sleeves } from './Hand';
 import { Seeds } from './Seeds';
 import { ask } from './engine';
 import { type Glance, type Picture, TOOLS } from './setup';
-import { type State, add, change, look, now, open, put, set, trySeeds } from './state';
+import { type State, add, change, look, now, open, putChosen, set, trySeeds } from './state';
 
 export function Page({ state }: { state: State }) {
   const stage = useRef<HTMLDivElement>(null);
@@ -114,7 +114,7 @@ function Tool({ kind, stage }: { kind: string; stage: () => SVGElement }) {
   const grab = (down: PointerEvent) => {
     if (down.button) return;
     const tool = down.currentTarget as HTMLElement;
-    let held: ReturnType<typeof add> | null = null, moved = false;
+    let added = false, moved = false;
     tool.setPointerCapture(down.pointerId);
     const move = (e: PointerEvent) => {
       moved ||= Math.hypot(e.clientX - down.clientX, e.clientY - down.clientY) > 6;
@@ -122,7 +122,9 @@ function Tool({ kind, stage }: { kind: string; stage: () => SVGElement }) {
       const lane = g.lane(e.clientY - box.top), end = picture.end / 1e6, lasts = fit(end);
       if (!moved || lane < 0) return;
       const at = Math.min(end - lasts, Math.max(0.3, g.at(e.clientX - box.left) / 1e6 - lasts / 4)), who = [picture.nodes[lane]];
-      held = held ? put(held, { at, who }) : add(kind, at, lasts, who);
+      if (added) putChosen({ at, who });
+      else add(kind, at, lasts, who);
+      added = true;
     };
     tool.addEventListener('pointermove', move);
     const up = (e: PointerEvent) => {

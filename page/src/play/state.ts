@@ -53,18 +53,21 @@ export function change(part: Partial<Setup>) {
   if (!busy) void follow();
 }
 
-export function put(old: Put, part: Partial<Put>): Put {
+export function put(old: Put, part: Partial<Put>) {
   const changed = { ...old, ...part };
   change({ faults: state.setup.faults.map((each) => (each === old ? changed : each)) });
   set({ chosen: changed });
-  return changed;
 }
 
-export function add(kind: string, at: number, length: number, who: string[]): Put {
+/** Change the fault under the hand. A drag must not keep it for itself: `rest` may replace it between two moves. */
+export function putChosen(part: Partial<Put>) {
+  if (state.chosen) put(state.chosen, part);
+}
+
+export function add(kind: string, at: number, length: number, who: string[]) {
   const added = { of: null, kind, moves: true, at, for: length, who };
   change({ faults: [...state.setup.faults, added] });
   set({ chosen: added });
-  return added;
 }
 
 export function remove(old: Put) {
