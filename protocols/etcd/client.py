@@ -32,7 +32,7 @@ from protocols.etcd.messages import (
     WatchResponse,
     only_reads,
 )
-from protocols.etcd.parameters import MS, RETRY_WAIT, SECOND, EtcdParameters
+from protocols.etcd.parameters import MS, RENEWALS, RETRY_WAIT, SECOND, EtcdParameters
 from protocols.script import Sleep
 
 BACKOFF_BASE = SECOND  # gRPC, doc/connection-backoff.md
@@ -366,7 +366,7 @@ class Session:
             self._end("lease expired")
             return
         now = self._host.now()
-        self._next = now + reply.ttl_ns // 3
+        self._next = now + reply.ttl_ns // RENEWALS
         if self._by_request:
             self._deadline = max(self._deadline, sent_at + self._validity)
             self._deadline_loop.set(max(0, self._deadline - now))

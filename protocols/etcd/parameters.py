@@ -24,6 +24,8 @@ MS = 1_000_000
 SECOND = 1000 * MS
 RETRY_WAIT = 500 * MS
 """How often keep-alives are sent at most, and how long a session waits to open a new stream."""
+RENEWALS = 3
+"""So many keep-alives are sent within one TTL."""
 RECIPES = ("election", "mutex")
 DEADLINES = ("reply", "request")
 
@@ -101,6 +103,10 @@ class EtcdParameters(RaftParameters):
         """
         return -(-3 * self.election // (2 * SECOND)) * SECOND
 
+    def granted(self, ttl: int) -> int:
+        """Return the TTL of a lease for which that one was asked, in ns."""
+        return max(ttl, self.minimum_ttl)
+
     @property
     def member_timeout(self) -> int:
         """Return how long a member works on one request, in ns (`ServerConfig.ReqTimeout`)."""
@@ -109,7 +115,7 @@ class EtcdParameters(RaftParameters):
     @property
     def validity(self) -> int:
         """Return how long after a request a session lasts with `deadline: request`, in ns."""
-        return shortened(max(self.ttl, self.minimum_ttl), self.rate_bound) - self.pause_bound
+        return shortened(self.granted(self.ttl), self.rate_bound) - self.pause_bound
 
 
 def conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
@@ -132,9 +138,9 @@ def conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
 
 def _batches_end_sessions(parameters: EtcdParameters) -> bool:
     """Return whether a session may end between two renewals, each of which waits for a batch."""
-    ttl = max(parameters.ttl, parameters.minimum_ttl)
+    ttl = parameters.granted(parameters.ttl)
     lasts = parameters.validity if parameters.deadline == "request" else ttl
-    return 2 * parameters.batch_delay > max(0, lasts - ttl // 3 - RETRY_WAIT)
+    return 2 * parameters.batch_delay > max(0, lasts - ttl // RENEWALS - RETRY_WAIT)
 
 
 def check(parameters: EtcdParameters) -> Iterator[str]:

@@ -172,7 +172,7 @@ class EtcdService:
             return
         operation = pending.request.operation
         if type(operation) is LeaseGrant:
-            operation = replace(operation, ttl_ns=max(operation.ttl_ns, self._parameters.minimum_ttl))
+            operation = replace(operation, ttl_ns=self._parameters.granted(operation.ttl_ns))
         self._proposed[self._member.propose(operation)] = pending
 
     def _on_leader_wait(self) -> None:
