@@ -128,7 +128,9 @@ def _unexpected(violations: Sequence[Violated], expect: Sequence[Condition]) -> 
     demanded = {condition.metric for condition in expect if condition.demands_presence}
     allowed = {condition.metric for condition in expect if condition.allows_any}
     return [
-        f"{found.property} violated at {found.at_ns / 1e9:.6f} s ({', '.join(found.nodes)}): {found.evidence}"
+        f"{found.property} violated at {found.at_ns / 1e9:.6f} s"
+        + (f" ({', '.join(found.nodes)})" if found.nodes else "")
+        + f": {found.evidence}"
         for found in violations
         if not found.broken_assumption
         and demanded.isdisjoint(_shown_by(found.property))

@@ -3,18 +3,32 @@
 from __future__ import annotations
 
 import sysconfig
-from types import TracebackType
+import traceback
+from typing import NamedTuple
 
 OURS = ("leadersim", "analysis", "sim", "protocols")
 
 
-def in_code_of_users(at: TracebackType | None) -> TracebackType | None:
-    """Return where a traceback enters code that is neither leadersim's nor installed; None if it does not."""
+class Blame(NamedTuple):
+    """A file of the user's, and the traceback from there on."""
+
+    file: str
+    told: str
+
+
+def in_code_of_users(error: BaseException | None) -> Blame | None:
+    """Return where an exception came through code that is neither leadersim's nor installed, if it did.
+
+    Its causes count too: SimPy raises anew what ends one of its processes, such as a restart.
+    """
+    if error is None:
+        return None
+    at = error.__traceback__
     installed = tuple(sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib"))
     while at is not None:
         package = str(at.tb_frame.f_globals.get("__name__", "")).partition(".")[0]
         file = at.tb_frame.f_code.co_filename
         if package not in OURS and not file.startswith((*installed, "<")):
-            return at
+            return Blame(file, "".join(traceback.format_exception(type(error), error, at)).strip())
         at = at.tb_next
-    return None
+    return in_code_of_users(error.__cause__)

@@ -22,6 +22,11 @@ def command(source: Path | str, seed: int, changes: Iterable[str] = ()) -> str:
     return shlex.join(["leadersim", "run", shortest(source), "--seed", str(seed), *changes])
 
 
+def explaining(replay: str) -> str:
+    """Return the command that explains the run of a `command`."""
+    return replay.replace("leadersim run", "leadersim explain", 1)
+
+
 def shortest(source: Path | str) -> str:
     """Return what one would type for a path: a shipped scenario by its name, a file from here on."""
     path = Path(source)

@@ -12,7 +12,7 @@ from sim.clock import Clock
 from sim.disk import Disk
 from sim.distributions import Constant
 from sim.ending import End
-from sim.errors import UserError
+from sim.errors import BusyLoop
 from sim.kernel import Kernel, TimeStandsStill, seeded_keys
 from sim.layout import Layout
 from sim.load import Load
@@ -145,7 +145,7 @@ class Cluster:
         try:
             self.kernel.run()
         except TimeStandsStill as error:
-            raise UserError(f"{error}: {self.protocol.name} acts again and again without waiting") from None
+            raise BusyLoop(f"{error}: {self.protocol.name} acts again and again without waiting") from None
         self.finish()
 
     def begin(self) -> None:
@@ -191,10 +191,14 @@ class Cluster:
         self.watch.finish()
         for close in self.closing:
             close()
+        self.count_up(self.ended or "duration")
+
+    def count_up(self, reason: str) -> None:
+        """Record the totals, and why the run has ended. No code of the protocol runs."""
         self.tally.finish(self.now)
         self.costs.messages = self.network.messages
         self.costs.fsyncs = sum(node.disk.fsyncs for node in self.nodes.values())
-        self.trace.milestone(RunEnded(self.now, self.ended or "duration"))
+        self.trace.milestone(RunEnded(self.now, reason))
 
     def broken(self, assumption: str) -> None:
         """Remember that storage is not stable from here on."""

@@ -4,6 +4,7 @@
     +-- UserError          the input is at fault: one clear line, exit code 2, no traceback
     |   +-- ScenarioError  a scenario file, with one `Problem` per mistake
     |   +-- TraceError     a trace file that cannot be read
+    +-- BusyLoop           a protocol never lets time go on: the run fails, exit code 1
     +-- SimulatorError     this cannot happen: our own bug, exit code 70
 
 A protocol that violates a property is not an error but a `Violation` in the verdict.
@@ -24,6 +25,10 @@ class UserError(LeadersimError):
 
 class TraceError(UserError):
     """A trace file is truncated, damaged, or newer than this reader."""
+
+
+class BusyLoop(LeadersimError):
+    """A protocol acts again and again without waiting."""
 
 
 class SimulatorError(LeadersimError):

@@ -56,6 +56,7 @@ class Kernel(Environment):
         super().__init__(0)
         self.queue = self._queue = []  # type: ignore[assignment]
         self.next_key = next_key or count().__next__
+        self.instant_max = INSTANT_MAX
         # SimPy binds its event classes to the instance early, but for its own class only; without
         # this every `process()` or `event()` of a subclass would be 12 % slower.
         for name, event_class in _EVENT_CLASSES:
@@ -120,7 +121,7 @@ class Kernel(Environment):
     def end_instant(self) -> None:
         """Do what is left to do at this instant; raise TimeStandsStill if that has no end."""
         with suppress(StopSimulation):
-            for _ in range(INSTANT_MAX):
+            for _ in range(self.instant_max):
                 if not self.queue or self.queue[0][0] > self._now:
                     return
                 self.step()
@@ -129,15 +130,15 @@ class Kernel(Environment):
     def _do(self, events: int) -> None:
         """Do so many things, or all that is queued; raise TimeStandsStill if time does not go on."""
         queue, pop = self.queue, heappop
-        for left in range(events, 0, -INSTANT_MAX):
+        for left in range(events, 0, -self.instant_max):
             before = self._now
-            for _ in repeat(None, min(left, INSTANT_MAX)):
+            for _ in repeat(None, min(left, self.instant_max)):
                 try:
                     self._now, _, function, argument = pop(queue)
                 except IndexError:
                     return
                 function(argument)
-            if self._now == before and left > INSTANT_MAX:
+            if self._now == before and left > self.instant_max:
                 raise TimeStandsStill(before)
 
     def stop(self) -> None:

@@ -17,7 +17,7 @@ from sim.invariants import attach
 from sim.layout import Layout
 from sim.nemesis import Nemesis
 from sim.outcome import Run
-from sim.records import Record, RunEnded, kind_of
+from sim.records import Record, kind_of
 from sim.trace import Level
 
 if TYPE_CHECKING:
@@ -100,6 +100,8 @@ def _left_of(cluster: Cluster) -> Run:
 
 OVERTIME = 3
 """A healed cluster without a leader gets so many times its steps more."""
+KNOWN_LOOP = 3_000
+"""So many events at one instant show a busy loop again. To prove it anew each time would take seconds."""
 
 
 @dataclass(eq=False, slots=True)
@@ -114,23 +116,35 @@ class Attempt:
     )  # by kind, and class of record or message
 
 
-def attempt(scenario: Scenario, seed: int, steps: int, listen: Iterable[str] = ()) -> Attempt:
+def attempt(
+    scenario: Scenario,
+    seed: int,
+    steps: int,
+    listen: Iterable[str] = (),
+    trace: Level = "digest",
+    loops: bool = False,
+) -> Attempt:
     """Run a scenario until a promise is broken, for at most so many steps of the engine and `OVERTIME`.
 
     It keeps what clients did. `heard` counts the events whose kinds are in `listen`.
+    `loops`: the protocol is known to have a busy loop.
     """
     layout = layout_of(scenario)
     if layout.protocol.runner is not None:
-        tried: Attempt = layout.protocol.runner(attempt, scenario, seed, steps, listen)
+        tried: Attempt = layout.protocol.runner(attempt, scenario, seed, steps, listen, trace, loops)
         return tried
-    return _attempt(layout, seed, steps, listen)
+    return _attempt(layout, seed, steps, listen, trace, loops)
 
 
 @quiet_collector()
-def _attempt(layout: Layout, seed: int, steps: int, listen: Iterable[str]) -> Attempt:
-    cluster, error = build(layout, seed, digest=False), ""
+def _attempt(
+    layout: Layout, seed: int, steps: int, listen: Iterable[str], trace: Level, loops: bool
+) -> Attempt:
+    cluster, error = build(layout, seed, trace, digest=False), ""
     cluster.trace.details = []  # without the size of each message
     cluster.ends_at_violation = True
+    if loops:
+        cluster.kernel.instant_max = KNOWN_LOOP
     heard: Counter[tuple[str, str]] = Counter()
 
     def hear(kind: str) -> None:
@@ -150,7 +164,7 @@ def _attempt(layout: Layout, seed: int, steps: int, listen: Iterable[str]) -> At
         raise
     except Exception as raised:
         error = f"{type(raised).__name__}: {raised}"
-        cluster.trace.milestone(RunEnded(cluster.now, "exception"))
+        cluster.count_up("exception")
     return Attempt(_left_of(cluster), error, cluster.bounds.lapsed, heard)
 
 

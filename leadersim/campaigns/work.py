@@ -22,7 +22,7 @@ from analysis.verdict import judge
 from leadersim.blame import in_code_of_users
 from leadersim.campaigns.store import Rows, crashed, rows_of
 from leadersim.checked import simulate
-from sim.errors import UserError
+from sim.errors import BusyLoop, UserError
 from sim.metrics import METRICS
 from sim.scenario import Scenario
 
@@ -108,12 +108,13 @@ def run_one(scenario: Scenario, seed: int, work: Work) -> Rows:
         return _rows(scenario, seed, work.metrics, work.tables)
     except UserError:
         raise
+    except BusyLoop as error:
+        return crashed(seed, str(error), "fail")
     except Exception as error:
-        theirs = in_code_of_users(error.__traceback__)
+        theirs = in_code_of_users(error)
         if theirs is None:
             return crashed(seed, traceback.format_exc())
-        told = "".join(traceback.format_exception(type(error), error, theirs)).strip()
-        return crashed(seed, f"{told} (in your code, {theirs.tb_frame.f_code.co_filename})", "fail")
+        return crashed(seed, f"{theirs.told} (in your code, {theirs.file})", "fail")
 
 
 def _rows(scenario: Scenario, seed: int, names: Collection[str], tables: bool) -> Rows:

@@ -18,7 +18,7 @@ from typing import NoReturn
 import click
 
 from leadersim.cli.console import Exit, color_option, discard, guard, say, warn
-from sim.errors import UserError
+from sim.errors import BusyLoop, UserError
 
 COMMANDS = {
     # Its name, the module that has it, and the question that it answers.
@@ -189,22 +189,30 @@ def report_exception(replay: str = "") -> Exit:
     """Print the current exception on stderr, say whose mistake it is, and what reproduces it.
 
     It is the user's if it came through code of theirs, such as a protocol in `mine.py`. Then the run has
-    failed, and the traceback begins there.
+    failed, and the traceback begins there. A busy loop fails the run too, in one line.
     """
     import traceback
 
     from leadersim.blame import in_code_of_users
+    from leadersim.replay import explaining
 
-    kind, error, whole = sys.exc_info()
-    theirs = in_code_of_users(whole)
-    traceback.print_exception(kind, error, theirs or whole)
-    if theirs:
-        warn(f"the exception comes from your code, {os.path.relpath(theirs.tb_frame.f_code.co_filename)}")
+    error = sys.exception()
+    theirs = in_code_of_users(error)
+    code = Exit.FAIL
+    if isinstance(error, BusyLoop):
+        warn(str(error))
+    elif theirs:
+        say(theirs.told)
+        warn(f"the exception comes from your code, {os.path.relpath(theirs.file)}")
     else:
+        code = Exit.OUR_BUG
+        traceback.print_exc()
         warn("this is a bug in leadersim; please report it, with the lines above and the scenario")
     if replay:
         say(f"replay: {replay}")
-    return Exit.FAIL if theirs else Exit.OUR_BUG
+        if code is Exit.FAIL:
+            say(f"why:    {explaining(replay)}")
+    return code
 
 
 def _invoke(arguments: list[str], command: click.Command) -> int:

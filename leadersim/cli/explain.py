@@ -21,6 +21,7 @@ from protocols import registry
 from sim.errors import UserError
 
 if TYPE_CHECKING:
+    from analysis.result import Result
     from leadersim.hunting.explaining import Explanation, Part
 
 
@@ -121,7 +122,8 @@ class Told:
             return f"It takes no fault to get {self.symptom}: {self._often()}."
         if not necessary:
             return f"No single fault explains {self.symptom}: {self._often()}."
-        return f"The {self._named(necessary[0], ' or the ')} led to {self.symptom}."
+        causes = [self._named(part, " or the ") for part in necessary]
+        return f"The {' and the '.join(causes)} led to {self.symptom}."
 
     def _blame(self) -> str:
         """Say whose fault it is if every assumption of the protocol held."""
@@ -146,12 +148,18 @@ class Told:
         if not self._faults:
             return
         wrong = self.found.wrong
-        yield f"  {'without this fault':<46} {self.symptom[:26]} in"
+        yield f"  {'without this fault':<46} {self.symptom if len(self.symptom) <= 26 else 'it happens'} in"
         for part in self.found.parts:
             names = " and ".join(self._faults[index] for index in part.faults)
-            told = "necessary" if part.necessary else "irrelevant" if part.irrelevant else "likelier with it"
             short = textwrap.shorten(names, 46, placeholder="...")
-            yield f"  {short:<46} {part.without:>2} of {wrong} runs  {told}"
+            yield f"  {short:<46} {part.without:>2} of {wrong} runs  {self._weight(part)}"
+
+    def _weight(self, part: Part) -> str:
+        if part.necessary:
+            return "necessary"
+        if any(part.faults[0] in pair.faults for pair in self.found.necessary):
+            return "one of a pair"
+        return "irrelevant" if part.irrelevant else "likelier with it"
 
     def _remedies(self) -> Iterator[str]:
         if not self.found.remedies:
@@ -209,7 +217,6 @@ class Told:
 
     def write(self, path: Path) -> None:
         """Write the smallest scenario, or a page with the paragraph and every message of its run."""
-        from leadersim import run
         from leadersim.hunting import written
         from sim.files import write_text
 
@@ -220,6 +227,18 @@ class Told:
             raise UserError(f"--out {path}: expected a name that ends with .html or .yaml")
         from analysis.report import report
 
-        shown = run(self.found.smallest, seed=self.found.smallest["seed"], trace="full")
+        write_text(path, report([self._smallest_run()]))
+
+    def _smallest_run(self) -> Result:
+        from analysis.result import Result
+        from leadersim import run
+        from leadersim.hunting.moment import traced
+        from leadersim.hunting.trial import EXCEPTION
+
+        world = self.found.smallest
+        if self.found.symptom.name == EXCEPTION:
+            shown = Result(**vars(traced(world, self.found.symptom)))
+        else:
+            shown = run(world, seed=world["seed"], trace="full")
         shown.about = f"{self.answer()} {self.paragraph()}"
-        write_text(path, report([shown]))
+        return shown

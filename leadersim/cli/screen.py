@@ -31,7 +31,7 @@ from leadersim.cli.lanes import (
 )
 from leadersim.cli.units import duration, metric, rate_error, seconds
 from leadersim.cli.wording import FENCE_IT, UNTIL_WHEN
-from leadersim.replay import shortest
+from leadersim.replay import explaining, shortest
 from sim.metrics import DAMAGE, DETAIL, ELECTED, HEADLINES, METRICS, PHASES, VIEWS
 from sim.records import FaultStarted, Violated
 from sim.workloads.fence import fence_for
@@ -239,7 +239,7 @@ def _verdict(result: Result, look: Look, replay: str, verbose: bool) -> Iterator
     if verdict.status != "pass":
         yield Text(f"replay: {replay}")
         if verdict.status == "fail" and replay:
-            yield Text(f"why:    {replay.replace('leadersim run', 'leadersim explain', 1)}")
+            yield Text(f"why:    {explaining(replay)}")
     elif _waits_for_faults(result):
         length = seconds(result.records[-1].at_ns / 1e9)
         yield Text(f"No fault struck within {length}. To simulate a year of them:", "dim")

@@ -107,13 +107,22 @@ def shortened(find: Find, budget_s: float = SHRINK_S) -> dict[str, Any]:
     if may_be_slow(small, promise):  # to make sure takes many times as long: do that once for all faults
         guess = fewest_faults(small, lambda world: fails(world, surely=False), budget_s / 2)
         small = small if fails(guess) is None else guess
-    small = smallest(small, fails, end_s - work_s())
+    if find.finding.is_loop():  # likewise
+        guess = smallest(small, _loops_at, budget_s)
+        small = small if fails(guess) is None else guess
+    else:
+        small = smallest(small, fails, end_s - work_s())
     if may_be_slow(small, promise):
         small = patient(small)
     found = trial(small, PATIENCE * steps_of(small))
     about = f"{promise} is broken: {found.evidence if found else find.finding.evidence}"
     expect = {"expect": {METRIC: 0}} if promise == PROPERTY else {}  # others fail a run in any case
     return {**small, "about": about, **expect}
+
+
+def _loops_at(world: dict[str, Any]) -> int | None:
+    found = trial(world, steps_of(world), loops=True)
+    return found.at_ns if found is not None and found.is_loop() else None
 
 
 def written(scenario: dict[str, Any]) -> str:

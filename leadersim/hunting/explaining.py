@@ -6,8 +6,7 @@ same seeds as the scenario itself.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import combinations, islice
 from typing import Any
 
@@ -16,7 +15,6 @@ from leadersim.checked import simulate
 from leadersim.hunting.small import put, smallest, spared
 from leadersim.hunting.symptom import Symptom
 from leadersim.remedies import Remedy, remedies
-from sim.errors import UserError
 from sim.load import work_s
 from sim.records import Violated
 from sim.scenario import from_dict
@@ -70,7 +68,7 @@ def explain(world: World, symptom: Symptom, budget_s: float = 12.0) -> Explanati
     """
     end_s = work_s() + budget_s
     trials = _Trials(world, symptom, budget_s * 2 / 3)
-    faults = tuple(_faults(trials, world))
+    faults = _faults(trials, world)
     # A rare failure takes many clean runs to rule out: remedies also get what the faults have left.
     found, tried = _remedies(trials, world, max(budget_s / 3, end_s - work_s()))
     least = smallest(world, symptom.shown_at, budget_s / 3)
@@ -122,24 +120,23 @@ class _Trials:
         return not broken and not harm and measured.facts.first_worked_ns is not None
 
 
-def _faults(trials: _Trials, world: World) -> Iterator[Part]:
-    """Yield each fault, and pairs of those of which none is necessary by itself."""
-    wrong, spare = len(trials.failing), []
-    faults = range(len(world.get("faults", ())))
-    for index in faults:
-        part = _part((index,), trials.left(spared(world, index)), wrong)
-        spare += [] if part.necessary else [index]
-        yield part
-    if len(spare) < len(faults):
-        return
-    for one, other in list(combinations(spare, 2))[:PAIRS_MAX]:
-        part = _part((one, other), trials.left(spared(world, one, other)), wrong)
-        if part.necessary:
-            yield part
+def _faults(trials: _Trials, world: World) -> tuple[Part, ...]:
+    """Return each fault and, if none is necessary by itself, the pairs that are."""
 
+    def part(*faults: int) -> Part:
+        left, wrong = trials.left(spared(world, *faults)), len(trials.failing)
+        return Part(faults, left, left * 5 <= wrong, left * 5 >= wrong * 4)
 
-def _part(faults: tuple[int, ...], left: int, wrong: int) -> Part:
-    return Part(faults, left, left * 5 <= wrong, left * 5 >= wrong * 4)
+    numbers = range(len(world.get("faults", ())))
+    singles = [part(number) for number in numbers]
+    if any(each.necessary for each in singles):
+        return tuple(singles)
+    tried = (part(*two) for two in islice(combinations(numbers, 2), PAIRS_MAX))
+    pairs = [pair for pair in tried if pair.necessary]
+    for pair in pairs:
+        for number in pair.faults:
+            singles[number] = replace(singles[number], irrelevant=False)
+    return (*singles, *pairs)
 
 
 def _remedies(trials: _Trials, world: World, budget_s: float) -> tuple[tuple[Remedy, ...], int]:
@@ -154,7 +151,7 @@ def _remedies(trials: _Trials, world: World, budget_s: float) -> tuple[tuple[Rem
         try:
             if trials.prevented(changed(world, remedy.setting), end):
                 found.append(remedy)
-        except UserError:
+        except Exception:  # the setting is refused, or the protocol breaks with it
             continue
     return tuple(found), tried
 

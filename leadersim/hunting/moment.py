@@ -10,6 +10,7 @@ from analysis.world import started
 from leadersim.checked import simulate
 from leadersim.hunting.symptom import Symptom
 from leadersim.hunting.trial import EXCEPTION, attempted
+from sim.outcome import Run
 from sim.records import (
     Crashed,
     EffectJudged,
@@ -35,25 +36,26 @@ Line = tuple[int, str]
 
 def moment(world: Mapping[str, Any], symptom: Symptom) -> list[Line]:
     """Return what led to the first violation, or to the end of a run without one; the last is the gravest."""
-    if symptom.name == EXCEPTION:
-        return _before_exception(world)
-    run = simulate(from_dict(world), world["seed"], "full", digest=False)
+    run = traced(world, symptom)
     broken = next((r for r in run.records if type(r) is Violated and r.property == symptom.name), None)
     if broken is None:
         return [*_events(run.records, run.records[-1].at_ns)][-LINES:]
     begun = started(run.records)
     members = {*begun.contenders, *begun.servers}
     messages = [r for r in run.details if type(r) is Message and {r.source, r.target} <= members]
-    before = [*_events(run.records, broken.at_ns), *_heard(messages, broken)]
-    return [*sorted(before)[1 - LINES :], (broken.at_ns, broken.evidence)]
+    before = [*reversed([*_heard(messages, broken)]), *_events(run.records, broken.at_ns)]
+    return [*sorted(before, key=lambda line: line[0])[1 - LINES :], (broken.at_ns, broken.evidence)]
 
 
-def _before_exception(world: Mapping[str, Any]) -> list[Line]:
-    """Return what happened up to an exception in the protocol."""
-    tried = attempted(world)
-    ended_ns = tried.run.records[-1].at_ns
-    before = [*_events(tried.run.records, ended_ns)][1 - LINES :]
-    return [*before, (ended_ns, tried.error or "no exception this time")]
+def traced(world: Mapping[str, Any], symptom: Symptom) -> Run:
+    """Return the run with every message. An exception that ends it stands there as a violation."""
+    if symptom.name != EXCEPTION:
+        return simulate(from_dict(world), world["seed"], "full", digest=False)
+    tried = attempted(world, trace="full", loops=symptom.loops)
+    if tried.error:
+        records = tried.run.records
+        records.insert(-1, Violated(records[-1].at_ns, EXCEPTION, (), tried.error, ""))
+    return tried.run
 
 
 def _events(records: Sequence[Any], until_ns: int) -> Iterator[Line]:

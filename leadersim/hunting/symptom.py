@@ -11,7 +11,7 @@ from analysis.verdict import judge
 from leadersim.checked import simulate
 from leadersim.hunting.trial import EXCEPTION, trial
 from sim.conditions import Condition
-from sim.errors import UserError
+from sim.errors import BusyLoop, UserError
 from sim.records import Violated
 from sim.scenario import Scenario, from_dict
 
@@ -28,7 +28,7 @@ MEANING = {
     "step_down": "a leader that goes on alone",
     "stability": "a loss of the leader without a reason",
     "linearizability": "answers that no order explains",
-    EXCEPTION: "an exception in the protocol",
+    EXCEPTION: "an exception",
 }
 """Properties in words, as what their violation brings; others are said by name."""
 
@@ -50,15 +50,19 @@ class Symptom:
     """A property that is violated, or a metric that is not as it should be.
 
     excused: also after an assumption of the protocol was broken.
+    loops: the exception is that of a busy loop.
     """
 
     name: str
     condition: Condition | None = None
     excused: bool = False
+    loops: bool = False
 
     @property
     def meaning(self) -> str:
         """What is wrong, in words."""
+        if self.loops:
+            return "a busy loop"
         if self.name in HARMS:
             return self.name.rpartition(".")[2].replace("_", " ")
         if self.condition is not None:
@@ -68,7 +72,7 @@ class Symptom:
     def shown_at(self, world: World) -> int | None:
         """Return when a run of this world shows it, in ns; None if it does not."""
         if self.condition is None and not self.excused:
-            found = trial(world)
+            found = trial(world, loops=self.loops)
             return found.at_ns if found is not None and found.property == self.name else None
         scenario = from_dict(world)
         run = simulate(scenario, world["seed"], digest=False)
@@ -86,8 +90,8 @@ def symptom_of(scenario: Scenario, seed: int) -> Symptom | None:
         run = simulate(scenario, seed, digest=False)
     except UserError:
         raise
-    except Exception:
-        return Symptom(EXCEPTION)
+    except Exception as error:
+        return Symptom(EXCEPTION, loops=isinstance(error, BusyLoop))
     measured = Metrics(run)
     verdict = judge(run, scenario.reach, scenario.expect, measured)
     unexcused = [each for each in verdict.violations if not each.broken_assumption]

@@ -9,6 +9,7 @@ from typing import Any
 from analysis.histories import PROPERTY, unordered
 from analysis.linearizability import Budget
 from sim.ending import longest_timer
+from sim.kernel import TimeStandsStill
 from sim.load import EVENTS_MAX
 from sim.outcome import Run
 from sim.records import Violated
@@ -45,10 +46,14 @@ class Finding:
     evidence: str
     at_ns: int
 
+    def is_loop(self) -> bool:
+        """Return whether it is a busy loop."""
+        return self.evidence.startswith(TimeStandsStill.__name__)
 
-def attempted(world: World, steps: int = EVENTS_MAX, listen: Iterable[str] = ()) -> Attempt:
-    """Run a world until something breaks."""
-    return attempt(from_dict(world), world["seed"], steps, tuple(listen))
+
+def attempted(world: World, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **how: Any) -> Attempt:
+    """Run a world until something breaks, as `sim.run.attempt` does."""
+    return attempt(from_dict(world), world["seed"], steps, tuple(listen), **how)
 
 
 def broken(tried: Attempt) -> Finding | None:
@@ -67,9 +72,9 @@ def steps_of(world: World) -> int:
     return max(STEPS) if "converge" in world else STEPS[world["seed"] % len(STEPS)]
 
 
-def trial(world: World, steps: int = EVENTS_MAX) -> Finding | None:
+def trial(world: World, steps: int = EVENTS_MAX, loops: bool = False) -> Finding | None:
     """Run a world; return what broke first."""
-    return broken(attempted(world, steps))
+    return broken(attempted(world, steps, loops=loops))
 
 
 def hunted(world: World) -> tuple[Finding | None, Run]:

@@ -24,7 +24,7 @@ from analysis.lanes.messages import messages
 from analysis.metrics import Facts
 from analysis.story import answer
 from leadersim.running import run
-from sim.errors import ScenarioError, UserError
+from sim.errors import BusyLoop, ScenarioError, UserError
 from sim.layout import Layout
 from sim.run import excerpt, simulate
 from sim.scenario import Fault, Scenario, load
@@ -208,7 +208,7 @@ def reply(answer: Callable[..., Any], arguments: str | bytes) -> str:
     """Return the answer to a JSON list of arguments as JSON, or {"error": sentence} for a mistake."""
     try:
         found = answer(*json.loads(arguments))
-    except (UserError, TypeError, ValueError) as error:
+    except (UserError, BusyLoop, TypeError, ValueError) as error:
         told = str(error)
         found = {"error": f"{told[:1].upper()}{told[1:]}."}
     except Exception as error:  # such as one of a protocol of the user's own

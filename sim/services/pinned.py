@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from protocols import registry
 from protocols.api import ProtocolSpec
 from sim import load
-from sim.errors import SimulatorError, UserError
+from sim.errors import BusyLoop, SimulatorError, UserError
 
 if TYPE_CHECKING:
     from sim.scenario import Scenario
@@ -94,6 +94,8 @@ class Pinned:
         load.add(*work)
         if kind == "refused":
             raise UserError(answer)
+        if kind == "looped":
+            raise BusyLoop(answer)
         if kind == "failed":
             raise SimulatorError(answer)
         return answer
@@ -221,6 +223,8 @@ def _outcome(request: partial[Any]) -> tuple[str, Any]:
         answer = request()
     except UserError as error:
         return "refused", str(error)
+    except BusyLoop as error:
+        return "looped", str(error)
     except Exception:
         return ("refused", guards.refusals[0]) if guards.refusals else ("failed", traceback.format_exc())
     finally:

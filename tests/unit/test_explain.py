@@ -9,6 +9,10 @@ import pytest
 
 from leadersim.cli import status
 from leadersim.cli.wording import phrase
+from leadersim.remedies import Remedy
+from protocols import registry
+from protocols.raft import make_spec
+from protocols.raft.server import Raft
 
 INCIDENT = """
 schema: 1
@@ -73,6 +77,81 @@ def test_either_of_two_faults_is_enough(incident: str, capsys: pytest.CaptureFix
     screen = capsys.readouterr().out
     assert screen.startswith("The pause of the leader (for 40s, at 60s) or the pause of the leader")
     assert max(map(len, screen.splitlines())) <= 80
+    assert "irrelevant" not in screen
+    assert "made no difference" not in " ".join(screen.split())
+
+
+def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """It takes two crashes of the leader to have three leaders."""
+    faults = "faults=[{at: 20s, crash: leader}, {at: 80s, crash: leader}]"
+
+    assert status(["explain", incident, "--set", faults, "--set", "expect={detail.leaderships: '<= 2'}"]) == 0
+    assert capsys.readouterr().out.startswith("The crash of the leader (at 20s) and the crash of the leader")
+
+
+class Raises(Raft):
+    """A server that goes wrong after two seconds."""
+
+    def start(self) -> None:
+        super().start()
+        self.slip = self.host.timer("slip", self.go_wrong)
+        self.slip.set(2_000_000_000)
+
+    def go_wrong(self) -> None:
+        raise KeyError("not written yet")
+
+
+class CannotRestart(Raft):
+    def start(self) -> None:
+        super().start()
+        if self.current_term:
+            raise KeyError("no way back")
+
+
+class Loops(Raises):
+    def go_wrong(self) -> None:
+        self.slip.set(0)
+
+
+@pytest.mark.parametrize(
+    ("process", "told"),
+    [(Raises, "not written yet"), (CannotRestart, "no way back"), (Loops, "time stands still")],
+)
+def test_a_run_that_cannot_end_fails_and_is_explained(
+    incident: str,
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
+    process: type[Raft],
+    told: str,
+) -> None:
+    """Like any other find of a hunt: exit code 1, the command that explains it, and a page."""
+    monkeypatch.setattr("sim.kernel.INSTANT_MAX", 1000)
+    monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=process))
+    Path(incident).write_text(
+        INCIDENT.replace("kubernetes", "slip")
+        .replace("60s, pause: leader, for: 40s", "3s, crash: n1, restart_after: 1s")
+        .replace("130s", "5s")
+        .replace("160s", "20s")
+    )
+
+    assert status(["run", incident, "--seeds", "2", "--jobs", "1"]) == 1
+    assert status(["run", incident, "--seed", "4"]) == 1
+    assert capsys.readouterr().err.splitlines()[-1] == "why:    leadersim explain frozen.yaml --seed 4"
+    assert status(["explain", incident, "-o", "page.html"]) == 0
+    assert told in capsys.readouterr().out
+    assert told in Path("page.html").read_text("utf-8")
+
+
+def test_a_setting_that_ends_in_an_exception_is_no_remedy(
+    incident: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The fence is still named."""
+    monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=Raises))
+    offered = [Remedy("protocol.name=slip", "none"), Remedy("workload.fenced=true", "a check")]
+    monkeypatch.setattr("leadersim.hunting.explaining.remedies", lambda scenario: offered)
+
+    assert status(["explain", incident, "--json"]) == 0
+    assert [each["set"] for each in json.loads(capsys.readouterr().out)["remedies"]] == [offered[1].setting]
 
 
 def test_a_run_that_went_well_has_nothing_to_explain(

@@ -8,12 +8,14 @@ from typing import Any
 import pytest
 
 from leadersim import run
+from leadersim.hunting import shortened
+from leadersim.hunting.search import Find
 from leadersim.hunting.trial import Finding, trial
 from protocols import registry
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
 from sim import load
-from sim.errors import ScenarioError, UserError
+from sim.errors import BusyLoop, ScenarioError, UserError
 from sim.run import simulate
 from sim.scenario import from_dict
 from tests.unit.faults_testing import scenario
@@ -28,12 +30,12 @@ class Restless(Raft):
         again.set(0)
 
 
-def test_a_protocol_that_never_waits_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_protocol_that_never_waits_is_stopped(monkeypatch: pytest.MonkeyPatch) -> None:
     """In one line that names it: it is no bug of ours."""
     monkeypatch.setattr("sim.kernel.INSTANT_MAX", 1000)
     restless = make_spec("restless", process=Restless)
 
-    with pytest.raises(UserError, match="time stands still at 0 s: restless acts again and again"):
+    with pytest.raises(BusyLoop, match="time stands still at 0 s: restless acts again and again"):
         simulate(from_dict(scenario()), 1, protocol=restless)
 
 
@@ -45,6 +47,19 @@ def test_a_hunt_finds_a_protocol_that_never_waits(monkeypatch: pytest.MonkeyPatc
     found = trial(scenario() | {"protocol": {"name": "restless"}, "seed": 1}, steps=100)
 
     assert found == Finding("exception", "TimeStandsStill: time stands still at 0 s", 0)
+
+
+def test_a_busy_loop_is_made_small(monkeypatch: pytest.MonkeyPatch) -> None:
+    """One proof of the loop takes the whole budget here. It needs neither a fault nor a second node."""
+    monkeypatch.setattr("sim.kernel.INSTANT_MAX", load.EVENTS_PER_SECOND)
+    monkeypatch.setitem(registry._registered, "restless", make_spec("restless", process=Restless))
+    world = scenario([{"at": "1s", "crash": "n1"}]) | {"protocol": {"name": "restless"}, "seed": 1}
+    found = trial(world)
+    assert found is not None
+
+    small = shortened(Find(1, world, found), budget_s=1)
+
+    assert (small["faults"], small["protocol"]["nodes"]) == ([], 1)
 
 
 @pytest.mark.parametrize(
