@@ -1,4 +1,4 @@
-"""The edges of promises, which hunts have met: beyond each the thing does go wrong, and is no violation."""
+"""The edges of promises, which hunts have met: what goes wrong beyond them is no violation."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from protocols import registry
-from sim.records import Led, Violated
+from sim.records import Followed, Led, Violated
 from tests.unit.faults_testing import MS, SECOND, at, of, world
 
 
@@ -54,6 +54,19 @@ def test_batches_must_leave_time_to_renew_a_session_of_etcd() -> None:
     """Of 3 s a client waits up to 1.5 s until it renews; two batches must fit into the rest."""
     assert promises_a_leader("etcd", ttl=3 * SECOND, batch_delay=700 * MS)
     assert not promises_a_leader("etcd", ttl=3 * SECOND, batch_delay=800 * MS)
+
+
+@pytest.mark.parametrize(("batch_delay", "is_lost"), [("700ms", False), ("2100ms", True)])
+def test_long_batches_end_a_session_of_etcd(batch_delay: str, is_lost: bool) -> None:
+    """A renewal leaves after 1 s at the earliest. With 2.1 s in a batch it is late for a lease of 3 s."""
+    settings = {"ttl": "3s", "reads": "log", "deadline": "request", "batch_delay": batch_delay}
+    cluster = at(
+        world(protocol={"name": "etcd", "nodes": 1, "servers": 1, **settings}, duration="60s"), 59_000
+    )
+
+    assert of(cluster, Led)
+    assert bool(of(cluster, Followed)) == is_lost
+    assert of(cluster, Violated) == []
 
 
 def test_redlock_promises_no_holder_without_its_quorum() -> None:
