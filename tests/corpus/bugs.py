@@ -33,7 +33,7 @@ WHY_NOT: dict[str, str] = {
     "E11": "harmless; the client begins another session",
     "E13": "unreachable; nothing compacts the store",
     "E15": "harmless; a contender makes no other key before its resignation is answered",
-    "E16": "rare; news must reach a leader whose own messages are lost, and then its link must fail",
+    "E16": "harmless; each change wakes all that wait, which costs messages",
     "E19": "a lease that ends early costs leaders, and no hunt asks how often they change",
     "K07": "excused; two may lead at once with release_on_cancel",
     "K08": "harmless; the others wait until the lease is over",
