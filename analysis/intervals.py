@@ -8,6 +8,7 @@ There are four estimates, and no options:
 - `share(hits, runs)`: the share of runs in which something happened.
 
 Each returns an `Estimate`. Its limits are None where the runs do not tell them. Then the worst run says more.
+`is_rarer` says whether two counts of runs differ by more than chance.
 """
 
 from __future__ import annotations
@@ -123,3 +124,13 @@ def share(hits: int, runs: int) -> Estimate:
     low = float(betaincinv(hits, runs - hits + 1, _BELOW)) if hits else 0.0
     high = float(betaincinv(hits + 1, runs - hits, _ABOVE)) if hits < runs else 1.0
     return Estimate(hits / runs, low, high)
+
+
+def is_rarer(hits: int, than: int, runs: int) -> bool:
+    """Return whether `hits` of so many runs are fewer than `than` of as many, and hardly by chance.
+
+    Fisher's exact test, one-sided, at 5 %.
+    """
+    from scipy.stats import fisher_exact
+
+    return bool(fisher_exact([[hits, runs - hits], [than, runs - than]], "less").pvalue < 2 * _BELOW)

@@ -15,7 +15,7 @@ from leadersim.cli.console import Exit, color_option, json_of, read_seed, say
 from leadersim.cli.progress import Line
 from leadersim.cli.request import Request
 from leadersim.cli.units import seconds, spoken
-from leadersim.cli.wording import UNTIL_WHEN, WIDTH, phrase, wrapped
+from leadersim.cli.wording import UNTIL_WHEN, phrase, wrapped
 from leadersim.replay import shortest
 from protocols import registry
 from sim.errors import UserError
@@ -23,6 +23,7 @@ from sim.errors import UserError
 if TYPE_CHECKING:
     from analysis.result import Result
     from leadersim.hunting.explaining import Explanation, Part
+    from leadersim.hunting.hardships import Hardship
 
 
 @click.command()
@@ -93,6 +94,15 @@ def _elapsed(elapsed_s: float) -> str:
     return f"trying it without each fault, {seconds(round(elapsed_s))}"
 
 
+def _needs(hardship: Hardship) -> str:
+    return f"It does not happen if {hardship.instead}."
+
+
+def _fitted(text: str) -> str:
+    """Return a line of the moment; what is too long goes on below it."""
+    return wrapped(text, " " * 12).lstrip()
+
+
 class Told:
     """An explanation in words."""
 
@@ -104,12 +114,15 @@ class Told:
 
     def screen(self, lines: list[tuple[int, str]]) -> str:
         """Return what the terminal shows: the answer, the faults, the moment, and what prevents it."""
+        changes = [wrapped(change, "    ").replace("    ", "  - ", 1) for change in self._changes()]
+        needs = () if self.found.symptom.is_bug else map(_needs, self.found.hardships)
         parts = [
-            wrapped(self.answer()),
+            wrapped(" ".join((self.answer(), *needs))),
             "\n".join(self._table()),
             "What happened in the smallest case\n"
-            + "\n".join(f"{spoken(at_ns):>10}  {text}"[:WIDTH] for at_ns, text in lines),
+            + "\n".join(f"{spoken(at_ns):>10}  {_fitted(text)}" for at_ns, text in lines),
             self._blame(),
+            "\n".join(("What to change", *changes)) if changes else "",
             "\n".join(self._remedies()),
             "For the post-mortem\n" + wrapped(self.paragraph(), "  "),
         ]
@@ -123,20 +136,29 @@ class Told:
         if not necessary:
             return f"No single fault explains {self.symptom}: {self._often()}."
         causes = [self._named(part, " or the ") for part in necessary]
-        return f"The {' and the '.join(causes)} led to {self.symptom}."
+        said = f"The {' and the '.join(causes)} led to {self.symptom}."
+        return said if self.found.sure else f"{said} That is not certain: {self._often()}."
 
     def _blame(self) -> str:
         """Say whose fault it is if every assumption of the protocol held."""
-        if not self._is_bug():
+        if not self.found.symptom.is_bug:
             return ""
         protocol = self.world["protocol"]["name"]
         more = " Settings only hide it." if self.found.remedies else ""
-        if registry.get(protocol).runner is not None:
-            more = f" {UNTIL_WHEN}"
         return wrapped(f"All that {protocol} assumes was kept, so this is a bug in {protocol}.{more}")
 
-    def _is_bug(self) -> bool:
-        return not self.found.symptom.excused and self.found.symptom.condition is None
+    def _changes(self) -> Iterator[str]:
+        """Yield the rule that a bug breaks, what it needs, and what commonly goes wrong there."""
+        from sim.invariants import PROPERTIES
+
+        if not self.found.symptom.is_bug:
+            return
+        rule = PROPERTIES.get(self.found.symptom.name)
+        if rule:
+            yield f"The rule to keep: {rule}"
+        if registry.get(self.world["protocol"]["name"]).runner is not None:
+            yield UNTIL_WHEN
+        yield from (f"{_needs(each)} {each.advice}" for each in self.found.hardships)
 
     def _often(self) -> str:
         return f"it happened in {self.found.wrong} of {self.found.runs} runs"
@@ -147,26 +169,28 @@ class Told:
     def _table(self) -> Iterator[str]:
         if not self._faults:
             return
-        wrong = self.found.wrong
-        yield f"  {'without this fault':<46} {self.symptom if len(self.symptom) <= 26 else 'it happens'} in"
+        runs = self.found.runs
+        yield f"  {'without this fault':<44} {self.symptom if len(self.symptom) <= 26 else 'it happens'} in"
+        if self.found.wrong < runs:
+            yield f"  {'(as it is)':<44} {self.found.wrong:>2} of {runs} runs"
         for part in self.found.parts:
             names = " and ".join(self._faults[index] for index in part.faults)
-            short = textwrap.shorten(names, 46, placeholder="...")
-            yield f"  {short:<46} {part.without:>2} of {wrong} runs  {self._weight(part)}"
+            short = textwrap.shorten(names, 44, placeholder="...")
+            yield f"  {short:<44} {part.without:>2} of {runs} runs  {self._weight(part)}"
 
     def _weight(self, part: Part) -> str:
         if part.necessary:
             return "necessary"
         if any(part.faults[0] in pair.faults for pair in self.found.necessary):
             return "one of a pair"
-        return "irrelevant" if part.irrelevant else "likelier with it"
+        return "irrelevant" if part.irrelevant else "may add to it"
 
     def _remedies(self) -> Iterator[str]:
         if not self.found.remedies:
-            if not self._is_bug():
+            if not self.found.symptom.is_bug:
                 yield f"None of the {self.found.tried} settings that were tried prevents it."
             return
-        yield "What hides it" if self._is_bug() else "What prevents it, the cheapest first"
+        yield "What hides it" if self.found.symptom.is_bug else "What prevents it, the cheapest first"
         for remedy in self.found.remedies:
             yield f"  --set {remedy.setting}"
             yield f"      cost: {remedy.cost}"
@@ -176,7 +200,7 @@ class Told:
         found = self.found
         said = [f"In a simulation of this incident, {found.wrong} of {found.runs} runs had {self.symptom}."]
         for part in found.necessary:
-            left = f"{part.without} of them" if part.without else "none"
+            left = str(part.without) if part.without else "none"
             said.append(
                 f"Without the {self._faults[part.faults[0]]}, {left} had."
                 if len(part.faults) == 1
@@ -185,7 +209,10 @@ class Told:
         idle = [self._faults[part.faults[0]] for part in found.parts if part.irrelevant]
         if idle:
             said.append(f"The {'; the '.join(idle)} made no difference.")
-        if self._is_bug():
+        if not found.sure:
+            said.append("These are too few to rule chance out.")
+        said += map(_needs, found.hardships)
+        if self.found.symptom.is_bug:
             said.append(
                 f"All that {self.world['protocol']['name']} assumes was kept: the protocol has a bug."
             )
@@ -201,6 +228,7 @@ class Told:
             "symptom": found.symptom.name,
             "runs": found.runs,
             "wrong": found.wrong,
+            "sure": found.sure,
             "faults": [
                 {
                     "faults": list(part.faults),
@@ -210,6 +238,7 @@ class Told:
                 }
                 for part in found.parts
             ],
+            "needs": [{"name": each.name, "advice": each.advice} for each in found.hardships],
             "remedies": [{"set": remedy.setting, "cost": remedy.cost} for remedy in found.remedies],
             "smallest": found.smallest,
             "paragraph": self.paragraph(),

@@ -100,7 +100,12 @@ def hunt(
         sys.stdout.write(_screen(hunted, file))
     elif not quiet:
         sys.stdout.write(f"Nothing found in {_numbers(seen)}.\n")
-        sys.stdout.write(f"Go on: leadersim hunt {protocol} --from {start + seen.worlds}\n")
+        same = "".join(
+            f" --{option} {','.join(names)}"
+            for option, names in (("keep", keep), ("ignore", ignore))
+            if names
+        )
+        sys.stdout.write(f"Go on: leadersim hunt {protocol}{same} --from {start + seen.worlds}\n")
     return Exit.FAIL if found else Exit.PASS
 
 

@@ -53,7 +53,12 @@ def phrase(fault: Mapping[str, Any]) -> str:
     lasted = f"for {_short(length)}, " if length else ""
     who = _short(fault[kind])
     who = f"the {who}" if who in ("leader", "service leader", "followers", "servers") else who
-    noun = "bad network with" if kind == "degrade" else kind
+    noun = {"degrade": "bad network with", "partition": "partition between"}.get(kind, kind)
+    if kind == "partition":
+        who = " and ".join(map(_short, fault[kind])).replace(" | ", ", ")
+    elif kind == "degrade" and "message" in fault[kind]:
+        changes = {key: value for key, value in fault[kind].items() if key != "message"}
+        who = f"{_short(changes)} for each {_short(fault[kind]['message'])}"
     named = f"{_NOUNS[kind]} of {who}" if kind in _NOUNS else who if kind == NAME else f"{noun} {who}"
     return f"{named} ({lasted}{when(fault)})"
 

@@ -3,7 +3,7 @@
     assert not leadersim.hunt("mine:SPEC", worlds=500)
 
 `worlds` draws them, `trial` runs one, `search` goes through many, `small` makes a find small, and
-`explaining` says why a run went wrong.
+`explaining` says why a run went wrong, with the help of `hardships`.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import yaml
 
 from analysis.histories import METRIC, PROPERTY
 from leadersim.hunting.search import Find, Limits, Quarry, Tally, first_world, pursue
-from leadersim.hunting.small import fewest_faults, smallest
+from leadersim.hunting.small import fewest_parts, smallest
 from leadersim.hunting.trial import EXCEPTION, PATIENCE, hunted, may_be_slow, patient, steps_of, trial
 from protocols import registry
 from sim.errors import UserError
@@ -100,12 +100,12 @@ def shortened(find: Find, budget_s: float = SHRINK_S) -> dict[str, Any]:
     promise = find.finding.property
 
     def fails(world: dict[str, Any], surely: bool = True) -> int | None:
-        found = hunted(world)[0] if surely else trial(world, steps_of(world))
+        found = hunted(world, surely)[0]
         return found.at_ns if found is not None and found.property == promise else None
 
     small, end_s = find.world, work_s() + budget_s
     if may_be_slow(small, promise):  # to make sure takes many times as long: do that once for all faults
-        guess = fewest_faults(small, lambda world: fails(world, surely=False), budget_s / 2)
+        guess = fewest_parts(small, lambda world: fails(world, surely=False), budget_s / 2)
         small = small if fails(guess) is None else guess
     if find.finding.is_loop():  # likewise
         guess = smallest(small, _loops_at, budget_s)

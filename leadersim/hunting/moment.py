@@ -14,6 +14,7 @@ from sim.outcome import Run
 from sim.records import (
     Crashed,
     EffectJudged,
+    FaultEnded,
     FaultStarted,
     Followed,
     Led,
@@ -29,6 +30,7 @@ from sim.scenario import from_dict
 LINES = 10
 HEARD = 2
 """So many messages are shown for each node involved: the last ones that it heard."""
+FIELDS, SMALL = 3, 100_000
 
 Line = tuple[int, str]
 """When it happened, in ns, and what."""
@@ -81,7 +83,9 @@ def _told(record: Any) -> str:
         case Started() if record.incarnation:
             return f"{record.node} starts again"
         case FaultStarted() if record.action not in ("crash", "pause"):
-            return f"{record.action}: {', '.join(record.targets)}"
+            return f"{record.action} begins for {', '.join(record.targets)}"
+        case FaultEnded() if record.action not in ("crash", "pause", "stop"):
+            return f"{record.action} ends"
         case EffectJudged() if record.accepted:
             return f"{record.resource} accepts a write of {record.node} from term {record.term}"
     return ""
@@ -95,4 +99,14 @@ def _heard(messages: Sequence[Message], broken: Violated) -> Iterator[Line]:
         if heard and left.get(each.target, 0):
             left[each.target] -= 1
             age = spoken(each.at_ns - each.sent_at_ns)
-            yield each.at_ns, f"{each.target} hears {each.type} from {each.source}, {age} old"
+            yield each.at_ns, f"{each.target} hears {_content(each)} from {each.source}, {age} old"
+
+
+def _content(message: Message) -> str:
+    """Return a message with its first small numbers and flags. Large numbers are readings of a clock."""
+    said = [
+        f"{name}={value}"
+        for name, value in message.fields.items()
+        if isinstance(value, int) and abs(value) < SMALL
+    ]
+    return f"{message.type}({', '.join(said[:FIELDS])})" if said else message.type

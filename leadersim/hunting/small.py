@@ -68,11 +68,11 @@ def smallest(world: World, fails: Fails, budget_s: float) -> World:
     return best.world
 
 
-def fewest_faults(world: World, fails: Fails, budget_s: float) -> World:
-    """Return a world that is known to fail without the faults that it does not need; all else stays."""
+def fewest_parts(world: World, fails: Fails, budget_s: float) -> World:
+    """Return a world that is known to fail without needless faults and nodes; all else stays."""
     best, end_s = _Best(world, 0, fails), work_s() + budget_s
     for seeds in SEEDS[:-1]:
-        best.simplify((_fewer_faults,), seeds, end_s)
+        best.simplify((_fewer_faults, _three_nodes), seeds, end_s)
     return best.world
 
 
@@ -216,17 +216,18 @@ def _plainer(world: World) -> Iterator[World]:
 
 def _lengths(distribution: Mapping[str, Any]) -> list[str]:
     """Return the lengths in a distribution, the longest first."""
-    found = [value for _, value in places(distribution) if _is_length(value)]
+    found = [value for _, value in places(distribution) if is_length(value)]
     return sorted(found, key=duration, reverse=True)[:1]
 
 
-def _is_length(value: Any) -> bool:
+def is_length(value: Any) -> bool:
+    """Return whether a value is a length of time, as hunts write them."""
     return isinstance(value, str) and re.fullmatch(r"\d+(us|ms|s)", value) is not None
 
 
 def _rounder(value: str) -> Iterator[str]:
     """Yield a length of time, or a rate, with one digit, and with two."""
-    if _is_length(value):
+    if is_length(value):
         exact = duration(value)
         for digits in (1, 2):
             step = 10 ** max(0, len(str(exact)) - digits)

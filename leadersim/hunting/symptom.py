@@ -59,6 +59,11 @@ class Symptom:
     loops: bool = False
 
     @property
+    def is_bug(self) -> bool:
+        """Whether a promise was broken though all that the protocol assumes was kept."""
+        return not self.excused and self.condition is None
+
+    @property
     def meaning(self) -> str:
         """What is wrong, in words."""
         if self.loops:

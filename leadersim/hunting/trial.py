@@ -77,8 +77,11 @@ def trial(world: World, steps: int = EVENTS_MAX, loops: bool = False) -> Finding
     return broken(attempted(world, steps, loops=loops))
 
 
-def hunted(world: World) -> tuple[Finding | None, Run]:
-    """Run a world of a hunt; a cluster that only needs longer to recover is no finding."""
+def hunted(world: World, surely: bool = True) -> tuple[Finding | None, Run]:
+    """Run a world of a hunt; a cluster that only needs longer to recover is no finding.
+
+    To make sure of that takes many times as long. A guess does without.
+    """
     most = steps_of(world)
     tried = attempted(world, most)
     found = broken(tried)
@@ -86,7 +89,7 @@ def hunted(world: World) -> tuple[Finding | None, Run]:
         return found, tried.run
     if found.property not in STUCK and any(trial(twin, most) for twin in _without_faults(world)):
         return None, tried.run  # its settings are hopeless
-    later = trial(patient(world), PATIENCE * most)
+    later = trial(patient(world), PATIENCE * most) if surely else found
     return found if later is not None and later.property == found.property else None, tried.run
 
 

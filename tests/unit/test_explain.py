@@ -3,16 +3,22 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import pytest
 
+from leadersim import run
 from leadersim.cli import status
 from leadersim.cli.wording import phrase
 from leadersim.remedies import Remedy
 from protocols import registry
+from protocols.api import ProtocolSpec
+from protocols.classic.bully import Bully
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
+from tests.mutants.leases import RenewTimeCompared
 
 INCIDENT = """
 schema: 1
@@ -61,11 +67,106 @@ def test_leaving_a_fault_out_ends_no_other_one(incident: str, capsys: pytest.Cap
     assert [part["necessary"] for part in json.loads(capsys.readouterr().out)["faults"]] == [True, False]
 
 
+SPLIT_VOTE = """
+schema: 1
+name: split-vote
+about: One fail-over in ten takes more than one election. The bad network is over long before.
+duration: 3s
+protocol: {name: raft, nodes: 3}
+network: {latency: {uniform: [5ms, 20ms]}}
+faults:
+  - {at: 0s, degrade: {latency: 12ms}, for: 500ms}
+  - {at: 2s, crash: leader}
+expect: {failover_time: "< 450ms"}
+"""
+
+
+def explained(text: str, capsys: pytest.CaptureFixture[str]) -> dict[str, Any]:
+    """Return what `explain --json` says of the first seed under which a scenario fails."""
+    Path("it.yaml").write_text(text)
+    seed = next(seed for seed in range(100) if run("it.yaml", seed=seed).verdict.status == "fail")
+    assert status(["explain", "it.yaml", "--seed", str(seed), "--json"]) == 0
+    told: dict[str, Any] = json.loads(capsys.readouterr().out)
+    return told
+
+
+@pytest.mark.usefixtures("incident")
+def test_a_fault_that_only_moves_a_rare_failure_to_other_seeds_is_irrelevant(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    told = explained(SPLIT_VOTE, capsys)
+
+    assert told["wrong"] < told["runs"] / 4
+    assert told["sure"]
+    assert [(part["necessary"], part["irrelevant"]) for part in told["faults"]] == [
+        (False, True),
+        (True, False),
+    ]
+
+
+@pytest.mark.usefixtures("incident")
+def test_too_few_failures_prove_nothing(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("leadersim.hunting.explaining.ENOUGH", 2)
+    told = explained(SPLIT_VOTE, capsys)
+
+    assert not told["sure"]
+    assert "too few to rule chance out" in told["paragraph"]
+
+
+class ForgetsItsRound(Bully):
+    def __init__(self, *given: Any) -> None:
+        super().__init__(*given)
+        self.round = 0
+
+
+def with_contender(protocol: str, process: Any) -> ProtocolSpec:
+    """Return a shipped protocol with other contenders."""
+    spec = registry.get(protocol)
+    return replace(spec, name="slip", roles=(replace(spec.roles[0], create=process), *spec.roles[1:]))
+
+
+@pytest.mark.parametrize(
+    ("spec", "world", "needs"),
+    [
+        # A restart forgets the term. Nodes that are cut off instead keep it in memory.
+        (
+            with_contender("bully", ForgetsItsRound),
+            "faults: [{at: 1s, crash: n3, restart_after: 1s}, {at: 4s, crash: servers, restart_after: 5ms}]",
+            "restarts",
+        ),
+        # It compares the holder's clock with its own, which may be ahead by more than a lease.
+        (
+            with_contender("kubernetes", RenewTimeCompared),
+            "clocks: {offset: {uniform: [-60s, 60s]}}",
+            "clocks",
+        ),
+    ],
+)
+@pytest.mark.usefixtures("incident")
+def test_a_bug_is_told_with_what_it_needs(
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
+    spec: ProtocolSpec,
+    world: str,
+    needs: str,
+) -> None:
+    monkeypatch.setitem(registry._registered, "slip", spec)
+    head = "schema: 1\nname: slip\nabout: A slip.\nduration: 5s\nprotocol: {name: slip, nodes: 3}\n"
+
+    assert [each["name"] for each in explained(head + world, capsys)["needs"]] == [needs]
+
+
 def test_a_fault_of_a_hunt_is_told_in_words() -> None:
     when = {"event": "received", "nth": 3, "message": "renew_reply"}
     fault = {"when": when, "pause": "leader", "for": {"uniform": ["1s", "2s"]}, "stream": 4}
 
     assert phrase(fault) == "pause of the leader (for 1s to 2s, on receiving renew reply, 1 in 3)"
+    late = {"at": "0s", "degrade": {"message": "vote_reply", "latency": "1s"}, "for": "2s"}
+    assert phrase(late) == "bad network with latency 1s for each vote reply (for 2s, at 0s)"
+    apart = {"at": "0s", "partition": [["n1", "n2"], ["others"]]}
+    assert phrase(apart) == "partition between n1, n2 and others (at 0s)"
 
 
 def test_either_of_two_faults_is_enough(incident: str, capsys: pytest.CaptureFixture[str]) -> None:

@@ -203,6 +203,13 @@ def test_settings_that_are_kept_do_not_change() -> None:
         leadersim.hunt("raft", worlds=1, keep=["nods"])
 
 
+def test_a_hunt_goes_on_with_the_options_that_it_had(capsys: pytest.CaptureFixture[str]) -> None:
+    options = ["--keep", "nodes,ttl", "--ignore", "token_order"]
+
+    assert status(["hunt", "lock-server", "--worlds", "2", "--jobs", "1", *options]) == 0
+    assert capsys.readouterr().out.endswith(f"leadersim hunt lock-server {' '.join(options)} --from 2\n")
+
+
 def test_a_property_to_ignore_must_exist() -> None:
     """Else a slip of the keyboard would be found out after the whole hunt."""
     with pytest.raises(UserError, match="no property 'majorityvote'; did you mean 'majority_vote'"):
@@ -379,8 +386,18 @@ def test_a_quick_guess_that_does_not_hold_is_dropped(monkeypatch: pytest.MonkeyP
     fault, slow = {"at": "1s", "crash": "leader"}, Finding("convergence", "no leader", duration("7s"))
     world = scenario([fault], seed=1, converge={"heal_at": "3s", "within": "4s"})
     monkeypatch.setattr(hunting, "trial", lambda world, steps: slow)
-    monkeypatch.setattr(
-        hunting, "hunted", lambda world: (slow if world["faults"] and "converge" in world else None, None)
-    )
+
+    def judged(world: dict[str, Any], surely: bool) -> tuple[Finding | None, None]:
+        return slow if not surely or (world["faults"] and "converge" in world) else None, None
+
+    monkeypatch.setattr(hunting, "hunted", judged)
 
     assert hunting.shortened(search.Find(1, world, slow))["faults"] == [fault]
+
+
+def test_a_quick_guess_takes_no_hopeless_world_for_a_find() -> None:
+    """No election fits into a millisecond, with faults or without. Such a guess would be dropped whole."""
+    world = scenario([], seed=1, converge={"heal_at": "1ms", "within": "1ms"})
+
+    assert trial(world) is not None
+    assert hunted(world, surely=False)[0] is None

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 from scipy.stats import binom
 
-from analysis.intervals import Estimate, difference, mean, quantile, share
+from analysis.intervals import Estimate, difference, is_rarer, mean, quantile, share
 
 
 def test_the_limits_of_a_median_are_those_of_the_sign_test() -> None:
@@ -82,6 +82,16 @@ def test_a_difference_is_taken_run_by_run() -> None:
     assert found.low > 1.39
     with pytest.raises(ValueError, match="longer"):
         difference([1.0], [1.0, 2.0])
+
+
+def test_a_count_is_rarer_if_chance_would_hardly_make_it_so() -> None:
+    """Of 2n runs, n fail. All of them are on one side in 1 of 6 orders for n = 2, and 1 of 70 for n = 4."""
+    assert not is_rarer(0, 2, 2)
+    assert is_rarer(0, 4, 4)
+    assert not is_rarer(4, 0, 4)
+    # Among many runs each failure is a coin: four on one side in 1 of 16 cases, five in 1 of 32.
+    assert not is_rarer(0, 4, 1000)
+    assert is_rarer(0, 5, 1000)
 
 
 def test_nothing_in_a_hundred_runs_can_still_be_four_in_a_hundred() -> None:
