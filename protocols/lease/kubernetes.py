@@ -120,13 +120,17 @@ def assume(parameters: KubernetesParameters) -> Assumptions:
 
 
 def conditions(parameters: KubernetesParameters) -> dict[str, Assumptions | None]:
-    """Return what is not promised: that two never lead at once, if leaders go on after the Lease is free.
+    """Return what it takes that two never lead at once: no leader goes on after the Lease is free.
 
     IsLeader() compares identities, so that a leader which is cut off goes on. With `release_on_cancel` one
-    stops only when the release is answered, and that answer may be lost.
+    that failed to renew stops only when its release is answered, and that answer may be lost. The promise
+    holds until such a release (`LeaderElector.run`).
     """
-    goes_on = parameters.is_leader == "identity" or parameters.release_on_cancel
-    return {"exclusive_leadership": None} if goes_on and not parameters.unsafe else {}
+    if parameters.unsafe:
+        return {}
+    if parameters.is_leader == "identity":
+        return {"exclusive_leadership": None}
+    return {"exclusive_leadership": Assumptions()} if parameters.release_on_cancel else {}
 
 
 # Messages -----------------------------------------------------------------------------------------
@@ -267,6 +271,8 @@ class LeaderElector(Contender):
             if cancelled:
                 self._stopped_leading("cancelled")
             if self.parameters.release_on_cancel:
+                if not cancelled:
+                    self.host.note("condition_broken", "exclusive_leadership")
                 yield from self._release()
             # The context of a leader that failed to renew is cancelled only here, after the release.
             self._stopped_leading("renewal failed")

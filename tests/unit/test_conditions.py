@@ -35,6 +35,17 @@ def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
     assert of(cluster, Violated) == []
 
 
+@pytest.mark.parametrize("cut_off", [False, True])
+def test_kubernetes_promises_one_leader_until_one_releases_while_it_leads(cut_off: bool) -> None:
+    """After 20 s a leader is cancelled, stops, and releases. Cut off at 1 s, it fails to renew first."""
+    protocol = {"name": "kubernetes", "nodes": 2, "release_on_cancel": True, "hold_for": "20s"}
+    faults = [{"at": "1s", "isolate": "leader", "for": "20s"}] if cut_off else []
+    cluster = at(world(faults, protocol=protocol, duration="40s"), 35_000)
+
+    assert of(cluster, Followed)[0].reason == ("renewal failed" if cut_off else "cancelled")
+    assert cluster.bounds.is_promised("exclusive_leadership") != cut_off
+
+
 def test_a_promise_without_a_condition_cannot_be_taken_back() -> None:
     cluster = world()
     for listener in cluster.trace.listeners["condition_broken"]:
