@@ -12,7 +12,7 @@ from analysis.lanes import STALE, drawing
 from analysis.lanes.messages import messages
 from analysis.metrics import Metrics
 from analysis.world import started
-from sim.records import Message, Record
+from sim.records import Message, Record, Violated
 
 Excerpt = Callable[[int, int], Sequence[Record]]
 
@@ -36,14 +36,17 @@ def asset(name: str) -> str:
 def close_up(metrics: Metrics, excerpt: Excerpt | None) -> list[Any]:
     """Return [[the place of a moment in the drawing, its messages]] for the one moment that is worth it.
 
-    That is the first stale write; else the election after the first loss of a leader; else the first one.
+    That is the first stale write; else an election that broke a promise; else the one after the first loss of
+    a leader; else the first one.
     Where the run has no messages, `excerpt` is asked for them: for all details between two times.
     """
     found, run = drawing(metrics), metrics.facts.run
     lost_at = found["losses"][0][0] if found["losses"] else 0
     later = [i for i, moment in enumerate(found["moments"]) if moment[4] != STALE and moment[1] >= lost_at]
     stale = [i for i, moment in enumerate(found["moments"]) if moment[4] == STALE]
-    place = next(iter([*stale, *later]), None)
+    broken_us = {record.at_ns // 1000 for record in run.records if type(record) is Violated}
+    wrong = [i for i, moment in enumerate(found["moments"]) if moment[1] in broken_us]
+    place = next(iter([*stale, *wrong, *later]), None)
     if place is None:
         return []
     _, _, from_us, to_us, *_ = found["moments"][place]

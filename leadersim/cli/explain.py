@@ -269,5 +269,6 @@ class Told:
             shown = Result(**vars(traced(world, self.found.symptom)))
         else:
             shown = run(world, seed=world["seed"], trace="full")
-        shown.about = f"{self.answer()} {self.paragraph()}"
+        advice = [each.advice for each in self.found.hardships if self.found.symptom.is_bug]
+        shown.about = " ".join((self.answer(), self.paragraph(), *advice))
         return shown
