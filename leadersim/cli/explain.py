@@ -98,6 +98,11 @@ def _needs(hardship: Hardship) -> str:
     return f"It does not happen if {hardship.instead}."
 
 
+def _advice(hardship: Hardship) -> str:
+    """Return what often helps. Unlike all else, that was not tried."""
+    return f"Common advice, not tried: {hardship.advice}"
+
+
 def _fitted(text: str) -> str:
     """Return a line of the moment; what is too long goes on below it."""
     return wrapped(text, " " * 12).lstrip()
@@ -158,7 +163,7 @@ class Told:
             yield f"The rule to keep: {rule}"
         if registry.get(self.world["protocol"]["name"]).runner is not None:
             yield UNTIL_WHEN
-        yield from (f"{_needs(each)} {each.advice}" for each in self.found.hardships)
+        yield from (f"{_needs(each)} {_advice(each)}" for each in self.found.hardships)
 
     def _often(self) -> str:
         return f"it happened in {self.found.wrong} of {self.found.runs} runs"
@@ -269,6 +274,6 @@ class Told:
             shown = Result(**vars(traced(world, self.found.symptom)))
         else:
             shown = run(world, seed=world["seed"], trace="full")
-        advice = [each.advice for each in self.found.hardships if self.found.symptom.is_bug]
+        advice = [_advice(each) for each in self.found.hardships if self.found.symptom.is_bug]
         shown.about = " ".join((self.answer(), self.paragraph(), *advice))
         return shown
