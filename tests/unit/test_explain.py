@@ -8,10 +8,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 
 from leadersim import run
 from leadersim.cli import status
 from leadersim.cli.wording import phrase
+from leadersim.hunting.explaining import explain
+from leadersim.hunting.symptom import Symptom
 from leadersim.remedies import Remedy
 from protocols import registry
 from protocols.api import ProtocolSpec
@@ -70,13 +73,13 @@ def test_leaving_a_fault_out_ends_no_other_one(incident: str, capsys: pytest.Cap
 SPLIT_VOTE = """
 schema: 1
 name: split-vote
-about: One fail-over in ten takes more than one election. The bad network is over long before.
-duration: 3s
+about: One fail-over in ten takes more than one election. The cut is over long before.
+duration: 5s
 protocol: {name: raft, nodes: 3}
 network: {latency: {uniform: [5ms, 20ms]}}
 faults:
-  - {at: 0s, degrade: {latency: 12ms}, for: 500ms}
-  - {at: 2s, crash: leader}
+  - {at: 1s, isolate: a follower, for: 500ms}
+  - {at: 3s, crash: leader}
 expect: {failover_time: "< 450ms"}
 """
 
@@ -154,8 +157,9 @@ def test_a_bug_is_told_with_what_it_needs(
 ) -> None:
     monkeypatch.setitem(registry._registered, "slip", spec)
     head = "schema: 1\nname: slip\nabout: A slip.\nduration: 5s\nprotocol: {name: slip, nodes: 3}\n"
+    idle = "network: {duplicate: 10%}\n"
 
-    assert [each["name"] for each in explained(head + world, capsys)["needs"]] == [needs]
+    assert [each["name"] for each in explained(head + idle + world, capsys)["needs"]] == [needs]
 
 
 def test_a_fault_of_a_hunt_is_told_in_words() -> None:
@@ -180,6 +184,15 @@ def test_either_of_two_faults_is_enough(incident: str, capsys: pytest.CaptureFix
     assert max(map(len, screen.splitlines())) <= 80
     assert "irrelevant" not in screen
     assert "made no difference" not in " ".join(screen.split())
+
+
+def test_without_a_budget_each_fault_is_left_out_once_and_no_pair() -> None:
+    """Runs may take long. What one run shows is called uncertain."""
+    text = INCIDENT.replace("isolate: leader, for: 12s", "pause: leader, for: 40s").replace("160s", "200s")
+    found = explain({**yaml.safe_load(text), "seed": 1}, Symptom("stale_write", excused=True), budget_s=0)
+
+    assert (found.runs, found.sure) == (1, False)
+    assert [part.faults for part in found.parts] == [(0,), (1,)]
 
 
 def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
