@@ -11,12 +11,12 @@ from dataclasses import dataclass
 from functools import partial
 
 from leadersim.hunting.small import World, is_length, places, put, spared, without
-from sim.scenario.faults import Fault
+from sim.scenario.faults import FAULTS, Fault
 from sim.scenario.units import duration, written_duration
 
 FASTER = 20
-CUTS = ("partition", "cut", "isolate", "bridge", "ring", "flap")
-"""The faults that take links away."""
+CUTS = tuple(name for name, fault in FAULTS.items() if "mode" in fault.model_fields)
+"""The faults that take links away: each says whether it drops messages or holds them."""
 
 
 @dataclass(frozen=True, slots=True)
