@@ -28,6 +28,7 @@ LINKS = {  # from where the repository has a page to where the site has it
     "../docs/": "../",
     "../scenarios/README.md": "reference/scenarios.md",
     "leases.md": "kubernetes.md",
+    "trust.md": "measure.md",
     "gallery.md": "#how-libraries-fare",
     "alarms.md": "#correct-protocols-hunted",
     "corpus.md": "#documented-bugs-hunted",

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -15,11 +15,16 @@ from leadersim.cli.units import spoken
 
 PAGE = Path(__file__).parents[2] / "docs" / "gallery.md"
 FAULTS = {
-    "killed": {"at": "30s..40s", "crash": "leader", "restart_after": "5s"},
-    "cut off for 60 s": {"at": "30s..40s", "isolate": "leader", "for": "60s"},
-    "paused for 30 s": {"at": "30s..40s", "pause": "leader", "for": "30s"},
+    "killed": {"crash": "leader", "restart_after": "5s"},
+    "cut off for 60 s": {"isolate": "leader", "for": "60s"},
+    "paused for 30 s": {"pause": "leader", "for": "30s"},
 }
-SEEDS = range(2)
+FAULT_TIMES_S = range(30, 100, 7)
+"""When the fault begins, in one run each. The result depends on the phase of the libraries' renewal and retry
+cycles, which last from 3 s to a minute, so the times span a minute in steps that none of the cycles divides.
+"""
+OBSERVED_S = 150
+"""How long a run continues after the fault begins. It covers TCP's retransmission backoff after the cut."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +53,9 @@ ROWS = (
     Row("", "timeout, renewed, and the leader looks at the clock", "hardened.redis_asyncio", REDIS),
     Row("python-redis-lock", "default: no expiry", "documented.redis_lock_renewal", RENEWAL),
     Row("", "`expire=10, auto_renewal=True`", "hardened.redis_lock_renewal", RENEWAL),
-    Row("pottery `Redlock`", "its example, with work of 8 s", "documented.pottery_redlock", POTTERY),
+    Row(
+        "pottery `Redlock`", "default: expires after 10 s, work of 8 s", "documented.pottery_redlock", POTTERY
+    ),
     Row("", "extended, and the leader asks `locked()` for how long", "hardened.pottery_redlock", POTTERY),
     Row("kubernetes `LeaderElection`", "its example", "documented.kubernetes_threads", KUBERNETES),
     Row("", "the leader looks at the clock", "hardened.kubernetes_threads", KUBERNETES),
@@ -59,13 +66,13 @@ ROWS = (
 )
 
 
-def scenario(row: Row, fault: dict[str, str]) -> dict[str, Any]:
-    """Return two minutes in which the leader suffers that fault."""
+def scenario(row: Row, fault: dict[str, str], duration_s: int = 120) -> dict[str, Any]:
+    """Return a scenario in which the leader of the row's service suffers the fault."""
     return {
         "schema": 1,
         "name": "gallery",
         "about": "One fault hits the leader.",
-        "duration": "120s",
+        "duration": f"{duration_s}s",
         "protocol": {"name": f"tests.gallery.{row.module}:SPEC"},
         "network": {"latency": {"uniform": ["1ms", "5ms"]}, "loss": "0.1%"},
         "clocks": {"drift": {"uniform": ["-100ppm", "100ppm"]}},
@@ -74,18 +81,44 @@ def scenario(row: Row, fault: dict[str, str]) -> dict[str, Any]:
     }
 
 
-def cell(row: Row, fault: dict[str, str]) -> str:
-    """Return the worst of a few runs: the time without a leader, and what two leaders did."""
-    runs = [leadersim.run(scenario(row, fault), seed=seed).metrics for seed in SEEDS]
-    gone = [run["failover_time"] for run in runs]
-    longest = max(each or 0 for each in gone)
-    told = "nobody leads any more" if None in gone else spoken(round(longest * 1e9))
-    stale = int(max(run["stale_writes"] or 0 for run in runs))
-    both = max(run["two_leaders"] or 0 for run in runs)
+def cell(
+    row: Row, fault: dict[str, str], times_s: Iterable[int] = FAULT_TIMES_S, observed_s: int = OBSERVED_S
+) -> str:
+    """Return the worst time without a leader and the worst damage, from one run for each fault time.
+
+    A duration that the scenario determines, and not the library, is described in words instead of a number.
+    """
+    runs = [
+        leadersim.run(scenario(row, fault | {"at": f"{at}s"}, at + observed_s), seed=seed)
+        for seed, at in enumerate(times_s)
+    ]
+    outage, damage = _outage(runs, fault), _damage(runs)
+    return f"{outage}; **{damage}**" if damage else outage
+
+
+def _outage(runs: Sequence[leadersim.Result], fault: dict[str, str]) -> str:
+    """Describe the longest time without a working leader."""
+    if any(run.metrics["failover_time"] is None for run in runs):
+        return "nobody leads any more"
+    losses = (loss for run in runs for loss in run.losses.to_dict("records"))
+    longest = max(losses, key=lambda loss: loss["length_s"])
+    away_s = float((fault.get("for") or fault["restart_after"]).removesuffix("s"))
+    if longest["new_leader"] == longest["old_leader"] and abs(longest["length_s"] - away_s) < 0.5:
+        return "until the old leader is back"
+    return spoken(round(longest["length_s"] * 1e9))
+
+
+def _damage(runs: Sequence[leadersim.Result]) -> str:
+    """Describe the stale writes of the run that has the most; return "" if there are none."""
+    worst = max(runs, key=lambda run: run.metrics["stale_writes"] or 0)
+    stale = int(worst.metrics["stale_writes"] or 0)
     if not stale:
-        return told
+        return ""
+    if (worst.leaderships["ended_by"] == "end").sum() > 1:
+        return "stale writes until the run ends"
+    both = worst.metrics["two_leaders"]
     lasted = f" in {spoken(round(both * 1e9))}" if both else ""
-    return f"{told}; **{stale} stale write{'s' * (stale > 1)}{lasted}**"
+    return f"{stale} stale write{'s' * (stale > 1)}{lasted}"
 
 
 def table() -> Iterator[str]:

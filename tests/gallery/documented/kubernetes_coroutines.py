@@ -1,12 +1,13 @@
-"""LeaderElection of kubernetes_asyncio, with the numbers of its example."""
+"""LeaderElection of kubernetes_asyncio, with the timers and identity of its example."""
 
 import asyncio
+import uuid
 
 from kubernetes_asyncio import client
 from kubernetes_asyncio.leaderelection import electionconfig, leaderelection
 from kubernetes_asyncio.leaderelection.resourcelock.leaselock import LeaseLock
 
-from leadersim import leading, node, servers, service
+from leadersim import leading, servers, service
 
 
 async def work() -> None:
@@ -18,7 +19,8 @@ async def work() -> None:
 async def main() -> None:
     """Work when elected, and end when the lease is lost."""
     async with client.ApiClient(client.Configuration(host="http://kubernetes:8080")) as api:
-        config = electionconfig.Config(LeaseLock("example", "default", node(), api), 17, 15, 5, work, None)
+        lock = LeaseLock("example", "default", str(uuid.uuid4()), api)
+        config = electionconfig.Config(lock, 17, 15, 5, work, None)
         await leaderelection.LeaderElection(config).run()
 
 

@@ -1,13 +1,14 @@
-"""LeaderElection of the official Kubernetes client, with the numbers of its example."""
+"""LeaderElection of the official Kubernetes client, with the timers and identity of its example."""
 
 import time
+import uuid
 
 from kubernetes import client
 from kubernetes.leaderelection.electionconfig import Config
 from kubernetes.leaderelection.leaderelection import LeaderElection
 from kubernetes.leaderelection.resourcelock.leaselock import LeaseLock
 
-from leadersim import leading, node, servers, service
+from leadersim import leading, servers, service
 
 
 def work() -> None:
@@ -19,7 +20,8 @@ def work() -> None:
 def main() -> None:
     """Work when elected, and end when the lease is lost."""
     client.Configuration.set_default(client.Configuration(host="http://kubernetes:8080"))
-    LeaderElection(Config(LeaseLock("example", "default", node()), 17, 15, 5, work, lambda: None)).run()
+    lock = LeaseLock("example", "default", uuid.uuid4())
+    LeaderElection(Config(lock, 17, 15, 5, work, lambda: None)).run()
 
 
 SPEC = service(main, {"kubernetes": servers.kubernetes})
