@@ -19,8 +19,9 @@ def start_background(world: World) -> None:
     for name, node in world.nodes.items():
         if drift.random_walk is not None:
             env.task(walk(env, node.clock, seed.stream(f"{name} clock walk"), drift.random_walk))
-        for piece in drift.piecewise:
-            env.call_at(piece.at_ns, node.clock.set_rate, piece.rate_ppb)
+        if drift.piecewise:
+            pieces = ((piece.at_ns, piece.rate_ppb) for piece in drift.piecewise)
+            env.call_each(pieces, world.reserve_keys(len(drift.piecewise)), node.clock.set_rate)
         if ntp is not None:
             errors = Lengths(Sampler(ntp.error, seed.key(f"{name} ntp error")))
             correct = ntp_step if ntp.mode == "step" else ntp_slew

@@ -45,7 +45,7 @@ class Cluster:
         self.seed = Seed(seed)
         seeded = scenario.tie_break == "seeded"
         self.load = Load(self.seed.key("tie break") if seeded else 0)
-        self.kernel = Kernel(seeded_keys(self.load.count) if seeded else self.load.count)
+        self.kernel = Kernel(self._keys(self.load.count))
         weighed = any(each.metric == "detail.bytes" for each in (*scenario.reach, *scenario.expect))
         self.costs = Costs(weigh=weighed or level in ("summary", "full"))
         self.trace = Trace(self.kernel, level, digest or self.costs.weigh)
@@ -63,6 +63,13 @@ class Cluster:
         self._build()
 
     # Building -----------------------------------------------------------------------------------
+
+    def _keys(self, counter: Callable[[], int]) -> Callable[[], int]:
+        return seeded_keys(counter) if self.scenario.tie_break == "seeded" else counter
+
+    def reserve_keys(self, count: int) -> Callable[[], int]:
+        """Set aside the next `count` tie-breaking keys of the kernel, and return what hands them out."""
+        return self._keys(self.load.reserve(count))
 
     def _build(self) -> None:
         scenario, layout, group = self.scenario, self.layout, self.group
@@ -150,6 +157,7 @@ class Cluster:
 
     def begin(self) -> None:
         """Start every process, and queue the end, which is later than planned if no leader works then."""
+        self.load.limit_memory(self.kernel, len(self.nodes))
         self.start()
         self.kernel.call_at(self.scenario.duration_ns, End(self, self.watch.is_stalled).look)
 

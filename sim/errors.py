@@ -14,6 +14,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+OUT_OF_MEMORY = "out of memory; take a shorter duration, fewer nodes, or let things happen less often"
+"""What the user is told about a MemoryError."""
+
 
 class LeadersimError(Exception):
     """Base of all errors raised on purpose."""
@@ -65,3 +68,8 @@ class ScenarioError(UserError):
 def in_a_line(error: BaseException) -> str:
     """Return the message of an error on one line, or its type if it has none."""
     return " ".join(str(error).split()) or type(error).__name__
+
+
+def install_command(extra: str) -> str:
+    """Return how to install an optional part. leadersim is not on PyPI, so its name alone would not do."""
+    return f'pip install "PATH_OF_THE_CHECKOUT[{extra}]"'

@@ -11,10 +11,10 @@ callers (links, timers, disks), which push by themselves: a method call per even
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import suppress
 from heapq import heappop, heappush
-from itertools import count, repeat
+from itertools import count, islice, repeat
 from sys import maxsize
 from types import MethodType, SimpleNamespace
 from typing import Any, NoReturn
@@ -57,6 +57,9 @@ class Kernel(Environment):
         self.queue = self._queue = []  # type: ignore[assignment]
         self.next_key = next_key or count().__next__
         self.instant_max = INSTANT_MAX
+        # Limits on a run. They are called after every `check_every` events, and raise to end it.
+        self.checks: list[Callable[[], None]] = []
+        self.check_every = INSTANT_MAX
         # SimPy binds its event classes to the instance early, but for its own class only; without
         # this every `process()` or `event()` of a subclass would be 12 % slower.
         for name, event_class in _EVENT_CLASSES:
@@ -67,6 +70,29 @@ class Kernel(Environment):
         if time_ns.__class__ is not int or time_ns < self._now:
             _refuse_time(time_ns, self._now)
         heappush(self.queue, (time_ns, self.next_key(), function, argument))
+
+    def call_each(
+        self, calls: Iterable[tuple[int, Any]], keys: Callable[[], int], function: Call, disorder_ns: int = 0
+    ) -> None:
+        """Do what `call_at` for each of `calls` would do, but keep only the next one in the queue.
+
+        Args:
+            calls: Pairs of a time in nanoseconds and the argument for `function`. They are read lazily.
+            keys: Hands out the tie-breaking key of each call; see `World.reserve_keys`.
+            function: What is called at each time.
+            disorder_ns: By how much a time may be earlier than one that precedes it in `calls`.
+        """
+        ordered = _in_order(calls, keys, disorder_ns)
+
+        def queue_next() -> None:
+            for time_ns, key, argument in islice(ordered, 1):
+                heappush(self.queue, (time_ns, key, due, argument))
+
+        def due(argument: Any) -> None:
+            queue_next()
+            function(argument)
+
+        queue_next()
 
     def task(self, steps: Steps) -> Task:
         """Begin a SimPy process at once, and return it."""
@@ -132,14 +158,21 @@ class Kernel(Environment):
         queue, pop = self.queue, heappop
         for left in range(events, 0, -self.instant_max):
             before = self._now
-            for _ in repeat(None, min(left, self.instant_max)):
-                try:
-                    self._now, _, function, argument = pop(queue)
-                except IndexError:
-                    return
-                function(argument)
+            for rest in range(min(left, self.instant_max), 0, -self.check_every):
+                for _ in repeat(None, min(rest, self.check_every)):
+                    try:
+                        self._now, _, function, argument = pop(queue)
+                    except IndexError:
+                        return
+                    function(argument)
+                self.check_limits()
             if self._now == before and left > self.instant_max:
                 raise TimeStandsStill(before)
+
+    def check_limits(self) -> None:
+        """Call every function of `checks`. A loop that allocates much within one event calls this too."""
+        for check in self.checks:
+            check()
 
     def stop(self) -> None:
         """End `run` before the next event; what is queued stays queued."""
@@ -206,6 +239,19 @@ _EVENT_CLASSES: tuple[tuple[str, type], ...] = (
     ("all_of", AllOf),
     ("any_of", AnyOf),
 )
+
+
+def _in_order(
+    calls: Iterable[tuple[int, Any]], keys: Callable[[], int], disorder_ns: int
+) -> Iterator[tuple[int, int, Any]]:
+    """Yield time, key and argument of each call in the order of the queue, reading little ahead."""
+    waiting: list[tuple[int, int, Any]] = []
+    for time_ns, argument in calls:
+        while waiting and waiting[0][0] < time_ns - disorder_ns:
+            yield heappop(waiting)
+        heappush(waiting, (time_ns, keys(), argument))
+    while waiting:
+        yield heappop(waiting)
 
 
 def _refuse_time(time_ns: object, now_ns: float) -> NoReturn:

@@ -1,22 +1,33 @@
-"""How much a run does and keeps: one that no machine can finish is refused within its first seconds.
+"""Limits on the events, records and memory of a run.
 
 What a scenario asks for follows from all of its parts: heartbeats, clients, faults, clocks, disks. So it is
-not calculated but counted, at instants each of which is twice as late as the one before.
+measured while it runs. Events and records are extrapolated at instants each of which is twice as late as the
+one before, which refuses most hopeless runs within seconds. Records and memory are also checked every few
+thousand events, which catches a run that grows late, or in a way that no count shows.
 """
 
 from __future__ import annotations
 
+import os
+from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
 from heapq import heappush
-from itertools import count
+from itertools import count, islice
+from math import inf
 from typing import Any, ClassVar
 
 from sim.errors import UserError
+from sim.kernel import Kernel
 from sim.trace import Trace
 
 EVENTS_MAX = 10**10
 """Some hours of work for any machine."""
 RECORDS_MAX = 1_500_000
 """About a gigabyte of memory."""
+MEMORY_MAX_GB = 2.0
+"""By how much a run may enlarge its process, unless the environment variable `MEMORY_VARIABLE` is set."""
+MEMORY_VARIABLE = "LEADERSIM_MAX_MEMORY_GB"
 _TELLING_EVENTS, _TELLING_RECORDS = 300_000, 50_000
 """From so many on it is clear where a run is going; all begin with a burst."""
 _FIRST_NS = 1000
@@ -58,6 +69,7 @@ class Load:
         Load.before += _SETTING_UP + (Load.newest.events if Load.newest else 0)
         Load.newest = self
         self._first = first
+        self._reserved = 0
         self._counter = count(first)
         self.count = self._counter.__next__
 
@@ -66,28 +78,85 @@ class Load:
         """How many events there have been, or are queued."""
         return int(repr(self._counter)[len("count(") : -1]) - self._first
 
+    def reserve(self, events: int) -> Callable[[], int]:
+        """Count events that will be queued later, and return what hands out their numbers."""
+        reserved = count(self._first + self.events)
+        deque(islice(self._counter, events), maxlen=0)  # skips them
+        self._reserved += events
+        return reserved.__next__
+
+    def limit_memory(self, kernel: Kernel, nodes: int) -> None:
+        """End the run with a UserError once it has enlarged the process by more than the limit.
+
+        This is the only limit that depends on the machine. It can refuse a run, but never changes a result.
+        """
+        limit_gb, first_gb = _memory_limit_gb(), inf
+
+        def check() -> None:
+            nonlocal first_gb
+            now_gb = _resident_gb()
+            first_gb = min(first_gb, now_gb)
+            if now_gb - first_gb > limit_gb:
+                raise UserError(
+                    f"this run needed more than {limit_gb:g} GB of memory by {kernel.now / 1e9:g} s; take a "
+                    f"shorter duration, let things happen less often, or raise the limit: {MEMORY_VARIABLE}"
+                )
+
+        kernel.checks.append(check)
+        kernel.check_every = max(10, min(5000, 10**7 // nodes**2))  # one event can touch every link
+
     def watch(self, trace: Trace, duration_ns: int) -> None:
         """Refuse the run with a UserError as soon as it is clear that it does or keeps too much."""
 
+        def kept() -> int:
+            return len(trace.milestones) + len(trace.details or ())
+
+        def check() -> None:
+            if kept() > RECORDS_MAX:
+                expected = max(kept(), kept() * duration_ns // max(1, trace.now))
+                _refuse("keep", expected, "records", duration_ns)
+            if self.events > EVENTS_MAX:
+                _refuse("do", self.events, "events", duration_ns)
+
         def look(_: Any) -> None:
-            now_ns, events = trace.now, self.events
-            records = len(trace.milestones) + len(trace.details or ())
+            now_ns, events, records = trace.now, self.events - self._reserved, kept()
             if events > _TELLING_EVENTS and events * duration_ns > EVENTS_MAX * now_ns:
-                _refuse("do", events * duration_ns // now_ns, "events", EVENTS_MAX, duration_ns)
+                _refuse("do", events * duration_ns // now_ns, "events", duration_ns)
             if records > _TELLING_RECORDS and records * duration_ns > RECORDS_MAX * now_ns:
-                _refuse("keep", records * duration_ns // now_ns, "records", RECORDS_MAX, duration_ns)
+                _refuse("keep", records * duration_ns // now_ns, "records", duration_ns)
             at(2 * now_ns)
 
         def at(time_ns: int) -> None:
             if time_ns < duration_ns:  # with a key of its own: those of other events stay what they are
                 heappush(trace.kernel.queue, (time_ns, _BEFORE_ALL, look, None))
 
+        trace.kernel.checks.append(check)
         at(_FIRST_NS)
 
 
-def _refuse(does: str, expected: int, what: str, most: int, duration_ns: int) -> None:
-    less = "a smaller trace, " if what == "records" else ""
+def _refuse(does: str, expected: int, what: str, duration_ns: int) -> None:
+    less, most = ("a smaller trace, ", RECORDS_MAX) if what == "records" else ("", EVENTS_MAX)
     raise UserError(
-        f"this run of {duration_ns / 1e9:g} s would {does} about {expected:.1g} {what}, "
-        f"more than the limit of {most:.1g}; take {less}a shorter duration, or let things happen less often"
+        f"this run of {duration_ns / 1e9:g} s would {does} about {expected:,} {what}, "
+        f"more than the limit of {most:,}; take {less}a shorter duration, or let things happen less often"
     )
+
+
+def _memory_limit_gb() -> float:
+    written = os.environ.get(MEMORY_VARIABLE) or MEMORY_MAX_GB
+    with suppress(ValueError):
+        if float(written) > 0:
+            return float(written)
+    raise UserError(f"{MEMORY_VARIABLE}: found {written!r}, expected a number of gigabytes such as 8")
+
+
+def _resident_gb() -> float:
+    """Return the resident memory of this process, or 0 where it cannot be known, as in a browser."""
+    try:
+        import psutil  # imported late, because the shortest runs end before their first check
+    except ImportError:
+        return 0.0
+    try:
+        return psutil.Process().memory_info().rss / 1e9
+    except (psutil.Error, OSError):
+        return 0.0

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import partial
 
 from sim.convergence import Convergence
 from sim.distributions import Distribution, Exponential
@@ -24,7 +25,7 @@ class Nemesis:
         self._world = world
         self._env = world.kernel
         self._scenario = scenario = world.scenario
-        self._ongoing: list[Ongoing] = []
+        self._ongoing: dict[Ongoing, None] = {}  # in the order in which they began
         self._held: Held = {}
         self._lengths: dict[int, Lengths] = {}  # of faults that draw them, by their index
         for index, fault in enumerate(scenario.faults):
@@ -36,9 +37,13 @@ class Nemesis:
             self._env.task(self._heal(Convergence(world, scenario.converge), scenario.converge.heal_at_ns))
 
     def _schedule(self, index: int, fault: Fault, stream: Stream) -> None:
+        begin = partial(self._begin, index, fault, stream)
         if fault.when is None:
-            for time_ns in self._times(index, fault, stream):
-                self._env.task(self._apply(index, fault, stream, time_ns))
+            # Occurrences are queued one at a time, but counted and given their keys now. So a fault precedes
+            # the other events of its instant, and its times do not depend on what it draws when it begins.
+            times = self._times(index, fault, stream.copy())
+            keys = self._world.reserve_keys(sum(1 for _ in self._times(index, fault, stream)))
+            self._env.call_each(((time_ns, "") for time_ns in times), keys, begin, fault.jitter or 0)
             return
         left = fault.times or 1
 
@@ -47,15 +52,15 @@ class Nemesis:
             if left > 0:
                 left -= 1
                 # As an event of its own: the step in which the trigger happened ends first.
-                after_ns = (fault.delay or 0) + _jitter(fault, stream)
-                self._env.task(self._apply(index, fault, stream, after_ns, node))
+                self._env.call_at(self._world.now + (fault.delay or 0) + _jitter(fault, stream), begin, node)
 
         fault.when.watch(self._world, stream, triggered)
 
     def _times(self, index: int, fault: Fault, stream: Stream) -> Iterator[int]:
         """Yield each time at which a fault begins."""
         _, first = fault.first_time
-        until = self._scenario.duration_ns if fault.until is None else fault.until
+        duration_ns = self._scenario.duration_ns
+        until = duration_ns if fault.until is None else min(fault.until, duration_ns + 1)
         if fault.at is not None:
             yield fault.at.draw(stream) if isinstance(fault.at, Between) else fault.at
         elif fault.every is not None:
@@ -71,9 +76,11 @@ class Nemesis:
 
     # One fault, once ---------------------------------------------------------------------------
 
-    def _apply(self, index: int, fault: Fault, stream: Stream, after_ns: int, event_node: str = "") -> Steps:
-        """Wait, begin a fault, and end it when its time is over."""
-        yield self._env.timeout(after_ns)
+    def _begin(self, index: int, fault: Fault, stream: Stream, event_node: str) -> None:
+        self._env.task(self._apply(index, fault, stream, event_node))
+
+    def _apply(self, index: int, fault: Fault, stream: Stream, event_node: str) -> Steps:
+        """Begin a fault, and end it when its time is over."""
         world, converge = self._world, self._scenario.converge
         if world.now > self._scenario.duration_ns or (converge and world.now >= converge.heal_at_ns):
             return
@@ -81,7 +88,7 @@ class Nemesis:
         on = Ongoing(fault, index, world, stream, groups, self._held, self._end_all)
         world.trace.milestone(FaultStarted(world.now, index, fault.name, on.targets, fault.about))
         if fault.lasts:
-            self._ongoing.append(on)
+            self._ongoing[on] = None
         steps = fault.begin(on)
         if steps is not None:
             process = self._env.task(self._follow(on, steps))
@@ -109,7 +116,7 @@ class Nemesis:
 
     def _end(self, on: Ongoing) -> None:
         if on in self._ongoing:
-            self._ongoing.remove(on)
+            del self._ongoing[on]
             on.end()
             self._record_end(on)
 

@@ -116,6 +116,12 @@ class Stream:
         self._block = [] if first is None else first
         self._index = len(self._block)
 
+    def copy(self) -> Stream:
+        """Return an independent stream that goes on with the same words."""
+        other = Stream(self._key, self._block.copy())
+        other._index = self._index
+        return other
+
     def word(self) -> int:
         """Return the next 64 random bits."""
         try:

@@ -54,6 +54,9 @@ class World(Protocol):
     def log(self, node: str) -> ReplicatedLog | None:
         """Return the replicated log of a live process, if it has one."""
 
+    def reserve_keys(self, count: int) -> Callable[[], int]:
+        """Set aside the next `count` tie-breaking keys of the kernel, and return what hands them out."""
+
     def set_usual_disk_speed(self, node: Node, stream: str) -> None:
         """Let a disk be as fast as the scenario says; draws come from streams of that name."""
 

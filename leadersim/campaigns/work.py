@@ -22,7 +22,7 @@ from analysis.verdict import judge
 from leadersim.blame import in_code_of_users
 from leadersim.campaigns.store import Rows, crashed, rows_of
 from leadersim.checked import simulate
-from sim.errors import BusyLoop, UserError
+from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError
 from sim.metrics import METRICS
 from sim.scenario import Scenario
 
@@ -108,6 +108,8 @@ def run_one(scenario: Scenario, seed: int, work: Work) -> Rows:
         return _rows(scenario, seed, work.metrics, work.tables)
     except UserError:
         raise
+    except MemoryError:
+        raise UserError(f"seed {seed}: {OUT_OF_MEMORY}") from None
     except BusyLoop as error:
         return crashed(seed, str(error), "fail")
     except Exception as error:

@@ -10,6 +10,7 @@ import errno
 import gc
 import io
 import os
+import signal
 import sys
 from collections.abc import Sequence
 from importlib import import_module
@@ -18,7 +19,7 @@ from typing import NoReturn
 import click
 
 from leadersim.cli.console import Exit, color_option, discard, guard, say, warn
-from sim.errors import BusyLoop, UserError
+from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError
 
 COMMANDS = {
     # Its name, the module that has it, and the question that it answers.
@@ -56,7 +57,7 @@ Options of every command that runs something
   -o, --out PATH            Save the results.
   --json    -v, --verbose    -q, --quiet    --jobs N
 
-Exit codes: 0 passed, 1 failed, 2 wrong input, 3 tested nothing, 4 not finished,
+Exit codes: 0 passed, 1 failed, 2 wrong input, 3 inconclusive, 4 not finished,
 70 our bug, 130 interrupted. See also --version and --completion SHELL.
 
 Start here:  leadersim run leader-crash"""
@@ -150,12 +151,14 @@ def cli(context: click.Context) -> None:
 
 def main(arguments: Sequence[str] | None = None) -> NoReturn:
     """Run the command line and leave the process with its exit code."""
-    gc.set_threshold(200_000, 50, 100)  # imports make many objects, and no garbage
+    gc.set_threshold(200_000, 50, 100)  # imports create many objects and no garbage
     for stream in (sys.stdout, sys.stderr):
         guard(stream)
     # Nobody here does linear algebra, or watches pydantic: no threads for one, no search for the other.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "__all__")
+    # CI systems and batch schedulers cancel a job with SIGTERM. It keeps its results, as after Ctrl-C.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     code = status(sys.argv[1:] if arguments is None else arguments)
     gc.freeze()  # Python would look through all objects once more before it ends
     sys.exit(code)
@@ -194,16 +197,19 @@ def report_exception(replay: str = "") -> Exit:
     import traceback
 
     from leadersim.blame import in_code_of_users
-    from leadersim.replay import explaining
+    from leadersim.replay import explaining, shortest
 
     error = sys.exception()
     theirs = in_code_of_users(error)
     code = Exit.FAIL
     if isinstance(error, BusyLoop):
         warn(str(error))
+    elif isinstance(error, MemoryError):
+        warn(OUT_OF_MEMORY)
+        return Exit.BAD_INPUT
     elif theirs:
         say(theirs.told)
-        warn(f"the exception comes from your code, {os.path.relpath(theirs.file)}")
+        warn(f"the exception comes from your code, {shortest(theirs.file)}")
     else:
         code = Exit.OUR_BUG
         traceback.print_exc()

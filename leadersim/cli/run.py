@@ -29,7 +29,7 @@ from leadersim.cli.console import (
 from leadersim.cli.progress import Progress
 from leadersim.cli.request import Request, need_paths, request_options, say_skipped
 from leadersim.cli.units import metric
-from sim.errors import Problem, ScenarioError, UserError
+from sim.errors import OUT_OF_MEMORY, Problem, ScenarioError, UserError
 
 if TYPE_CHECKING:
     from sim.trace import Level
@@ -135,7 +135,7 @@ def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
         for file, scenario in zip(files, scenarios, strict=True):
             seed = request.seeds[0] if request.seeds else scenario.seed
             own = f"{scenario.name}-{scenario.protocol.name}-{seed}" if len(scenarios) > 1 else ""
-            folder = None if out is None else out / own
+            folder = None if out is None else out / own.replace(":", "-")  # Windows allows no colon
             changes = replay.flags(protocol, request.overrides, scenario.needs_trust)
             yield Job(scenario, seed, replay.command(file, seed, changes), folder)
 
@@ -199,7 +199,7 @@ def _close(runs: Runs, out: Path | None, as_json: bool) -> None:
     """Say how it all ended, as far as that was not said by the runs themselves."""
     if runs.stopped:
         warn(runs.stopped)
-    if out is not None and runs.counts.total() > runs.counts["crashed"] and not runs.quiet:
+    if runs.saved and not runs.quiet:
         say(f"wrote result.json, trace.jsonl, trace.parquet: {out}/{'*/' if runs.planned > 1 else ''}")
     if runs.planned > 1 and not (as_json or runs.quiet):
         ended = [f"{runs.counts[status]} {status}" for status in OF_VERDICT if runs.counts[status]]
@@ -267,6 +267,7 @@ class Runs:
     quiet: bool = False
     verify: bool = False
     counts: Counter[str] = field(default_factory=Counter)  # by status
+    saved: int = 0  # runs whose files were written
     code: Exit = Exit.PASS
     stopped: str = ""  # why not everything was run
 
@@ -292,12 +293,11 @@ class Runs:
         text, status, ended = "", "crashed", False
         try:
             result = leadersim.run(job.scenario, seed=job.seed, trace=self.trace)
-            if job.folder is not None:
-                result.replay = job.replay
-                result.write(job.folder)
             text, status, ended = self.show(result, job), result.verdict.status, True
         except UserError:
             raise
+        except MemoryError:
+            raise UserError(OUT_OF_MEMORY) from None
         except Exception:
             with progress.hidden():
                 if report_exception(job.replay) is Exit.FAIL:
@@ -305,9 +305,15 @@ class Runs:
         self.counts[status] += 1
         self._note(OF_VERDICT[status])
         progress.advance(failed=status != "pass")
-        with progress.hidden():
-            sys.stdout.write(text)
-            sys.stdout.flush()
+        try:
+            if job.folder is not None and ended:
+                result.replay = job.replay
+                result.write(job.folder)
+                self.saved += 1
+        finally:  # the answer is shown even if the disk is full
+            with progress.hidden():
+                sys.stdout.write(text)
+                sys.stdout.flush()
         if self.verify and ended:
             self._verify(job, progress)
 

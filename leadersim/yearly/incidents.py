@@ -31,6 +31,8 @@ QUIET_NS = 600 * SECOND
 """The length of an incident without a fault."""
 LONGER = 10
 """An incident that is not over is simulated again, for so many times as long a calm."""
+IDLE_MIN = 0.001
+"""The least fraction of time without a fault. An incident has 1 / fraction faults on average."""
 GOLDEN = 0.6180339887498949
 PLAIN_RUN = ("converge", "stop_when", "reach", "expect", "faults")
 """What belongs to a plain run of the scenario."""
@@ -77,11 +79,17 @@ class Incidents:
         """Return the incidents of a scenario; a few runs without faults tell when it has settled.
 
         Raises:
-            UserError: a fault has no rate or no end, or there is no leader even without faults.
+            UserError: a fault has no rate or no end, faults hardly ever pause, or there is no leader even
+                without faults.
         """
         causes = causes_of(scenario)
         timer_ns = _longest_timer(scenario)
         arrivals = Arrivals(causes, max(CALM_NS, 2 * timer_ns))
+        if arrivals.idle < IDLE_MIN:
+            raise UserError(
+                f"{scenario.source}: faults come so often, or last so long, that the cluster is free of them "
+                f"less than {IDLE_MIN:.1%} of the time. There are no separate incidents; use `leadersim run`"
+            )
         values = _without_faults(scenario)
         start_ns, is_restless = _settle(values)
         n = len(layout_of(scenario).group.contenders)
@@ -103,7 +111,7 @@ class Incidents:
         harms = tuple(
             name for name in damage if "." not in name and name not in ("stale_writes", "updates_lost")
         )
-        entries = {"faults": scenario.written.get("faults", ())}
+        entries = {"faults": _absolute(scenario.written.get("faults", ()), Path(scenario.source).parent)}
         return cls(
             values | entries,
             arrivals,
@@ -226,6 +234,8 @@ def _absolute(value: Any, folder: Path, key: str = "") -> Any:
     """Return values in which measured data are found from any folder."""
     if isinstance(value, Mapping):
         return {name: _absolute(part, folder, name) for name, part in value.items()}
+    if isinstance(value, tuple):
+        return tuple(_absolute(part, folder) for part in value)
     is_file = key in ("empirical", "file", "matrix") and isinstance(value, str)
     return str((folder / value).resolve()) if is_file else value
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from dataclasses import fields
 from typing import Annotated, Any
@@ -25,6 +26,8 @@ BY_FIELDS = {kind.__name__.lower(): kind for kind in (Normal, Lognormal, Exponen
 """Distributions that are written as a mapping, whose keys are their fields."""
 
 NAMES = ("uniform", *BY_FIELDS, "empirical")
+VALUES_MAX = 4_000_000
+"""Once a scenario has read this many values from CSV files, it may read no more."""
 
 
 def read(value: Any, unit: Quantity[int], context: Context) -> Distribution:
@@ -89,7 +92,13 @@ def _empirical(content: Any, unit: Quantity[int], context: Context) -> Distribut
                 if key not in ("file", "column", "unit") or not isinstance(text, str):
                     raise ValueError(f"found {found(text)}, expected text; the keys are file, column, unit")
     path = context.trust.file(options["file"])
-    values = column(path, unit.units, options.get("column"), options.get("unit"))
+    # A small scenario can name a large file thousands of times.
+    key = os.path.realpath(path), tuple(unit.units), options.get("column"), options.get("unit")
+    if key not in context.columns:
+        if sum(map(len, context.columns.values())) > VALUES_MAX:
+            raise ValueError(f"found more measured values than the limit of {VALUES_MAX:,} in one scenario")
+        context.columns[key] = column(path, unit.units, options.get("column"), options.get("unit"))
+    values = context.columns[key]
     if values[0] < unit.least or values[-1] > unit.most:
         limits = f"outside the limits {unit.least} to {unit.most}"
         raise ValueError(f"found values from {values[0]} to {values[-1]}, {limits}")

@@ -11,7 +11,7 @@ from pydantic_core import core_schema
 from sim.scenario import class_names
 from sim.scenario.choices import Protocol, Workload
 from sim.scenario.expectations import Expect, Reach
-from sim.scenario.faults import Fault, FaultField, orders, overlaps
+from sim.scenario.faults import Fault, FaultField, check_occurrences, orders, overlaps
 from sim.scenario.machines import Clocks, Disk, Nodes
 from sim.scenario.network import Network
 from sim.scenario.selectors import Someone
@@ -20,6 +20,7 @@ from sim.scenario.triggers import Trigger
 from sim.scenario.units import written_duration
 
 VERSION = 1
+INITIAL_ENTRIES_MAX = 10_000_000
 
 
 class Converge(Shape):
@@ -147,6 +148,10 @@ class Scenario(Shape):
     @field_validator("initial")
     @classmethod
     def _a_log_each(cls, value: Initial | None, info: ValidationInfo[Context]) -> Initial | None:
+        if value is not None and (total := sum(value.log_lengths)) > INITIAL_ENTRIES_MAX:
+            raise ValueError(
+                f"found {total:,} entries in all, more than the limit of {INITIAL_ENTRIES_MAX:,}"
+            )
         names, protocol = info.context.names, info.data.get("protocol")
         if value is None or names is None or protocol is None:
             return value
@@ -162,6 +167,7 @@ class Scenario(Shape):
     @field_validator("faults")
     @classmethod
     def _no_contradictions(cls, value: tuple[Fault, ...], info: ValidationInfo[Context]) -> tuple[Fault, ...]:
+        check_occurrences(value, info.context)
         overlaps.check(value, info.context)
         if (protocol := info.data.get("protocol")) is not None:
             orders.check(value, protocol, info.context)

@@ -67,6 +67,7 @@ class Context:
     duration_ns: int | None = None
     heal_at_ns: int | None = None
     place: dict[str, str] = field(default_factory=dict)  # node -> region
+    columns: dict[tuple[Any, ...], tuple[int, ...]] = field(default_factory=dict)  # read from CSV files
 
 
 # Mistakes ---------------------------------------------------------------------------------------

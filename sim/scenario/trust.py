@@ -15,6 +15,7 @@ Trusted = bool | Collection[str]
 """Whether to trust a scenario; or what to trust it with: modules as `mine:SPEC`, and files."""
 
 _BETWEEN_WORDS = re.compile(r"""[\s=,'"\[\]{}]+""")
+_TARGET = re.compile(r"([\w.-]+):\w+")
 
 
 def words(arguments: Iterable[str]) -> frozenset[str]:
@@ -27,9 +28,12 @@ def words(arguments: Iterable[str]) -> frozenset[str]:
 
 
 def modules(named: Iterable[str]) -> frozenset[str]:
-    """Return the modules of those words that have the form `module:Attribute`."""
-    parts = (word.partition(":") for word in named)
-    return frozenset(module for module, _, attribute in parts if attribute)
+    r"""Return the modules of those words that have the form `module:Attribute`.
+
+    >>> modules(["mine:SPEC", r"C:\data\fsync.csv", "https://example.org"])
+    frozenset({'mine'})
+    """
+    return frozenset(match[1] for match in map(_TARGET.fullmatch, named) if match)
 
 
 @dataclass(slots=True)

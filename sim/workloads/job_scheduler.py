@@ -156,6 +156,8 @@ class Schedule(Truth):
         for job in range(1, last + 1):
             if job not in self._ran:
                 self.count("jobs_missed", RESOURCE, "", -1, f"job {job} never ran")
+            if job % self.cluster.kernel.check_every == 0:
+                self.cluster.kernel.check_limits()
 
 
 def _attach(parameters: Parameters, cluster: Cluster) -> dict[str, Added]:

@@ -107,3 +107,13 @@ def test_wrong_input_says_what_to_write(run: Run, file: str, arguments: list[str
 def test_a_run_without_a_fault_names_the_command(file: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert status(["run", file]) == 0
     assert f"leadersim year {file}\n" in capsys.readouterr().out
+
+
+def test_a_table_that_a_fault_names_is_read_beside_the_scenario(tmp_path: Path) -> None:
+    """The working directory is another one, in which the scenario may read nothing."""
+    (tmp_path / "fsync.csv").write_text("fsync_ms\n1\n2\n")
+    fault = {"rate": "2/year", "disk": {"of": "leader", "fsync": {"empirical": "fsync.csv"}}, "for": "1s"}
+    parts = {"schema": 1, "name": "slow", "duration": "1h", "protocol": "kubernetes", "faults": [fault]}
+    (tmp_path / "slow.yaml").write_text(yaml.safe_dump(parts))
+
+    assert status(["year", str(tmp_path / "slow.yaml"), "--show", "1", "-o", str(tmp_path / "1.yaml")]) == 0

@@ -99,7 +99,7 @@ def test_a_run_that_would_take_days_is_refused_early(monkeypatch: pytest.MonkeyP
     flapping = {"at": "0s", "flap": {"between": ["n1", "n2"], "down": "1ns", "up": "1ns"}, "for": "20s"}
 
     with pytest.raises(
-        UserError, match=r"this run of 30 s would do about \de\+\d\d events, more than the limit"
+        UserError, match=r"this run of 30 s would do about [\d,]+ events, more than the limit"
     ):
         run(scenario([flapping], duration="30s"))
 

@@ -11,6 +11,7 @@ from typing import Annotated, Any
 from pydantic import GetCoreSchemaHandler, GetJsonSchemaHandler
 from pydantic_core import CoreSchema, core_schema
 
+from protocols.api import Group
 from protocols.registry import imported
 from sim.scenario.faults import disks_and_clocks, network, processes
 from sim.scenario.faults.fault import BESIDE, TIMINGS
@@ -29,6 +30,9 @@ FAULTS: dict[str, type[Fault]] = {
 
 NAME = "name"
 """The key that names a fault of the user's own: `name: my_faults:RollingRestart`."""
+
+OCCURRENCES_MAX = 1_000_000
+"""How often the faults of one run may be scheduled in all. Each occurrence leaves records in the trace."""
 
 Mistake = tuple[tuple[str, ...], str]
 
@@ -138,3 +142,23 @@ def _too_late(fault: Fault, context: Context) -> list[Mistake]:
         text = f"found a time that is not after the first one, {written_duration(start)}"
         wrong.append((("until",), text))
     return wrong
+
+
+def check_occurrences(faults: tuple[Fault, ...], context: Context) -> None:
+    """Refuse faults that together occur more than `OCCURRENCES_MAX` times.
+
+    Raises:
+        ValidationError: with the place of the most frequent one.
+    """
+    if context.names is None or context.duration_ns is None:
+        return
+    group = Group(**context.names.roles)
+    counts = [fault.occurrences(group, context.duration_ns) for fault in faults]
+    if sum(counts) > OCCURRENCES_MAX:
+        index = counts.index(max(counts))
+        key = next(key for key in TIMINGS if getattr(faults[index], key) is not None)
+        text = (
+            f"found {sum(counts):,} faults in the run of {written_duration(context.duration_ns)}, "
+            f"more than the limit of {OCCURRENCES_MAX:,}; let them happen less often"
+        )
+        raise mistakes([((index, key), text)])

@@ -193,6 +193,14 @@ class Fault(Shape):
         many = prod(len(getattr(group, role)) for word, role in EACH.items() if word in named)
         return one and Rate(one.per_second * many, max(1, one.period_ns // many))
 
+    def occurrences(self, group: Group, duration_ns: int) -> int:
+        """Return how often it is scheduled in a run: on average if at random, and 0 if it is triggered."""
+        span_ns = max(0, min(duration_ns, self.until or duration_ns) - self.first_time[1])
+        if self.every is not None:
+            return -(-span_ns // self.every)
+        rate = self.often(group)
+        return int(self.at is not None) if rate is None else span_ns // rate.period_ns
+
     @property
     def fixed_at(self) -> int | None:
         """When it begins, if that is one time in every run."""

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import cached_property
+from itertools import islice
 from typing import Any
 
 from sim.scenario.faults.disks_and_clocks import DiskFault
@@ -18,6 +20,7 @@ from sim.scenario.shapes import Context, mistakes
 from sim.scenario.units import written_duration
 
 _FOREVER = 1 << 62
+_OVERLAPS_SHOWN = 20  # n faults can overlap n² times
 Mistake = tuple[tuple[int | str, ...], str]
 
 
@@ -25,37 +28,42 @@ def check(faults: tuple[Fault, ...], context: Context) -> None:
     """Refuse faults that contradict each other, and restarts of what has not crashed.
 
     Raises:
-        ValidationError: with every mistake, in the order of the file.
+        ValidationError: with the mistakes, in the order of the file.
     """
     if context.names is not None:
-        wrong = [*_overlaps(faults, context), *_restarts(faults, context)]
+        wrong = [*islice(_overlaps(faults, context), _OVERLAPS_SHOWN), *_restarts(faults, context)]
         if wrong:
             raise mistakes(sorted(wrong, key=lambda each: str(each[0])))
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass
 class _Span:
-    """A fault that acts on `things` from `start` until before `end`."""
+    """A fault that is on from `start` until before `end`."""
 
     index: int
     fault: Fault
-    things: frozenset[Any]
+    context: Context
     start: int
-    end: int
+    end: int = _FOREVER
+
+    @cached_property
+    def things(self) -> frozenset[Any]:
+        """What it certainly acts on. That can be a million links, so it is computed only where it matters."""
+        return _things(self.fault, self.context) or frozenset()
 
 
 def _overlaps(faults: tuple[Fault, ...], context: Context) -> Iterator[Mistake]:
-    spans = [
-        _Span(index, fault, things, fault.fixed_at, _end(fault, fault.fixed_at, things, faults, context))
-        for index, fault in enumerate(faults)
-        if fault.fixed_at is not None and fault.lasts and (things := _things(fault, context)) is not None
-    ]
-    spans.sort(key=lambda span: (span.start, span.index))
-    for i, later in enumerate(spans):
-        for earlier in spans[:i]:
-            both = earlier.things & later.things
-            if both and later.start < earlier.end:
+    enders = tuple(fault for fault in faults if type(fault).ends is not Fault.ends)
+    starts = [(fault.fixed_at, index) for index, fault in enumerate(faults) if fault.lasts]
+    active: list[_Span] = []
+    for start, index in sorted((start, index) for start, index in starts if start is not None):
+        later = _Span(index, faults[index], context, start)
+        active = [earlier for earlier in active if start < earlier.end]
+        for earlier in active:
+            if both := earlier.things & later.things:
                 yield _overlap(earlier, later, min(both)[1], context)
+        later.end = _end(later, enders, context)
+        active.append(later)
 
 
 def _things(fault: Fault, context: Context) -> frozenset[Any] | None:
@@ -68,20 +76,19 @@ def _things(fault: Fault, context: Context) -> frozenset[Any] | None:
     return fault.touches(known) if len(known) == len(groups) else None
 
 
-def _end(
-    fault: Fault, start: int, things: frozenset[Any], faults: tuple[Fault, ...], context: Context
-) -> int:
-    """Return when a fault is certainly over: by itself, by another fault that ends it, or never."""
+def _end(span: _Span, enders: tuple[Fault, ...], context: Context) -> int:
+    """Return when a fault is certainly over: by itself, by one of the faults that end others, or never."""
+    fault, start = span.fault, span.start
     length = fault.length_ns
     if not isinstance(length, int | None):
         return start  # nobody knows how long it is on
     ends = [_FOREVER if length is None else start + length]
-    for other in faults:
+    for other in enders:
         if other.ends(fault) and (other.fixed_at is None or other.fixed_at >= start):
-            ended = _things(other, context) if other.selectors else things
+            ended = _things(other, context) if other.selectors else span.things
             if other.fixed_at is None or ended is None:
                 return start  # nobody knows how long it is on
-            if ended & things:
+            if ended & span.things:
                 ends.append(other.fixed_at)
     return min(ends)
 
