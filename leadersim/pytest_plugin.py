@@ -1,8 +1,10 @@
-"""Scenario files as tests: `pytest scenarios/ --seeds 0..9`, and the fixture `simulate`.
+"""Scenario files as tests (`pytest scenarios/ --leadersim-seeds 20`), and the fixture `simulate`.
 
-Every `*.yaml` file that looks like a scenario gives an item per seed (`seed0`, `seed1` ...), which passes if
-the run does. pytest loads this module wherever leadersim is installed. So it imports nothing of
-the engine until there is a scenario, or a test asks for `simulate`.
+Each scenario file gives a test per seed (`seed0`, `seed1` ...), which passes if the run does.
+
+pytest loads this module wherever leadersim is installed, so it must not change an unrelated test suite. It
+collects only files that are recognisably scenarios, takes no option name from anybody, and imports nothing of
+the engine until there is a scenario or a test asks for `simulate`.
 """
 
 from __future__ import annotations
@@ -10,6 +12,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Iterator
+from fnmatch import fnmatch
 from pathlib import Path
 from typing import Any
 
@@ -18,28 +21,34 @@ import pytest
 import leadersim
 from leadersim import replay
 
-SNIFFED = 65_536
-_KEYS = re.compile(r"^(schema|protocol|duration):", re.MULTILINE)
+SNIFFED = 1 << 20
+"""How many characters of a file are searched for the keys of a scenario: the most that one may have."""
+_KEY = re.compile(r"^(schema|protocol|duration|faults):", re.MULTILINE)
+_VERSION = re.compile(r"^schema: +[0-9]+ *(#.*)?$", re.MULTILINE)
+_PROTOCOL_BLOCK = re.compile(r"^protocol:(.*(?:\n(?:[ \t#}].*)?$)*)", re.MULTILINE)
+_NAME = re.compile(r"""\bname["']?:\s+["']?([\w.:/-]+)|\A\s*["']?([\w.:/-]+)["']?\s*\Z""")
 _OPTION: dict[str, Any] = {"metavar": "N|A..B", "dest": "leadersim_seeds", "default": None}
 _GROUP = ("leadersim", "leader election scenarios")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add `--leadersim-seeds` and the ini value `leadersim_seeds`."""
+    """Add `--leadersim-seeds` and the ini values `leadersim_seeds` and `leadersim_scenarios`."""
     told = "seeds of scenarios, and of tests marked with seeds: how many, or from A to B"
     parser.getgroup(*_GROUP).addoption("--leadersim-seeds", help=told, **_OPTION)
     parser.addini("leadersim_seeds", "seeds of every scenario, like --seeds (default: the scenario's own)")
+    told = "glob patterns of the scenario files, from the rootdir (default: recognise them by their content)"
+    parser.addini("leadersim_scenarios", told, type="args")
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_load_initial_conftests(parser: pytest.Parser) -> Iterator[None]:
-    """Add `--seeds`, unless a plugin or a conftest.py has an option of that name.
+@pytest.hookimpl(hookwrapper=True)  # not `wrapper=True`, which would stop a suite that has an older pluggy
+def pytest_load_initial_conftests(parser: pytest.Parser, args: list[str]) -> Iterator[None]:
+    """Add `--seeds` if the command line has it, and no plugin or initial conftest.py has claimed it.
 
-    Only now are all of those known; two options of one name would stop the tests of people who only have
-    leadersim installed.
+    Adding it in any other case could collide with a conftest.py that is loaded during collection.
     """
     yield
-    if parser.parse_known_and_unknown_args(["--seeds=1"])[1]:
+    is_given = any(argument.partition("=")[0] == "--seeds" for argument in args)
+    if is_given and parser.parse_known_and_unknown_args(["--seeds=1"])[1]:
         parser.getgroup(*_GROUP).addoption("--seeds", help="short for --leadersim-seeds", **_OPTION)
 
 
@@ -48,6 +57,8 @@ def pytest_configure(config: pytest.Config) -> None:
     told = "run a test that uses `simulate` under each seed of '0..9'"
     config.addinivalue_line("markers", f"seeds(spec): {told}")
     _asked(config)
+    if hasattr(pytest, "version_tuple"):  # since pytest 7; an older one would refuse the collector's hooks
+        config.pluginmanager.register(_Collector(), "leadersim-scenarios")
 
 
 def _asked(config: pytest.Config) -> range | None:
@@ -69,16 +80,67 @@ def _seeds(spec: str) -> range:
 # Files --------------------------------------------------------------------------------------------
 
 
-def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> ScenarioFile | None:
-    """Collect what looks like a scenario: two of the keys that all have stand at the beginning of lines."""
-    if file_path.suffix not in (".yaml", ".yml"):
-        return None
+class _Collector:
+    """Decides which YAML files are scenarios."""
+
+    def __init__(self) -> None:
+        self._found_any = False
+        self._doubtful: list[Path] = []  # not collected, although they have keys of a scenario
+
+    def pytest_collect_file(self, file_path: Path, parent: pytest.Collector) -> ScenarioFile | None:
+        """Collect the files that `leadersim_scenarios` names, or without it those that are recognised."""
+        if file_path.suffix not in (".yaml", ".yml"):
+            return None
+        root, patterns = parent.config.rootpath, parent.config.getini("leadersim_scenarios")
+        if patterns:
+            name = (file_path.relative_to(root) if file_path.is_relative_to(root) else file_path).as_posix()
+            is_scenario = any(fnmatch(name, pattern) for pattern in patterns)
+        else:
+            is_scenario = self._recognises(file_path)
+        self._found_any |= is_scenario
+        return ScenarioFile.from_parent(parent, path=file_path) if is_scenario else None
+
+    def _recognises(self, path: Path) -> bool:
+        """Return whether a file has a version in `schema`, and a known protocol or all other keys of `_KEY`.
+
+        The text is searched and not parsed, so that a scenario with a syntax error is reported too.
+        """
+        try:
+            with path.open(encoding="utf-8-sig", errors="replace") as file:
+                text = file.read(SNIFFED)
+        except OSError:
+            return False
+        keys = set(_KEY.findall(text))
+        if _VERSION.search(text) and (len(keys) == 4 or _names_protocol(text)):
+            return True
+        if len(keys) >= 2:
+            self._doubtful.append(path)
+        return False
+
+    def pytest_report_collectionfinish(self, config: pytest.Config) -> list[str]:
+        """Name the files that may be misspelt scenarios, but only in a suite that uses leadersim."""
+        if not (self._found_any or _asked(config)):
+            return []
+        hint = "not recognised as a scenario; if it is one, `leadersim run --dry-run` says what is wrong"
+        return [f"leadersim: {replay.shortest(path)}: {hint}" for path in dict.fromkeys(self._doubtful)]
+
+
+def _names_protocol(text: str) -> bool:
+    """Return whether the `protocol:` of a YAML text is `module:Attribute`, or a known name or nearly one."""
+    block = _PROTOCOL_BLOCK.search(text)
+    match = block and _NAME.search(re.sub("#.*", "", block[1]))
+    if not match:
+        return False
+    name = match[1] or match[2]
+    if ":" in name:
+        return all(part.isidentifier() for part in re.split("[.:]", name))
+    from difflib import get_close_matches
+
     try:
-        with file_path.open(encoding="utf-8", errors="replace") as file:
-            keys = set(_KEYS.findall(file.read(SNIFFED)))
-    except OSError:
-        return None
-    return ScenarioFile.from_parent(parent, path=file_path) if len(keys) >= 2 else None
+        from protocols.registry import names
+    except ImportError:  # with an editable installation, the suite's own package `protocols` hides ours
+        return False
+    return bool(get_close_matches(name, names(), 1, 0.8))
 
 
 class ScenarioFile(pytest.File):
@@ -117,10 +179,7 @@ class ScenarioItem(pytest.Item):
         }
         self.user_properties += told.items()
         if result.verdict.status != "pass":
-            from leadersim.cli.console import Look
-            from leadersim.cli.screen import report
-
-            pytest.fail(report(result, Look(width=100, watched=True), self._replay), pytrace=False)
+            pytest.fail(_report(result, self._replay), pytrace=False)
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
         """Return the report; what is no verdict is a bug, and keeps its traceback."""
@@ -131,6 +190,14 @@ class ScenarioItem(pytest.Item):
     def reportinfo(self) -> tuple[Path, int, str]:
         """Return where it stands and what it is called."""
         return self.path, 0, f"{self._scenario.name} seed {self._seed}"
+
+
+def _report(result: leadersim.Result, command: str) -> str:
+    """Return what `leadersim run` would print."""
+    from leadersim.cli.console import Look, harmless
+    from leadersim.cli.screen import report
+
+    return harmless(report(result, Look(width=100, watched=True), command))
 
 
 # The fixture ----------------------------------------------------------------------------------------
@@ -155,7 +222,10 @@ def leadersim_seed() -> int | None:
 
 @pytest.fixture
 def simulate(leadersim_seed: int | None, request: pytest.FixtureRequest) -> Callable[..., leadersim.Result]:
-    """Return `simulate(scenario, seed=..., protocol=..., trace=..., **overrides) -> Result`.
+    """Return `simulate(scenario, seed=..., protocol=..., trace=..., check=True, **overrides) -> Result`.
+
+    The test fails unless the verdict of the run is "pass". With `check=False` the result is returned whatever
+    its verdict, for tests that expect a violation. `trace="off"` checks no invariants, so it needs that too.
 
     `scenario` is a file beside the test, or what `leadersim.run` takes. `seed` is that of the marker `seeds`,
     else the scenario's own. Overrides are paths with `__` for the dot: `protocol__nodes=5`. A failing test
@@ -168,8 +238,12 @@ def simulate(leadersim_seed: int | None, request: pytest.FixtureRequest) -> Call
         seed: int | None = leadersim_seed,
         protocol: str | None = None,
         trace: Any = "digest",
+        check: bool = True,
         **overrides: Any,
     ) -> leadersim.Result:
+        __tracebackhide__ = True
+        if check and trace == "off":
+            pytest.fail('simulate(trace="off") checks no invariants; say check=False if that is intended')
         beside = request.path.parent / scenario if isinstance(scenario, str | Path) else None
         source = beside if beside is not None and beside.is_file() else scenario
         settings = [
@@ -180,6 +254,8 @@ def simulate(leadersim_seed: int | None, request: pytest.FixtureRequest) -> Call
         result = leadersim.run(source, seed=seed, protocol=protocol, trace=trace, overrides=settings)
         told = f"{result.name} {result.protocol}, seed {result.seed}: {result.verdict.status}"
         request.node.add_report_section("call", "leadersim", f"{told}\nreplay: {result.replay}\n")
+        if check and result.verdict.status != "pass":
+            pytest.fail(f"{told} (if that is expected: check=False)\n{_report(result, result.replay)}")
         return result
 
     return simulate

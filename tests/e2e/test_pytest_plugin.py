@@ -99,10 +99,22 @@ def test_mistake_in_a_file_has_its_place(folder: Path) -> None:
     assert "1 passed, 1 error" in done.stdout
 
 
+FOREIGN = (
+    "services:\n  web: {image: nginx}\n",
+    "protocol: [\n\t:",
+    "protocol: https\nduration: 30s\ntarget: example.org\n",
+    "protocol: raft\nduration: 30s\nfaults: [kill]\n",
+    "schema: public\nprotocol: etcd\nduration: 30s\n",
+    "schema: 1\nname: probe\nprotocol: ping\nduration: 30s\n",
+    "schema: 2\nprotocol: tcp://localhost:80\nduration: 30s\n",
+    "schema: 1\nprotocol:\n  name: grpc\nduration: 30s\nserver:\n  name: raft\n",
+)
+
+
 def test_other_yaml_files_are_left_alone(folder: Path) -> None:
-    """A compose file, a workflow, something broken: no item, no error, and no engine is imported."""
-    (folder / "compose.yaml").write_text("services:\n  web: {image: nginx}\n")
-    (folder / "broken.yml").write_text("protocol: [\n\t:")
+    """Files of other tools give no item, no error and no message, and no engine is imported."""
+    for number, text in enumerate(FOREIGN):
+        (folder / f"foreign{number}.yaml").write_text(text)
     (folder / "test_it.py").write_text(
         "import sys\n\ndef test_it():\n"
         "    heavy = {'simpy', 'numpy', 'pydantic', 'yaml', 'rich', 'pandas', 'click', 'sim.run'}\n"
@@ -110,7 +122,60 @@ def test_other_yaml_files_are_left_alone(folder: Path) -> None:
     )
     done = pytest_in(folder)
 
-    assert (done.returncode, "1 passed" in done.stdout) == (0, True), done.stdout
+    assert (done.returncode, "1 passed in" in done.stdout) == (0, True), done.stdout
+    assert "foreign" not in done.stdout
+
+
+def test_scenarios_are_recognised_in_every_style_and_with_mistakes(folder: Path) -> None:
+    """A mistake must not make a safety test disappear. What is doubtful is named."""
+    line = "protocol: {name: raft, nodes: 3}"
+    texts = {
+        "short": GOOD.replace(line, "protocol: raft  # the default"),
+        "block": GOOD.replace(line, "protocol:\n  # a comment\n  nodes: 3\n\n  name: 'raft'"),
+        "module": GOOD.replace(line, 'protocol: {name: "protocols.raft:SPEC"}'),
+        "windows": "\ufeff" + GOOD.replace("\n", "\r\n"),
+        "wrong-key": GOOD.replace("duration", "duraton"),
+        "wrong-syntax": GOOD.replace("nodes: 3}", "nodes: 3"),
+    }
+    for name, text in texts.items():  # without faults, so that the protocol has to decide
+        (folder / f"{name}.yaml").write_bytes(re.sub("faults:.*\n.*\n", "", text).encode())
+    (folder / "wrong-name.yaml").write_text(GOOD.replace("raft", "rfat"))
+    (folder / "doubtful.yaml").write_text(GOOD.replace("schema", "shcema"))
+    done = pytest_in(folder, "--continue-on-collection-errors")
+
+    assert "4 passed, 3 errors" in done.stdout, done.stdout
+    assert "leadersim: doubtful.yaml: not recognised as a scenario" in done.stdout
+
+
+def test_ini_says_exactly_which_files_are_scenarios(folder: Path) -> None:
+    """Those are scenarios whatever they contain, and no others are."""
+    (folder / "pytest.ini").write_text("[pytest]\nleadersim_scenarios = safety/*.yaml\n")
+    (folder / "safety" / "deep").mkdir(parents=True)
+    for name, text in {"other.yaml": WRONG, "safety/deep/toy.yaml": GOOD, "safety/odd.yaml": "a: 1"}.items():
+        (folder / name).write_text(text)
+    done = pytest_in(folder, "--continue-on-collection-errors")
+
+    assert "1 passed, 1 error" in done.stdout
+    assert "ERROR safety/odd.yaml" in done.stdout
+
+
+def test_simulate_fails_the_test_unless_the_run_passes(folder: Path) -> None:
+    """Also if the test asserts nothing, or catches exceptions. `check=False` leaves the verdict to it."""
+    (folder / "slow.yaml").write_text(SLOW)
+    (folder / "unreached.yaml").write_text(UNREACHED)
+    (folder / "test_it.py").write_text(
+        "def test_failing(simulate):\n"
+        "    try:\n        simulate('slow.yaml')\n    except Exception:\n        pass\n"
+        "def test_inconclusive(simulate):\n    simulate('unreached.yaml')\n"
+        "def test_no_invariants(simulate):\n    simulate('leader-crash-stop', trace='off')\n"
+        "def test_expected(simulate):\n"
+        "    assert simulate('slow.yaml', check=False).verdict.status == 'fail'\n"
+    )
+    done = pytest_in(folder, "test_it.py", "-v")
+
+    assert "3 failed, 1 passed" in done.stdout
+    assert "test_expected PASSED" in done.stdout
+    assert "expected < 1ms" in done.stdout
 
 
 def test_junit_has_the_metrics(folder: Path) -> None:
@@ -167,3 +232,17 @@ def test_option_of_another_plugin_is_not_fought_over(folder: Path, place: str) -
     done = pytest_in(folder, *other, "--seeds", "x", "--leadersim-seeds", "2")
 
     assert (done.returncode, "2 passed" in done.stdout) == (0, True), done.stderr
+
+
+def test_seeds_is_not_an_option_unless_it_is_used(folder: Path) -> None:
+    """A conftest.py that pytest loads during collection may add an option of that name, and read it."""
+    (folder / "deep").mkdir()
+    (folder / "deep" / "conftest.py").write_text(
+        "def pytest_addoption(parser):\n    parser.addoption('--seeds', default='mine')\n"
+    )
+    (folder / "deep" / "test_it.py").write_text(
+        "def test_it(pytestconfig):\n    assert pytestconfig.getoption('--seeds') == 'mine'\n"
+    )
+    done = pytest_in(folder)
+
+    assert (done.returncode, "1 passed" in done.stdout) == (0, True), done.stdout
