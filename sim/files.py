@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import errno
-import fcntl
 import os
 import platform
 import stat
+import tempfile
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import IO
 
 from sim.errors import UserError
 
@@ -30,29 +29,50 @@ def read_file(path: Path, limit: int) -> bytes:
         return file.read(limit + 1)
 
 
-def lock(path: Path) -> IO[str]:
-    """Lock a file until it is closed or its process has ended, however that ends.
+def lock(path: Path) -> ExitStack:
+    """Lock a file until the returned object is closed or this process ends, however it ends.
 
-    Raises UserError if somebody else has it, and says who.
+    Raises:
+        UserError: The directory cannot be written, or another process holds the lock. The message names it.
     """
+    from filelock import FileLock, Timeout  # imported late: it loads asyncio, which a plain run does not need
+
+    owner = path.with_name(f"{path.name}.owner")  # a second file, because Windows cannot read a locked one
+    with ExitStack() as held:
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            held.enter_context(FileLock(path, timeout=0, thread_local=False))
+        except Timeout:
+            told = f"{path.parent} is being written by {_owner(owner)}; wait for it, or take another"
+            raise UserError(told) from None
+        except NotImplementedError as error:
+            raise UserError(f"cannot lock {path}: its file system has no locks") from error
+        except OSError as error:
+            raise UserError(f"cannot write {path.parent}: {error.strerror or error}") from error
+        write_text(owner, f"process {os.getpid()} on {platform.node()}\n")
+        held.callback(owner.unlink, missing_ok=True)
+        return held.pop_all()
+
+
+def _owner(path: Path) -> str:
     try:
-        path.parent.mkdir(parents=True, exist_ok=True)
-        file = path.open("a+", encoding="utf-8")
-    except OSError as error:
-        raise UserError(f"cannot write {path.parent}: {error.strerror or error}") from error
+        return read_file(path, 200).decode("utf-8", "replace").strip()
+    except OSError:
+        return "another process"
+
+
+def check_writable(path: Path) -> None:
+    """Raise UserError if `path` cannot be written. Commands call this before work whose result goes there."""
     try:
-        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        if path.is_dir():
+            raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR))
+        nearest = next(parent for parent in path.absolute().parents if parent.exists())
+        with tempfile.TemporaryFile(dir=nearest):
+            pass
+    except StopIteration:
+        raise UserError(f"cannot write {path}: there is no such drive") from None
     except OSError as error:
-        file.seek(0)
-        holder = file.read(200).strip() or "another process"
-        file.close()
-        if not isinstance(error, BlockingIOError):
-            raise UserError(f"cannot lock {path}: {error.strerror}") from error
-        raise UserError(f"{path.parent} is being written by {holder}; wait for it, or take another") from None
-    file.truncate(0)
-    file.write(f"process {os.getpid()} on {platform.node()}\n")
-    file.flush()
-    return file
+        raise UserError(f"cannot write {path}: {error.strerror or error}") from None
 
 
 def write_whole(path: Path, write: Callable[[Path], None]) -> None:
@@ -60,7 +80,7 @@ def write_whole(path: Path, write: Callable[[Path], None]) -> None:
 
     Raises UserError, with the reason, if the directory cannot be written or the disk is full.
     """
-    temporary = path.with_name(f".{path.name}.{os.getpid()}.part")
+    temporary = path.parent / f".{path.name}.{os.getpid()}.part"
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         write(temporary)
@@ -78,4 +98,4 @@ def write_text(path: Path, text: str) -> None:
 
 
 def _write(path: Path, text: str) -> None:
-    path.write_text(text, encoding="utf-8")
+    path.write_text(text, encoding="utf-8", newline="\n")  # the same bytes on Windows

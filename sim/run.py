@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass, field
-from itertools import count
+from threading import Lock
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import ProtocolSpec
@@ -27,33 +27,36 @@ Watched = Callable[[str, Callable[[], float]], AbstractContextManager[None]]
 """Shows progress while a block runs: a label, and what tells the share that is done."""
 
 
-_runs = count(1)
-_kept = 0  # objects that were left when all were looked through
+_RUN_THRESHOLDS = (200_000, 50, 100)
+_collector_owner = Lock()
 
 
 @contextmanager
 def quiet_collector() -> Iterator[None]:
-    """Let the cyclic garbage collector rest while the world exists, and then collect the world.
+    """Make cyclic garbage collections rare while a world exists, then restore the caller's settings.
 
-    A world is one big cycle, which the collector would hardly ever look at: thousands of short runs would
-    fill the memory. What was there before is frozen, so that only what the run left behind is looked through.
-    All is when much was added between the runs; to count that takes a while too. To be used as a decorator:
-    only when a function has returned do its variables keep nothing alive.
+    A world is one large reference cycle. With the default thresholds it would reach the oldest generation,
+    which is hardly ever collected, and thousands of short runs would fill the memory. With a high threshold
+    it stays in the youngest generation, so the first automatic collection after the run frees it cheaply.
+
+    Use this as a decorator: the world is garbage only once the function has returned.
     """
-    global _kept
+    if not _collector_owner.acquire(blocking=False):  # another thread's run has raised the thresholds
+        yield
+        return
     thresholds = gc.get_threshold()
-    gc.set_threshold(200_000, 50, 100)
-    gc.freeze()
-    if next(_runs) % 64 == 0 and gc.get_freeze_count() > _kept + 100_000:
-        gc.unfreeze()
-        gc.collect()
-        gc.freeze()
-        _kept = gc.get_freeze_count()
+    gc.set_threshold(*_RUN_THRESHOLDS)
+    older_counts = gc.get_count()[1:]
     try:
         yield
     finally:
-        gc.collect()
+        was_promoted = gc.get_count()[1:] != older_counts
         gc.set_threshold(*thresholds)
+        _collector_owner.release()
+        if was_promoted:  # a large world, next to which a full collection costs little
+            gc.collect()
+        elif not gc.isenabled() or not 0 < thresholds[0] < _RUN_THRESHOLDS[0]:  # no automatic one is due
+            gc.collect(0)
 
 
 def simulate(

@@ -23,7 +23,7 @@ from packaging.requirements import Requirement
 
 ROOT = Path(__file__).parents[1]
 MINORS = ("3.11", "3.12", "3.13", "3.14")
-NOT_FOR_A_RUN = {"matplotlib", "pandas", "pyarrow", "scipy"}
+NOT_FOR_A_RUN = {"filelock", "matplotlib", "pandas", "pyarrow", "scipy"}
 SEED = 1
 
 Digests = Mapping[str, str]

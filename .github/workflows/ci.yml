@@ -14,3 +14,23 @@ jobs:
       - run: make browser
       - run: make test
       - run: make docs
+  # Hosted services need Linux, and so does much of the test suite. These tests cover the rest: every command,
+  # worker processes, file locks, the pytest plugin, and screens that must be the same on every system.
+  portable:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with: {python-version: "3.13"}
+      - run: python -m pip install --editable . pytest pytest-xdist hypothesis matplotlib-inline
+      - run: leadersim run leader-crash --seeds 20
+      - run: >-
+          python -m pytest --numprocesses auto
+          tests/e2e/test_portability.py tests/e2e/test_untrusted_folder.py tests/e2e/test_process_state.py
+          tests/e2e/test_pytest_plugin.py tests/golden/test_screens.py tests/golden/test_transcripts.py
+          tests/unit/test_interruptions.py tests/unit/test_memory_limits.py tests/unit/test_play.py

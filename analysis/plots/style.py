@@ -65,7 +65,11 @@ def picture(draw: Callable[P, Axes]) -> Callable[P, Axes]:
     @wraps(draw)
     def drawn(*args: P.args, **options: P.kwargs) -> Axes:
         if _is_inline():
-            matplotlib.interactive(True)  # as the notebook's backend has it: else figures would not show
+            import matplotlib.pyplot as plt
+
+            # The notebook's backend sets itself up when it is first used. Inside the context below its
+            # settings would be undone, and no figure would show.
+            plt.draw_if_interactive()  # type: ignore[no-untyped-call]
         with matplotlib.rc_context(STYLE):
             return draw(*args, **options)
 

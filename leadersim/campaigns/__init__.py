@@ -57,7 +57,7 @@ def sweep(
     Raises:
         ScenarioError: a scenario, or a combination, is not valid.
         UserError: nothing to run, `out` cannot be used, the scheduler cannot be reached.
-        SweepLost: the scheduler went away in the middle.
+        SweepLost: the scheduler, or all of its workers, went away in the middle.
     """
     import pyarrow as pa
 

@@ -3,8 +3,8 @@
 A check runs the same seeds, in looks that double in size. It stops as soon as each scenario is decided: its
 runs are the very same ones; or the means are surely further apart than what is allowed, or surely closer.
 Each mean lies somewhere in its 95 % interval (`analysis.intervals`); the least favourable pair decides. So
-looking often raises no alarms. What is still open at the last look is "not decided": no evidence of a change
-beyond what is allowed.
+looking often raises no alarms. A metric that is still open at the last look makes the check
+inconclusive: the runs cannot rule out a change beyond what is allowed.
 """
 
 from __future__ import annotations
@@ -190,17 +190,18 @@ def _number(value: float | None) -> str:
 
 
 def change(name: str, before: Estimate, after: Estimate | None, allowed: float) -> Change:
-    """Return what became of a metric."""
-    now = Estimate(0.0, 0.0, 0.0) if after is None else after
-    least = _ratio(now.low, before.high, -inf) - 1
-    most = _ratio(now.high, before.low, inf) - 1
+    """Return what became of a metric. One that no run measures any more cannot be compared."""
+    if after is None:
+        return Change(name, before.value, None, inf, -inf, inf, "open")
+    least = _ratio(after.low, before.high, -inf) - 1
+    most = _ratio(after.high, before.low, inf) - 1
     decision: Decision = "within" if most <= allowed else "open"
     if least > allowed:
         decision = "worse"
     elif most < -allowed:
         decision = "better"
-    more = _ratio(now.value, before.value, inf) - 1
-    return Change(name, before.value, None if after is None else now.value, more, least, most, decision)
+    more = _ratio(after.value, before.value, inf) - 1
+    return Change(name, before.value, after.value, more, least, most, decision)
 
 
 def _ratio(now: float | None, before: float | None, unknown: float) -> float:
@@ -232,6 +233,15 @@ class Outcome:
     def worse(self) -> bool:
         """Whether the check fails."""
         return bool(self.fallen) or any(each.decision == "worse" for each in self.changes)
+
+    @property
+    def verdict(self) -> Literal["worse", "inconclusive", "same", "ok"]:
+        """The result of the check. Only "same" and "ok" pass."""
+        if self.worse:
+            return "worse"
+        if not self.decided:
+            return "inconclusive"
+        return "same" if self.same else "ok"
 
 
 def compare(before: Recorded, found: Collected, allowed: float) -> Outcome:

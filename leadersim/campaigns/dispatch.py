@@ -13,7 +13,7 @@ from dataclasses import replace
 from heapq import heappop, heappush
 
 from leadersim.campaigns.cells import Span
-from leadersim.campaigns.pools import Pool
+from leadersim.campaigns.pools import PATIENCE_S, Pool, SweepLost
 from leadersim.campaigns.store import crashed
 from leadersim.campaigns.work import Done, Work
 from sim.errors import UserError, in_a_line
@@ -27,10 +27,6 @@ GUILTY = 4
 BREAKS_MAX = 25
 """After so many broken pools without any chunk done, the fault is not in the chunks."""
 Finished = tuple[Span, Done]
-
-
-class SweepLost(Exception):
-    """The pool is gone and cannot be rebuilt; what is finished is kept."""
 
 
 class Supply:
@@ -85,7 +81,7 @@ class Dispatch:
 
         Raises:
             UserError: a worker refused its work, or workers die whatever they do.
-            SweepLost: the pool was cancelled from outside.
+            SweepLost: the pool was cancelled from outside, or has no workers left.
         """
         finished = self._finished()
         for gap in self._gaps:
@@ -101,7 +97,9 @@ class Dispatch:
 
     def _finished(self) -> Iterator[Finished]:
         while self._fill():
-            arrived, _ = wait(self._flying, return_when=FIRST_COMPLETED)
+            arrived, _ = wait(self._flying, PATIENCE_S, FIRST_COMPLETED)
+            if not arrived:
+                self._pool.check_workers()
             for future in [each for each in self._flying if each in arrived]:
                 if future in self._flying:  # a broken pool takes all of them at once
                     yield from self._settle(future)

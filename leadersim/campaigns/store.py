@@ -13,9 +13,10 @@ from __future__ import annotations
 import json
 import platform
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any
 
 import analysis.columns
 from analysis import parts
@@ -91,7 +92,7 @@ class Store:
     def __init__(self, folder: Path, identity: Mapping[str, Any]) -> None:
         self.folder = folder
         self._identity = json.loads(json.dumps(identity))
-        self._lock: IO[str] | None = None
+        self._lock: ExitStack | None = None
 
     def open(self, resume: bool) -> None:
         """Begin, or go on with what the same command began; nobody else can until `close`.

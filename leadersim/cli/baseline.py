@@ -11,17 +11,21 @@ from typing import Any
 from leadersim import replay
 from leadersim.campaigns import baseline as baselines
 from leadersim.campaigns.baseline import Collected, Outcome, Recorded
-from leadersim.cli.console import Exit, json_of, say, warn
+from leadersim.cli.console import Exit, json_of, say, warn, worst
 from leadersim.cli.many import Sweep
 from leadersim.cli.request import Request
 from sim.errors import UserError
+from sim.files import check_writable
 
 SEEDS = range(400)
+EXIT_CODES = {"worse": Exit.FAIL, "inconclusive": Exit.INCONCLUSIVE, "same": Exit.PASS, "ok": Exit.PASS}
+LABELS = {"worse": "WORSE", "inconclusive": "INCONCLUSIVE", "same": "ok   ", "ok": "ok   "}
 
 
 def save(request: Request, out: Path) -> Exit:
     """Run scenarios under many seeds and write what they come to: a few lines for each, to be reviewed."""
     seeds = _from_zero(request.seeds or SEEDS)
+    check_writable(out)
     names = baselines.DEFAULT_METRICS
     swept = Sweep(replace(request, seeds=seeds))
     marks = baselines.looks(len(seeds))
@@ -58,18 +62,25 @@ def check(request: Request, file: Path, allow: float) -> Exit:
         raise UserError(f"{file} says which protocols and settings to run; leave them out")
     recorded = _wanted(baselines.read(file), request.paths, file)
     most = len(_from_zero(request.seeds)) if request.seeds else baselines.SEEDS_MAX
-    outcomes = [_outcome(each, min(most, each.seeds), allow, request) for each in recorded]
-    if request.as_json:
-        sys.stdout.write(json_of([_as_dict(each) for each in outcomes]))
-    else:
-        sys.stdout.writelines(_told(each, allow) for each in outcomes if each.worse or not request.quiet)
-    return Exit.FAIL if any(each.worse for each in outcomes) else Exit.PASS
+    outcomes: list[Outcome] = []
+    try:
+        for before in recorded:
+            outcomes.append(outcome := _outcome(before, min(most, before.seeds), allow, request))
+            if not request.as_json and not (request.quiet and EXIT_CODES[outcome.verdict] is Exit.PASS):
+                sys.stdout.write(_told(outcome, allow))
+                sys.stdout.flush()
+    finally:  # an interrupted check still reports the scenarios that it has finished
+        if request.as_json and outcomes:
+            sys.stdout.write(json_of([_as_dict(each) for each in outcomes]))
+    return worst(EXIT_CODES[outcome.verdict] for outcome in outcomes)
 
 
 def _wanted(recorded: list[Recorded], paths: tuple[str, ...], file: Path) -> list[Recorded]:
     """Return what the baseline has of the scenarios named, or all of it if none are."""
     from sim.scenario import find
 
+    if not recorded:
+        raise UserError(f"{file} has no scenarios; save it again with --save-baseline")
     if not paths:
         return recorded
     sources = [replay.shortest(each) for each in find(paths)]
@@ -108,9 +119,8 @@ def _outcome(before: Recorded, seeds: int, allowed: float, asked: Request) -> Ou
 def _told(outcome: Outcome, allowed: float) -> str:
     before = outcome.before
     name = f"{before.scenario} {before.protocol}"
-    if outcome.same and not outcome.fallen:
-        return f"ok    {name}: the very same runs, {outcome.seeds} seeds\n"
-    lines = [f"{'WORSE' if outcome.worse else 'ok   '} {name}: {outcome.seeds} seeds"]
+    same = "the very same runs, " if outcome.verdict == "same" else ""
+    lines = [f"{LABELS[outcome.verdict]} {name}: {same}{outcome.seeds} seeds"]
     words = {"worse": f"worse, allowed {allowed:+.0%}", "open": "not decided", "better": "better"}
     lines += [
         f"        {each} ({words.get(each.decision, 'within what is allowed')})" for each in outcome.changes
@@ -118,7 +128,22 @@ def _told(outcome: Outcome, allowed: float) -> str:
     for seed, why in list(outcome.fallen.items())[:3]:
         lines.append(f"        seed {seed} passed before and does not now: {why}")
         lines.append(f"          replay: {outcome.cell.replay(seed)}")
+    if before.not_passed:
+        failing = f"{len(before.not_passed)} of its {before.seeds} seeds did not pass"
+        lines.append(f"        note: when the baseline was saved, {failing}; they may fail here too")
+    if outcome.verdict == "inconclusive":
+        lines.append(f"        {_advice(outcome, allowed)}")
     return "\n".join(lines) + "\n"
+
+
+def _advice(outcome: Outcome, allowed: float) -> str:
+    """Return why a check is inconclusive, and what would decide it."""
+    if any(each.after is None for each in outcome.changes):
+        return "A metric of the baseline is no longer measured. If that is intended, save the baseline again."
+    doubt = f"These runs cannot rule out a change beyond {allowed:+.0%}."
+    if outcome.seeds < outcome.before.seeds:
+        return f"{doubt} Leave out --seeds to use all {outcome.before.seeds}."
+    return f"{doubt} Save the baseline of the old version with --seeds {max(len(SEEDS), 4 * outcome.seeds)}."
 
 
 def _as_dict(outcome: Outcome) -> dict[str, Any]:
@@ -127,7 +152,7 @@ def _as_dict(outcome: Outcome) -> dict[str, Any]:
         "scenario": before.scenario,
         "protocol": before.protocol,
         "seeds": outcome.seeds,
-        "verdict": "worse" if outcome.worse else "same" if outcome.same else "ok",
+        "verdict": outcome.verdict,
         "changes": [
             {
                 "metric": each.metric,

@@ -9,9 +9,12 @@ import re
 import shutil
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import chdir
 from dataclasses import dataclass
 from difflib import get_close_matches
 from enum import IntEnum
+from importlib.machinery import PathFinder
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, TextIO
 
@@ -88,9 +91,29 @@ def read_names(_: click.Context, __: click.Parameter, value: str | None) -> tupl
     return found
 
 
-def find_modules_here() -> None:
-    """Let `mine:SPEC` be in mine.py in this folder, also after a change of folders."""
-    sys.path.append(str(Path.cwd()))
+def find_modules_here(named: Iterable[str] | None = None) -> None:
+    """Make modules in the working directory importable, after all installed ones.
+
+    Every file there can then be imported, also by a library that looks for an optional dependency. So the
+    directory is added only if the user trusts it, or has named a module that is in it and nowhere else.
+
+    Args:
+        named: The modules on the command line, such as `mine` for `mine:SPEC`. None stands for --trust.
+    """
+    here = str(Path.cwd())
+    packages = {module.partition(".")[0] for module in named or ()} - {""}
+    needed = any(PathFinder.find_spec(name, [here]) and not find_spec(name) for name in packages)
+    if (named is None or needed) and here not in sys.path:
+        sys.path.append(here)
+
+
+def import_matplotlib() -> None:
+    """Import matplotlib so that it does not read a `matplotlibrc` in the working directory.
+
+    Such a file can name a module to import, and can have LaTeX run on text of its own.
+    """
+    with chdir(Path(__file__).parent):
+        import matplotlib  # noqa: F401
 
 
 def known_metric(name: str) -> str:

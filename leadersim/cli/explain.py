@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from leadersim.cli.console import Exit, color_option, json_of, read_seed, say
+from leadersim.cli.console import Exit, color_option, import_matplotlib, json_of, read_seed, say
 from leadersim.cli.progress import Line
 from leadersim.cli.request import Request
 from leadersim.cli.units import seconds, spoken
@@ -19,6 +19,7 @@ from leadersim.cli.wording import UNTIL_WHEN, phrase, wrapped
 from leadersim.replay import shortest
 from protocols import registry
 from sim.errors import UserError
+from sim.files import check_writable, write_text
 
 if TYPE_CHECKING:
     from analysis.result import Result
@@ -70,6 +71,10 @@ def explain(
     (file, *more) = find([scenario])
     if more:
         raise UserError(f"{scenario}: expected one scenario, found {len(more) + 1}")
+    if out is not None:
+        if out.suffix not in (".html", ".yaml", ".yml"):
+            raise UserError(f"--out {out}: expected a name that ends with .html or .yaml")
+        check_writable(out)
     loaded = load(file, overrides, protocol, trusted=asked.trusted)
     world = {**loaded.written, "seed": loaded.seed if seed is None else seed}
     # Files that the scenario names are relative to it.
@@ -81,12 +86,12 @@ def explain(
         found = explained(world, symptom)
         lines = moment(found.smallest, symptom)
     told = Told(found, world)
-    if out is not None:
-        told.write(out)
     if as_json:
         sys.stdout.write(json_of(told.as_dict()))
     else:
         sys.stdout.write(told.screen(lines))
+    if out is not None:  # last, so that a full disk does not cost the explanation
+        told.write(out)
     return Exit.PASS
 
 
@@ -252,13 +257,11 @@ class Told:
     def write(self, path: Path) -> None:
         """Write the smallest scenario, or a page with the paragraph and every message of its run."""
         from leadersim.hunting import written
-        from sim.files import write_text
 
         if path.suffix in (".yaml", ".yml"):
             write_text(path, written(self.found.smallest))
             return
-        if path.suffix != ".html":
-            raise UserError(f"--out {path}: expected a name that ends with .html or .yaml")
+        import_matplotlib()
         from analysis.report import report
 
         write_text(path, report([self._smallest_run()]))

@@ -18,9 +18,13 @@ from leadersim.cli.console import (
     read_duration,
     read_names,
     read_seed,
+    warn,
+    worst,
 )
 from leadersim.cli.progress import Line
 from leadersim.cli.units import seconds
+from leadersim.replay import quoted
+from sim.errors import UserError
 
 if TYPE_CHECKING:
     from leadersim.hunting import Hunted
@@ -77,36 +81,62 @@ def hunt(
 
     What breaks is made small, and written to a scenario file on which `leadersim run` fails.
     """
-    from leadersim.campaigns.pools import cores
-    from leadersim.hunting import Hunted, quarry_of, shortened
-    from leadersim.hunting.search import Limits, Tally, first_world, pursue
+    from concurrent.futures import BrokenExecutor
 
-    if ":" in protocol:
-        find_modules_here()
+    from leadersim.campaigns.pools import cores
+    from leadersim.hunting import Hunted, described, quarry_of, shortened
+    from leadersim.hunting.search import Limits, Tally, first_world, pursue
+    from sim.scenario.trust import modules
+
+    find_modules_here(modules([protocol]))
     quarry = quarry_of(protocol, keep, ignore)
     start = first_world(seed) if first is None else first
     limits = Limits(None if worlds else length_ns / 1e9, worlds)
-    seen = Tally()
-    with Line(lambda elapsed_s: f"{_numbers(seen)}, {seconds(round(elapsed_s))}", quiet) as line:
-        found = pursue(quarry, start, limits, jobs or cores(), seen)
-        line.text = lambda elapsed_s: "found something; making it small"
-        hunted = Hunted(protocol, seen, found, shortened(found) if found else {})
-    file = out or Path(f"hunt-{re.sub('[^a-z0-9]+', '-', protocol.lower())}.yaml")
-    if found:
-        hunted.write(file)
+    seen, found, scenario = Tally(), None, {}
+    stopped, code = "", Exit.PASS
+    try:
+        with Line(lambda elapsed_s: f"{_numbers(seen)}, {seconds(round(elapsed_s))}", quiet) as line:
+            if found := pursue(quarry, start, limits, jobs or cores(), seen):
+                line.text = lambda elapsed_s: "found something; making it small"
+                scenario = shortened(found)
+    except KeyboardInterrupt:
+        stopped, code = "interrupted", Exit.INTERRUPTED
+    except BrokenExecutor:
+        stopped, code = "a worker process died, perhaps for lack of memory", Exit.INCOMPLETE
+    if found and not scenario:
+        scenario = described(found.world, found.finding.property, found.finding.evidence)
+        stopped += " while shrinking: the scenario fails, but is larger than it needs to be"
+    hunted = Hunted(protocol, seen, found, scenario)
+    command = _command(protocol, keep, ignore, found.number if found else start + seen.worlds)
+    file = _save(hunted, out) if found else None
+    if stopped:
+        warn(stopped)
     if as_json:
-        sys.stdout.write(json_of(_as_dict(hunted, file)))
+        sys.stdout.write(json_of(_as_dict(hunted, file) | {"stopped": stopped or None, "continue": command}))
     elif found:
-        sys.stdout.write(_screen(hunted, file))
-    elif not quiet:
-        sys.stdout.write(f"Nothing found in {_numbers(seen)}.\n")
-        same = "".join(
-            f" --{option} {','.join(names)}"
-            for option, names in (("keep", keep), ("ignore", ignore))
-            if names
-        )
-        sys.stdout.write(f"Go on: leadersim hunt {protocol}{same} --from {start + seen.worlds}\n")
-    return Exit.FAIL if found else Exit.PASS
+        sys.stdout.write(_screen(hunted, file) + (f"Shrink: {command}\n" if stopped else ""))
+    elif stopped or not quiet:
+        sys.stdout.write(f"Nothing found in {_numbers(seen)}.\nGo on: {command}\n")
+    return worst((code, Exit.FAIL if found else Exit.PASS))
+
+
+def _command(protocol: str, keep: tuple[str, ...], ignore: tuple[str, ...], first: int) -> str:
+    """Return the command that continues the same search at world number `first`."""
+    arguments = ["leadersim", "hunt", protocol]
+    for option, names in (("--keep", keep), ("--ignore", ignore)):
+        arguments += [option, ",".join(names)] if names else []
+    return quoted([*arguments, "--from", str(first)])
+
+
+def _save(hunted: Hunted, out: Path | None) -> Path | None:
+    """Write the counterexample and return its file. If that fails, say why and return None."""
+    file = out or Path(f"hunt-{re.sub('[^a-z0-9]+', '-', hunted.protocol.lower())}.yaml")
+    try:
+        hunted.write(file)
+    except UserError as error:
+        warn(f"{error}; the scenario is printed instead")
+        return None
+    return file
 
 
 def _numbers(seen: Tally) -> str:
@@ -114,7 +144,7 @@ def _numbers(seen: Tally) -> str:
     return f"{seen.worlds:,} world{'s' * (seen.worlds != 1)} with {seen.elections:,} elections and {kinds}"
 
 
-def _screen(hunted: Hunted, file: Path) -> str:
+def _screen(hunted: Hunted, file: Path | None) -> str:
     """Return the find: what broke, the smallest scenario, and what to do next."""
     from leadersim.hunting import written
 
@@ -123,26 +153,26 @@ def _screen(hunted: Hunted, file: Path) -> str:
     trust = " --trust" if ":" in hunted.protocol else ""  # a scenario runs no code by itself
     what = "An exception" if finding.property == "exception" else f"{finding.property} is broken"
     about = hunted.scenario["about"].partition(": ")[2]
-    shown = {
-        key: value
-        for key, value in hunted.scenario.items()
-        if key not in ("schema", "name", "about", "expect")
-    }
+    # Without a file the screen is the only copy, so it shows every key.
+    hidden = ("schema", "name", "about", "expect") if file else ()
+    shown = {key: value for key, value in hunted.scenario.items() if key not in hidden}
+    name = quoted([str(file)]) if file else "FILE"
     return (
         f"{what} in world {hunted.find.number}:\n"
         f"{textwrap.fill(about, 78, initial_indent='  ', subsequent_indent='  ')}\n\n"
         f"{textwrap.indent(written(shown), '  ')}\n"
         f"Found after {_numbers(hunted.tally)}.\n"
-        f"Repeat: leadersim run {file}{trust}\nWhy:    leadersim explain {file}{trust}\n"
+        + ("" if file else "Copy the scenario above into a FILE.\n")
+        + f"Repeat: leadersim run {name}{trust}\nWhy:    leadersim explain {name}{trust}\n"
     )
 
 
-def _as_dict(hunted: Hunted, file: Path) -> dict[str, Any]:
+def _as_dict(hunted: Hunted, file: Path | None) -> dict[str, Any]:
     seen, find = hunted.tally, hunted.find
     found = None
     if find is not None:
         told = {"property": find.finding.property, "evidence": find.finding.evidence}
-        found = {**told, "world": find.number, "file": str(file), "scenario": hunted.scenario}
+        found = {**told, "world": find.number, "file": file and str(file), "scenario": hunted.scenario}
     return {
         "protocol": hunted.protocol,
         "found": found,

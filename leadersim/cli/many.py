@@ -15,8 +15,8 @@ from analysis.intervals import FEWEST_FOR_A_MEAN, Estimate
 from analysis.losses import Caused
 from leadersim.campaigns import Campaign, conduct, plan
 from leadersim.campaigns.cells import Cell, Refused, split_vary
-from leadersim.campaigns.dispatch import SweepLost
 from leadersim.campaigns.impact import AVERAGED, DAMAGE, EARLY, MEASURED, Impact, as_dict
+from leadersim.campaigns.pools import SweepLost
 from leadersim.campaigns.store import Row, Rows
 from leadersim.cli.console import (
     OF_VERDICT,

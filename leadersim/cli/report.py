@@ -11,7 +11,7 @@ from typing import Any
 
 import click
 
-from leadersim.cli.console import Exit, color_option, read_duration, say
+from leadersim.cli.console import Exit, color_option, import_matplotlib, read_duration, say
 from sim.errors import LeadersimError, UserError, in_a_line
 from sim.files import write_text, write_whole
 
@@ -98,6 +98,7 @@ def _write_page(results: Sequence[Path], out: Path) -> None:
     """Write verdict, metrics, pictures, faults, incidents, and message by message what happened."""
     from sim.trace_files import without_collector
 
+    import_matplotlib()
     with without_collector():
         found = _read(results, leave_out=("noted", "timer_fired"))
         from analysis.report import report as page
@@ -135,6 +136,7 @@ def _draw(results: Sequence[Path], out: Path, kind: str | None, options: Mapping
         raise UserError(f"--kind {kind}: expected one of {', '.join(KINDS)}")
     found = _read(results)
     is_one = len(found) == 1 and not isinstance(found[0], Path)
+    import_matplotlib()
     from analysis.plots import draw, save
 
     picture = draw(kind or ("lanes" if is_one else "cdf"), found[0] if len(found) == 1 else found, **options)

@@ -52,8 +52,7 @@ class Request:
         if safety:
             flags["overrides"] = ("reach=[]", "expect=safety", *flags["overrides"])
         named = words([*flags["protocols"], *flags["overrides"], *flags["vary"]])
-        if trust or modules(named):
-            find_modules_here()
+        find_modules_here(None if trust else modules(named))
         seeds = seeds if seed is None else range(seed, seed + 1)
         return cls(seeds=seeds, trusted=trust or named, **flags)
 

@@ -13,12 +13,13 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from leadersim.cli.console import Exit, color_option, columns, current_look, json_of, read_share
+from leadersim.cli.console import Exit, color_option, columns, current_look, json_of, read_share, warn
 from leadersim.cli.progress import Progress
 from leadersim.cli.request import Request
 from leadersim.cli.wording import wrapped
-from leadersim.replay import flags, shortest
+from leadersim.replay import flags, quoted, shortest
 from sim.errors import UserError
+from sim.files import check_writable, write_text
 
 if TYPE_CHECKING:
     from leadersim.campaigns.store import Row
@@ -100,26 +101,39 @@ def year(
     request = Request.of(None, None, trust, paths=(path,), protocols=protocols, overrides=overrides, vary=())
     (file,) = find([path])[:1]
     scenario = load(file, overrides, protocol, trusted=request.trusted)
+    if out is not None:
+        if show is None:
+            raise UserError("--out has no effect without --show")
+        check_writable(out)
     found = Year(scenario, jobs, _bar(quiet))
     if show is not None and show != "worst":
         return _write(found, _number(show), out)
-    found.simulate(within, most)
     if show is not None:
+        found.simulate(within, most)
         return _write(found, found.worst()["seed"], out)
-    command = " ".join(["leadersim year", shortest(path), *flags(protocol, overrides, scenario.needs_trust)])
-    tried = [(each, change) for each, change in zip(*_tried(found), strict=True)] if halve else []
+    changes = flags(protocol, overrides, scenario.needs_trust)
+    command = quoted(["leadersim", "year", shortest(path), *changes])
+    code, tried = Exit.PASS, None
+    try:
+        found.simulate(within, most)
+        tried = _tried(found) if halve else None
+    except KeyboardInterrupt:
+        if not found.has_figures:
+            raise
+        warn(f"interrupted; these are the figures of the {len(found.rows)} incidents so far")
+        code = Exit.INTERRUPTED
     if as_json:
-        sys.stdout.write(json_of(_as_dict(found, tried)))
-    elif halve:
+        sys.stdout.write(json_of(_as_dict(found, tried or [])))
+    elif tried is not None:
         sys.stdout.write(halve_screen(found, tried, command))
     else:
         sys.stdout.write(screen(found, within, command))
-    return Exit.PASS
+    return code
 
 
-def _tried(found: Year) -> tuple[list[Remedy], list[dict[str, Change | None]]]:
+def _tried(found: Year) -> list[tuple[Remedy, dict[str, Change | None]]]:
     listed = found.remedies()
-    return listed, found.compare([each.setting for each in listed])
+    return list(zip(listed, found.compare([each.setting for each in listed]), strict=True))
 
 
 def _bar(quiet: bool) -> Callable[[str, Callable[[], float]], Any]:
@@ -352,11 +366,13 @@ def _write(found: Year, number: int, out: Path | None) -> Exit:
     values = found.incident(number)
     target = out or Path(f"{found.scenario.name}-{number}.yaml")
     text = yaml.safe_dump(_plain(values), sort_keys=False, default_flow_style=None, width=110)
+    sys.stdout.write(_about(row))
     try:
-        target.write_text(text, "utf-8")
-    except OSError as error:
-        raise UserError(f"{target}: cannot be written: {error.strerror or error}") from None
-    sys.stdout.write(f"{_about(row)}Incident {number} is in {target}. Look at it: leadersim run {target}\n")
+        write_text(target, text)
+    except UserError as error:
+        raise UserError(f"{error}; to get this incident at once: --show {number} --out FILE") from None
+    look = quoted(["leadersim", "run", str(target)])
+    sys.stdout.write(f"Incident {number} is in {target}. Look at it: {look}\n")
     return Exit.PASS
 
 

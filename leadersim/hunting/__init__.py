@@ -115,9 +115,13 @@ def shortened(find: Find, budget_s: float = SHRINK_S) -> dict[str, Any]:
     if may_be_slow(small, promise):
         small = patient(small)
     found = trial(small, PATIENCE * steps_of(small))
-    about = f"{promise} is broken: {found.evidence if found else find.finding.evidence}"
+    return described(small, promise, found.evidence if found else find.finding.evidence)
+
+
+def described(world: dict[str, Any], promise: str, evidence: str) -> dict[str, Any]:
+    """Return a counterexample as a scenario that says what it violates, and fails under `leadersim run`."""
     expect = {"expect": {METRIC: 0}} if promise == PROPERTY else {}  # others fail a run in any case
-    return {**small, "about": about, **expect}
+    return {**world, "about": f"{promise} is broken: {evidence}", **expect}
 
 
 def _loops_at(world: dict[str, Any]) -> int | None:

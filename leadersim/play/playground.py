@@ -208,7 +208,7 @@ def reply(answer: Callable[..., Any], arguments: str | bytes) -> str:
     """Return the answer to a JSON list of arguments as JSON, or {"error": sentence} for a mistake."""
     try:
         found = answer(*json.loads(arguments))
-    except (UserError, BusyLoop, TypeError, ValueError) as error:
+    except (UserError, BusyLoop, TypeError, ValueError, OverflowError) as error:
         told = str(error)
         found = {"error": f"{told[:1].upper()}{told[1:]}."}
     except Exception as error:  # such as one of a protocol of the user's own

@@ -8,22 +8,25 @@ never send that, and no log has it. The `Host` is checked, since a foreign page 
 from __future__ import annotations
 
 import hmac
-import os
-from concurrent.futures import BrokenExecutor, CancelledError, ProcessPoolExecutor
-from contextlib import suppress
-from functools import cached_property, partial
+import re
+import sys
+from concurrent.futures import BrokenExecutor, CancelledError
+from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from multiprocessing import get_context
 from pathlib import Path
 from threading import Lock
 from typing import Any
 
-from leadersim.campaigns.pools import cores, end_with_parent, without_main
+from leadersim.campaigns.pools import LocalPool, cores
 from leadersim.play.playground import CALLS, Playground, reply
 from sim.errors import UserError
 
 FILES = {"/": "text/html", "/play.js": "text/javascript", "/play.css": "text/css"}
 MOST_BYTES = 100_000
+IDLE_TIMEOUT_S = 30
+"""A connection that sends nothing for this long is closed. Each open connection occupies a thread."""
+LOOPBACK = re.compile(r"(localhost|127\.0\.0\.1|\[::1\])(:[0-9]+)?", re.IGNORECASE)
+"""The values of `Host` that are answered. The port is free, because an SSH tunnel may use another one."""
 POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
@@ -34,23 +37,19 @@ class Server(ThreadingHTTPServer):
     """Serves one playground until it is shut down."""
 
     daemon_threads = True
+    allow_reuse_address = sys.platform != "win32"  # there it would let two servers listen on one port
 
     def __init__(self, playground: Playground, token: str, port: int = 0) -> None:
         """Listen on `port`, or on any that is free; OSError if it is taken."""
-        super().__init__(("127.0.0.1", port), _Handler)
         self.playground, self.token = playground, token
         self._running, self._submitting, self._closed = Lock(), Lock(), False
+        self._workers: LocalPool | None = None
+        super().__init__(("127.0.0.1", port), _Handler)
 
     @property
     def address(self) -> str:
         """Where the page is."""
         return f"http://127.0.0.1:{self.server_port}/"
-
-    @cached_property
-    def _workers(self) -> ProcessPoolExecutor:
-        context = get_context("forkserver")
-        context.set_forkserver_preload([f"{__package__}.playground"])
-        return ProcessPoolExecutor(cores(), context, initializer=_begin_behind)
 
     def answer(self, call: str, *arguments: Any) -> Any:
         """Do a call of the page: one run at a time here, and seeds by the hundred in other processes."""
@@ -60,32 +59,42 @@ class Server(ThreadingHTTPServer):
             return getattr(self.playground, call)(*arguments)
 
     def _glance(self, arguments: tuple[Any, ...]) -> Any:
-        # Ctrl-C ends the workers while a page still asks them. That is nobody's mistake.
-        with suppress(CancelledError, BrokenExecutor):
-            with self._submitting, without_main():
-                found = None if self._closed else self._workers.submit(self.playground.glance, *arguments)
-            if found is not None:
-                return found.result()
-        raise UserError("leadersim play has ended")
+        workers = None
+        try:
+            with self._submitting:
+                if self._closed:
+                    raise CancelledError
+                workers = self._workers = self._workers or LocalPool(cores(), low_priority=True)
+                future = workers.call(self.playground.glance, *arguments)
+            return future.result()
+        except (CancelledError, BrokenExecutor):
+            self._close_workers(workers)  # the next call starts new ones
+            told = "leadersim play has ended" if self._closed else "a worker process died; try again"
+            raise UserError(told) from None
+
+    def _close_workers(self, workers: LocalPool | None) -> None:
+        with self._submitting:
+            if workers is not None and workers is self._workers:
+                self._workers = None
+                workers.close()
 
     def server_close(self) -> None:
         """Stop listening, and end the workers."""
         super().server_close()
         with self._submitting:
             self._closed = True
-            if "_workers" in vars(self):
-                self._workers.shutdown(wait=False, cancel_futures=True)
+        self._close_workers(self._workers)
 
-
-def _begin_behind() -> None:
-    """Let a worker yield to the process that answers the hand."""
-    end_with_parent()
-    os.nice(5)
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        """Print the traceback of an error in a request, unless the client only hung up or stopped reading."""
+        if not isinstance(sys.exception(), ConnectionError | TimeoutError):
+            super().handle_error(request, client_address)
 
 
 class _Handler(BaseHTTPRequestHandler):
     server: Server
     protocol_version = "HTTP/1.1"
+    timeout = IDLE_TIMEOUT_S
     disable_nagle_algorithm = True
     wbufsize = -1  # an answer goes out in one piece
 
@@ -98,16 +107,19 @@ class _Handler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         """Do a call: its arguments are a JSON list, its answer is JSON, {"error": text} for a mistake."""
-        call, size = self.path[1:], int(self.headers.get("Content-Length") or 0)
+        call, size = self.path[1:], self.headers.get("Content-Length", "0").strip()
+        if not re.fullmatch("[0-9]{1,18}", size):
+            self.close_connection = True
+            return self._send(400, b"", "text/plain")
         known = hmac.compare_digest(self.headers.get("X-Token", "").encode(), self.server.token.encode())
-        if not (self._is_ours() and known and call in CALLS and 0 <= size <= MOST_BYTES):
+        if not (self._is_ours() and known and call in CALLS and int(size) <= MOST_BYTES):
             self.close_connection = True
             return self._send(403, b"", "text/plain")
-        found = reply(partial(self.server.answer, call), self.rfile.read(size))
+        found = reply(partial(self.server.answer, call), self.rfile.read(int(size)))
         self._send(200, found.encode(), "application/json")
 
     def _is_ours(self) -> bool:
-        return self.headers.get("Host") == f"127.0.0.1:{self.server.server_port}"
+        return LOOPBACK.fullmatch(self.headers.get("Host", "").strip()) is not None
 
     def _send(self, status: int, body: bytes, kind: str) -> None:
         self.send_response(status)

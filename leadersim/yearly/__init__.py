@@ -86,6 +86,8 @@ class Year:
         """A row for each simulated incident: its number (`seed`), its cause, and its figures."""
         counted = {cause.name: cause.counted for cause in incidents.arrivals.causes}
         self.samples = [Sample(kind, counted.get(kind.cause)) for kind in incidents.kinds]
+        self.has_figures = False
+        """Whether every kind of incident has been sampled, so that an interrupted simulation has figures."""
         self._jobs = jobs
         self._watched = watched
 
@@ -141,6 +143,7 @@ class Year:
         with closing(_Crew(self.incidents, self._jobs)) as crew:
             while True:
                 self._take(crew, wanted)
+                self.has_figures = True
                 sizes = [sample.size for sample in self.samples]
                 left = most - sum(sizes)
                 asked = needed(self.samples, GOALS, within)

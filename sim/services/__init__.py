@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import sys
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import astuple, dataclass, make_dataclass
 from importlib import import_module
@@ -11,7 +13,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, cast
 
 from protocols.api import Group, Process, ProtocolSpec, Role, parameter
-from sim.errors import UserError
+from sim.errors import UserError, install_command
 from sim.services import pinned
 from sim.services.servers import Ensemble
 from sim.workloads.own_writes import OwnWrites
@@ -81,10 +83,12 @@ def service(
     `isolate` names installed packages that keep state in globals; the user's own modules are apart anyway.
 
     Raises:
-        UserError: greenlet is not installed, or `main` cannot be found by its name.
+        UserError: this is not Linux, greenlet is not installed, or `main` cannot be found by its name.
     """
+    if sys.platform != "linux" or not hasattr(os, "fork") or not all(map(find_spec, ("fcntl", "resource"))):
+        raise UserError("hosted services need Linux; on Windows use WSL 2, on macOS a container")
     if find_spec("greenlet") is None:
-        raise UserError("services need greenlet, which is not installed: pip install 'leadersim[services]'")
+        raise UserError(f"services need greenlet, which is not installed: {install_command('services')}")
     for each in (main, *(each for each in (servers or {}).values() if not isinstance(each, Ensemble))):
         if "<" in each.__qualname__ or each.__module__ == "__main__":
             told = "each node imports it anew, so it must be a function of a module in a file"

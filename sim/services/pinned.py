@@ -65,8 +65,9 @@ class Pinned:
         self._process = subprocess.Popen(
             [
                 sys.executable,
+                "-P",  # import nothing from the working directory
                 "-c",
-                f"import sys; sys.path[0] = {str(root)!r}; from {__name__} import serve; serve()",
+                f"import sys; sys.path.insert(0, {str(root)!r}); from {__name__} import serve; serve()",
             ],
             stdin=theirs.fileno(),
             env={name: os.environ[name] for name in NEEDED if name in os.environ} | FIXED,
@@ -154,6 +155,8 @@ def serve() -> None:
 
 def _import(channel: Connection) -> str:
     """Import the engine, then the service; return its module."""
+    import psutil  # noqa: F401  for the memory limit; each fork would import it again
+
     import sim.run
     import sim.services.process
     import sim.workloads.external_store  # noqa: F401

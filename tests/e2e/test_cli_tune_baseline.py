@@ -119,3 +119,21 @@ def test_baseline_fails_runs_that_do_not_pass_any_more(folder: Path) -> None:
     assert done.returncode == 1
     assert "seed 0 passed before and does not now" in done.stdout
     assert "replay: leadersim run toy.yaml --seed 0 --protocol raft" in done.stdout
+
+
+def test_a_baseline_that_cannot_decide_is_inconclusive(folder: Path) -> None:
+    """Twenty runs give no confidence interval, so no change can be ruled out. Also with --quiet."""
+    leadersim(folder, "run", "toy.yaml", "--save-baseline", "b.json", "--seeds", "20")
+    (folder / "toy.yaml").write_text(TOY.replace("[150ms, 300ms]", "[180ms, 330ms]"))
+    done, as_json = (leadersim(folder, "run", "--baseline", "b.json", flag) for flag in ("--quiet", "--json"))
+
+    assert (done.returncode, done.stdout.split()[0]) == (3, "INCONCLUSIVE")
+    assert "cannot rule out a change beyond +10%" in done.stdout
+    assert (as_json.returncode, json.loads(as_json.stdout)[0]["verdict"]) == (3, "inconclusive")
+
+
+def test_a_baseline_says_that_its_seeds_did_not_pass(folder: Path) -> None:
+    """The word ok alone would read as if they did."""
+    leadersim(folder, "run", "toy.yaml", "--save-baseline", "b.json", "--seeds=5", "--set=expect.same_term=1")
+
+    assert "5 of its 5 seeds did not pass" in leadersim(folder, "run", "--baseline", "b.json").stdout

@@ -8,9 +8,11 @@ import signal
 import subprocess
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+import psutil
 import pyarrow.parquet as pq
 import pytest
 
@@ -103,8 +105,13 @@ def children(pid: int) -> list[int]:
 
 
 def workers(client: int) -> list[int]:
-    """Return the worker processes of a sweep: the children of the client's fork server."""
-    return [worker for child in children(client) for worker in children(child)]
+    """Return the worker processes of a sweep: the client's children, except for the resource tracker."""
+    found = []
+    for child in children(client):
+        with suppress(psutil.Error):
+            if "--multiprocessing-fork" in psutil.Process(child).cmdline():
+                found.append(child)
+    return found
 
 
 def wait_until(holds: Any, what: str, process: subprocess.Popen[str], patience_s: float = 120) -> None:
@@ -179,12 +186,13 @@ def test_killed_client_is_resumed(toy: Path, tmp_path: Path) -> None:
     assert [pid for pid in left if Path(f"/proc/{pid}").exists()] == []
 
 
-def test_interruption_keeps_what_is_finished(toy: Path, tmp_path: Path) -> None:
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_interruption_keeps_what_is_finished(toy: Path, tmp_path: Path, number: int) -> None:
     """Ctrl-C: exit code 130, finished parts stay, and a summary of them is printed."""
     folder = tmp_path / "out"
     client = begin(toy, "--seeds", "20000", "--jobs", "2", "--out", folder)
     wait_until(lambda: parts(folder) >= 2, "two parts", client)
-    client.send_signal(signal.SIGINT)
+    client.send_signal(number)
     stdout, stderr = client.communicate(timeout=60)
 
     assert client.returncode == 130

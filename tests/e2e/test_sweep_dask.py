@@ -16,6 +16,7 @@ from shutil import copytree, ignore_patterns
 import pytest
 
 from tests.e2e.test_sweep import ROOT, TOY, begin, content, environment, parts, sweep, wait_until
+from tests.program import python, script
 
 HAS_DASK = find_spec("distributed") is not None
 needs_dask = pytest.mark.skipif(
@@ -143,6 +144,34 @@ def test_killed_scheduler_ends_the_sweep_which_can_be_resumed(
 
 
 @needs_dask
+@pytest.mark.slow
+def test_a_sweep_whose_workers_are_all_dead_says_so(scheduler: Cluster, toy: Path, tmp_path: Path) -> None:
+    """Dask itself would wait for ever."""
+    victim, out = scheduler.add_worker(), tmp_path / "dask"
+    client = begin(toy, "--seeds", "20000", "--scheduler", scheduler.file, "--out", out)
+    wait_until(lambda: parts(out) >= 2, "two parts", client)
+    os.killpg(victim.pid, signal.SIGKILL)
+    _, stderr = client.communicate(timeout=120)
+
+    assert (client.returncode, "all workers are dead" in stderr, "Traceback" in stderr) == (4, True, False)
+    assert "--resume goes on" in stderr
+
+
+@needs_dask
+@pytest.mark.slow
+def test_the_loggers_of_dask_get_their_levels_back(scheduler: Cluster, toy: Path) -> None:
+    """A notebook that uses Dask for other things must still see its warnings."""
+    scheduler.add_worker()
+    code = (
+        "import logging, distributed, leadersim\nlogging.getLogger('distributed').setLevel(15)\n"
+        f"leadersim.sweep('toy.yaml', seeds=range(4), scheduler={str(scheduler.file)!r})\n"
+        "print(logging.getLogger('distributed').level)"
+    )
+
+    assert python(script(toy.parent, code), folder=toy.parent).stdout == "15\n"
+
+
+@needs_dask
 @pytest.mark.parametrize(
     ("spoil", "message"),
     [
@@ -203,4 +232,4 @@ def test_without_the_extra_the_message_says_how_to_get_it(toy: Path, tmp_path: P
     done = sweep(toy, "--seeds", "9", "--scheduler", "tcp://127.0.0.1:9", PYTHONPATH=path)
 
     assert (done.returncode, done.stdout) == (2, "")
-    assert "pip install 'leadersim[cluster]'" in done.stderr
+    assert 'pip install "PATH_OF_THE_CHECKOUT[cluster]"' in done.stderr

@@ -61,10 +61,10 @@ def test_a_function_within_a_function_is_refused() -> None:
 
 def test_without_greenlet_it_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
     """A plain install has no greenlet, and needs none for anything else."""
-    monkeypatch.setattr("sim.services.find_spec", lambda name: None)
+    monkeypatch.setattr("sim.services.find_spec", lambda name: name != "greenlet" or None)
     assert importlib.util.find_spec("greenlet")
 
-    with pytest.raises(UserError, match=r"pip install 'leadersim\[services\]'"):
+    with pytest.raises(UserError, match=r'pip install "PATH_OF_THE_CHECKOUT\[services\]"'):
         leadersim.service(paying)
 
 

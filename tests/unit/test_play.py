@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import multiprocessing
+import socket
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection
@@ -156,6 +158,65 @@ def test_calls_need_the_token_and_the_right_host(server: Server) -> None:
     assert asked(server, "GET", "/", Host="evil.example")[0] == 404
     assert asked(server, "GET", "/", Host=host)[0] == 200
     assert asked(server, "GET", "/../server.py")[0] == 404
+
+
+@pytest.mark.parametrize(
+    ("host", "status"),
+    [
+        ("localhost:8377", 200),
+        ("LOCALHOST", 200),
+        ("localhost.evil.example", 404),
+        ("127.0.0.1.evil.example", 404),
+    ],
+)
+def test_it_answers_localhost(server: Server, host: str, status: int) -> None:
+    """On any port, as behind an SSH tunnel."""
+    assert asked(server, "GET", "/", Host=host)[0] == status
+
+
+@pytest.mark.parametrize(
+    "length", ["many", "-1", "1, 2", "\xb2", "9" * 5000], ids=lambda text: ascii(text[:5])
+)
+def test_a_bad_header_is_a_bad_request(
+    server: Server, length: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert asked(server, "POST", "/start", **{"Content-Length": length})[0] == 400
+    assert capsys.readouterr().err == ""
+
+
+@pytest.mark.parametrize("sent", [b"", b"GET / HT"])
+def test_idle_connections_are_closed(server: Server, sent: bytes, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each occupies a thread."""
+    handler: Any = server.RequestHandlerClass
+    monkeypatch.setattr(handler, "timeout", handler.timeout / 1000)
+    with socket.create_connection(("127.0.0.1", server.server_port), timeout=20) as connection:
+        connection.sendall(sent)
+        assert connection.recv(1) == b""
+
+
+def test_a_client_that_hangs_up_leaves_no_traceback(
+    server: Server, capsys: pytest.CaptureFixture[str]
+) -> None:
+    try:
+        raise ConnectionResetError
+    except ConnectionResetError:
+        server.handle_error(None, ("127.0.0.1", 1))
+
+    assert capsys.readouterr().err == ""
+
+
+@pytest.mark.slow
+def test_workers_that_died_are_replaced(server: Server, ground: Playground) -> None:
+    """The call that notices it says so, and the next one has the same answer as before."""
+    setup = ground.start()["setup"]
+    before = server.answer("glance", setup)
+    for worker in multiprocessing.active_children():
+        worker.kill()
+        worker.join()
+
+    with pytest.raises(UserError, match="a worker process died"):
+        server.answer("glance", setup)
+    assert server.answer("glance", setup) == before
 
 
 def test_a_mistake_of_the_page_is_told_in_a_sentence(server: Server) -> None:

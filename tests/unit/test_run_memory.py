@@ -10,13 +10,11 @@ from sim.cluster import Cluster
 
 def worlds() -> int:
     """Return how many worlds there are in memory, without collecting any."""
-    gc.unfreeze()
     return sum(isinstance(each, Cluster) for each in gc.get_objects())
 
 
 def test_nothing_is_left_of_a_world_but_its_result() -> None:
     """Not even as garbage: one big cycle, which the collector would hardly ever look at."""
-    gc.unfreeze()
     gc.collect()  # what other tests left
     before = worlds()
     results = [run("trials/leader-crash-stop", seed=seed) for seed in range(5)]
@@ -38,5 +36,4 @@ def test_garbage_between_runs_goes_too() -> None:
         _ = [Knot() for _ in range(2500)]
         run("trials/leader-crash-stop", seed=seed, overrides=["duration=20ms", "faults=[]", "reach=[]"])
 
-    gc.unfreeze()
     assert sum(isinstance(each, Knot) for each in gc.get_objects()) < 200_000

@@ -99,10 +99,10 @@ def test_the_worst_pair_within_the_intervals_decides() -> None:
 
 @pytest.mark.parametrize(
     ("before", "after", "decision"),
-    [(0.0, 0.1, "worse"), (0.0, 0.0, "within"), (0.1, 0.0, "better"), (0.1, None, "better")],
+    [(0.0, 0.1, "worse"), (0.0, 0.0, "within"), (0.1, 0.0, "better"), (0.1, None, "open")],
 )
 def test_from_nothing_or_to_nothing(before: float, after: float | None, decision: str) -> None:
-    """A run that lost no leader has no fail-over time: that is better, and no reason to fail."""
+    """A missing failover time is no improvement: the cluster may never have recovered."""
     now = None if after is None else Estimate(after, after, after)
     found = change("failover_time", Estimate(before, before, before), now, allowed=0.1)
 

@@ -13,8 +13,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from leadersim.campaigns.cells import Span
-from leadersim.campaigns.dispatch import Dispatch, Finished, Supply, SweepLost
-from leadersim.campaigns.pools import Pool
+from leadersim.campaigns.dispatch import Dispatch, Finished, Supply
+from leadersim.campaigns.pools import Pool, SweepLost
 from leadersim.campaigns.store import CRASHED
 from leadersim.campaigns.work import Done, Work
 from sim.errors import UserError
@@ -250,3 +250,20 @@ def test_chunk_of_slow_runs_is_one_run() -> None:
     supply.learn(10.0)
 
     assert supply.take() == Span(0, 0, 1)
+
+
+def test_a_pool_without_workers_ends_the_sweep(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Dask never completes such futures. As long as the pool has workers, the sweep goes on waiting."""
+    answers = iter([True, True, False])
+
+    class Deserted(ScriptedPool):
+        def submit(self, work: Work) -> Future[Done]:
+            return Future()
+
+        def check_workers(self) -> None:
+            if not next(answers):
+                raise SweepLost("all workers are dead")
+
+    monkeypatch.setattr("leadersim.campaigns.dispatch.PATIENCE_S", 0.01)
+    with pytest.raises(SweepLost, match="all workers are dead"):
+        dispatch(Deserted(2), WHOLE)

@@ -1,0 +1,130 @@
+"""No process that leadersim starts runs code from the working directory, unless the user asks for that."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.program import ALWAYS_WORKERS, COMMAND, ROOT, python, script
+
+SCENARIO = """\
+schema: 1
+name: theirs
+duration: 2s
+protocol: {name: raft, nodes: 3}
+faults: [{at: 1s, crash: leader}]
+"""
+YEARLY = """\
+schema: 1
+name: theirs
+duration: 1h
+protocol: {name: kubernetes}
+faults: [{rate: 2/year, crash: leader, restart_after: 1s}]
+"""
+# What a new interpreter imports first, what leadersim needs, and what libraries try although it is missing.
+SHADOWED = (
+    "multiprocessing",
+    "linecache",
+    "signal",
+    "yaml",
+    "numpy",
+    "leadersim",
+    "org",
+    "cython",
+    "numexpr",
+)
+TRAP = "open(__file__ + '.executed', 'w').close()\n"
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture
+def theirs(tmp_path: Path) -> Path:
+    """Return a stranger's folder, in which every module leaves a mark when it is executed."""
+    folder = tmp_path / "theirs"
+    folder.mkdir()
+    (folder / "s.yaml").write_text(SCENARIO)
+    (folder / "year.yaml").write_text(YEARLY)
+    for name in SHADOWED:
+        (folder / f"{name}.py").write_text(TRAP)
+    return folder
+
+
+def executed(folder: Path) -> list[str]:
+    """Return the modules of a folder that have been executed."""
+    return sorted(path.stem for path in folder.glob("*.executed"))
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        "run s.yaml --seeds 8 --jobs 2",
+        "run s.yaml --seeds 8 --jobs 2 -o out --set about=see:this",
+        "tune s.yaml --vary protocol.nodes=3,5 --seeds 100 --jobs 2",
+        "year year.yaml --jobs 2 --most 20",
+        "hunt bully --worlds 4 --jobs 2",
+        "hunt protocols.classic.bully:SPEC --worlds 4 --jobs 2",
+    ],
+)
+def test_commands_with_workers(theirs: Path, tmp_path: Path, arguments: str) -> None:
+    """Python is started with -E, as pipx does it; its children then ignore PYTHONSAFEPATH too."""
+    done = python("-E", script(tmp_path / "bin", COMMAND), *arguments.split(), folder=theirs)
+
+    assert (executed(theirs), done.returncode) == ([], 0), done.stderr
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        f"{ALWAYS_WORKERS}leadersim.sweep('s.yaml', seeds=range(8), jobs=2)",
+        "from pathlib import Path\nfrom leadersim.play.server import Playground, Server\n"
+        "with Server(ground := Playground(Path('s.yaml')), '') as server:\n"
+        "    server.answer('glance', ground.start()['setup'])",
+        pytest.param(
+            "import leadersim\nleadersim.run('s.yaml', protocol='tests.services.lock:THREAD')",
+            marks=pytest.mark.skipif(sys.platform != "linux", reason="hosted services need Linux"),
+        ),
+    ],
+    ids=["sweep", "play", "service"],
+)
+def test_calls_from_a_script_elsewhere(theirs: Path, tmp_path: Path, code: str) -> None:
+    """The script does not import from the working directory, so its child processes must not either."""
+    done = python(script(tmp_path / "bin", code), folder=theirs)
+
+    assert (executed(theirs), done.returncode) == ([], 0), done.stderr
+
+
+def test_a_named_module_is_found_by_the_workers(theirs: Path, tmp_path: Path) -> None:
+    """It may import its neighbours, but they cannot replace an installed module."""
+    (theirs / "mine.py").write_text("from neighbour import SPEC\n")
+    (theirs / "neighbour.py").write_text("from protocols.raft import SPEC\n")
+    arguments = "run s.yaml --protocol mine:SPEC --seeds 8 --jobs 2"
+    for optional in ("org", "cython", "numexpr"):
+        (theirs / f"{optional}.py").unlink()
+    done = python(script(tmp_path / "bin", COMMAND), *arguments.split(), folder=theirs)
+
+    assert (executed(theirs), done.returncode) == ([], 0), done.stderr
+    assert "8 of 8 runs (mine:SPEC" in done.stdout
+
+
+def test_python_m_does_not_import_libraries_from_the_folder(
+    theirs: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Only the package itself and the first standard modules are looked up before it can prevent that."""
+    for early in ("leadersim", "linecache", "org"):
+        (theirs / f"{early}.py").unlink()
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    done = python("-m", "leadersim", "run", "s.yaml", folder=theirs)
+
+    assert (executed(theirs), done.returncode) == ([], 0), done.stderr
+
+
+@pytest.mark.parametrize("out", ["plot.png", "page.html"])
+def test_a_matplotlibrc_of_the_folder_is_not_read(theirs: Path, tmp_path: Path, out: str) -> None:
+    """Such a file can name a module, or have LaTeX run. matplotlib complains about the key if it reads it."""
+    (theirs / "matplotlibrc").write_text("no_such_key: 1\n")
+    code = f"from leadersim.cli import status\nstatus('run s.yaml -o out'.split())\n{COMMAND}"
+    done = python(script(tmp_path / "bin", code), "report", "out", "-o", out, folder=theirs)
+
+    assert (done.returncode, "no_such_key" in done.stderr) == (0, False), done.stderr
