@@ -33,7 +33,7 @@ lint: .venv/.installed-dev ## check format, lint, types and imports; changes not
 	$(BIN)/lint-imports --no-logo --cache-dir .cache/import-linter
 
 verify: lint ## do that and run the fast unit tests
-	$(PYTEST) --quiet --numprocesses $(WORKERS) -m "not slow and not soak" tests/unit
+	$(PYTEST) --quiet --numprocesses $(WORKERS) -m "not slow and not soak" tests/protocols tests/sim tests/analysis tests/leadersim
 
 fix: .venv/.installed-dev ## format, repair what can be repaired, and renew the schema of scenarios
 	$(BIN)/ruff check --fix .
@@ -51,29 +51,29 @@ notebook: .venv/.installed-dev ## open the notebooks in JupyterLab
 	$(BIN)/jupyter lab --notebook-dir notebooks
 
 bench: .venv/.installed-dev ## measure the speed, as ratios within one process
-	$(BIN)/python -m tests.benchmarks
+	$(BIN)/python -m tests.tools.benchmarks
 
 soak: .venv/.installed-dev ## run the long random tests (minutes)
 	$(PYTEST) --numprocesses $(WORKERS) --hypothesis-profile=explore -m soak
 
 corpus: .venv/.installed-dev ## hunt for documented bugs of real systems, and renew docs/corpus.md (an hour)
-	$(BIN)/python -m tests.corpus --write docs/corpus.md
+	$(BIN)/python -m tests.tools.corpus --write docs/corpus.md
 
 alarms: .venv/.installed-dev ## hunt on in the correct protocols, and add the minutes to docs/alarms.md (an hour)
-	$(BIN)/python -m tests.corpus.alarms
+	$(BIN)/python -m tests.tools.corpus.alarms
 
 calibrate: .venv/.installed-dev ## compare with published and measured fail-overs, or with those of DATA=FILE (half an hour)
-	$(BIN)/python -m tests.calibration --out out/calibration $(if $(DATA),--data "$(DATA)")
-	$(if $(DATA),,$(BIN)/python -m tests.calibration.yearly)
+	$(BIN)/python -m tests.tools.calibration --out out/calibration $(if $(DATA),--data "$(DATA)")
+	$(if $(DATA),,$(BIN)/python -m tests.tools.calibration.yearly)
 
 gallery: .venv/.installed-dev ## run libraries that elect leaders under faults, and write docs/gallery.md (minutes)
-	$(BIN)/python -m tests.gallery
+	$(BIN)/python -m tests.tools.gallery
 
 matrix: .venv/.installed-dev ## compare digests across Pythons, with oldest and newest dependencies
-	$(BIN)/python tests/matrix.py
+	$(BIN)/python -m tests.tools.matrix
 
 wheel: .venv/.installed-dev ## build dist/*.whl and use it beside a sim.py of the user's
-	$(BIN)/python tests/wheel.py
+	$(BIN)/python -m tests.tools.wheel
 
 page: ## build the pages of `leadersim play` and of reports from page/src; needs Node
 	@command -v npm >/dev/null || { echo "make page needs Node 20 or newer: apt install nodejs npm" >&2; exit 1; }

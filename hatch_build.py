@@ -51,7 +51,7 @@ def moved_inside(source: bytes) -> bytes:
         elif isinstance(node, ast.Import):
             for each in filter(lambda alias: _is_part(alias.name), node.names):
                 insertions.append((each.lineno, each.col_offset, "leadersim."))
-                if each.asname is None:  # `import sim.rng` binds the name `sim`
+                if each.asname is None:  # `import sim.rng.streams` binds the name `sim`
                     part = each.name.partition(".")[0]
                     insertions.append(
                         (each.lineno, each.end_col_offset or 0, f", leadersim.{part} as {part}")

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from analysis.result import Result
-from sim.records import (
+from protocols.api import MS
+from sim.trace.client_stats import Costs, OperationTally
+from sim.trace.records import (
     Answered,
     Campaigned,
     Crashed,
@@ -22,9 +24,7 @@ from sim.records import (
     Served,
     Started,
 )
-from sim.tally import Costs, OperationTally
 
-MS = 1_000_000
 NODES = ("n1", "n2", "n3")
 
 

@@ -11,18 +11,18 @@ from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.card import card
-from analysis.columns import frame
-from analysis.lanes.element import Excerpt, close_up
-from analysis.metrics import Metrics
-from analysis.verdict import Verdict, bounds, judge
-from analysis.world import started
-from sim.conditions import Condition
+from analysis.measures.columns import frame
+from analysis.measures.metrics import Metrics
+from analysis.measures.state_history import started
+from analysis.measures.verdict import Verdict, bounds, judge
+from analysis.summary.lanes.element import Excerpt, close_up
+from analysis.summary.notebook_card import card
 from sim.errors import TraceError
 from sim.files import write_text
-from sim.outcome import Run
-from sim.records import MILESTONES, EffectJudged, Operation, Record, RunStarted, Violated
-from sim.tally import Costs, OperationTally
+from sim.trace.client_stats import Costs, OperationTally
+from sim.trace.expectation import Condition
+from sim.trace.records import MILESTONES, EffectJudged, Operation, Record, RunStarted, Violated
+from sim.trace.run_data import Run
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -181,7 +181,7 @@ class Result(Run):
 
         `result.json` is `as_dict()`, and what `read` needs beside the trace to return an equal result.
         """
-        from sim.trace_files import write_jsonl, write_parquet
+        from sim.trace.files import write_jsonl, write_parquet
 
         directory = Path(directory)
         told = {
@@ -244,7 +244,7 @@ def read_run(path: Path, leave_out: Collection[str] = ()) -> Result:
     The sums over client operations are in the result.json beside the trace. Without it they are those of the
     operations in the trace, which has them at level `summary` and up.
     """
-    from sim.trace_files import read as read_records
+    from sim.trace.files import read as read_records
 
     traces = [path] if path.is_file() else [path / name for name in TRACES if (path / name).is_file()]
     if not traces:

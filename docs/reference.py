@@ -16,7 +16,7 @@ from sphinx.application import Sphinx
 
 import leadersim
 from leadersim.cli import COMMANDS, cli
-from leadersim.cli.show import TOPICS
+from leadersim.cli.commands.show import TOPICS
 from sim.scenario import json_schema
 from sim.scenario.loading import names
 

@@ -16,52 +16,52 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:  # Run a scenario: once, under many seeds, with many settings.
     from analysis.result import Result as Result
-    from leadersim.campaigns import sweep as sweep
-    from leadersim.hunting import hunt as hunt
-    from leadersim.running import run as run
-    from leadersim.running import verify_determinism as verify_determinism
-    from leadersim.yearly import year as year
+    from leadersim.annual import year as year
+    from leadersim.fuzzing import hunt as hunt
+    from leadersim.runner.single import run as run
+    from leadersim.runner.single import verify_determinism as verify_determinism
+    from leadersim.sweeps import sweep as sweep
     from sim.scenario import Scenario as Scenario
     from sim.scenario import find as find
     from sim.scenario import load as load
 
 if TYPE_CHECKING:  # Tables and pictures of a result, of its files, or of many runs.
     from analysis import plots as plots
-    from analysis.frames import availability as availability
-    from analysis.frames import compare as compare
-    from analysis.frames import damage as damage
-    from analysis.frames import elections as elections
-    from analysis.frames import events as events
-    from analysis.frames import failover_times as failover_times
-    from analysis.frames import incidents as incidents
-    from analysis.frames import leaderships as leaderships
-    from analysis.frames import ledger as ledger
-    from analysis.frames import lengths as lengths
-    from analysis.frames import losses as losses
-    from analysis.frames import messages as messages
-    from analysis.frames import nines as nines
-    from analysis.frames import operations as operations
-    from analysis.frames import outages as outages
-    from analysis.frames import phases as phases
-    from analysis.frames import runs as runs
-    from analysis.frames import waterfall as waterfall
     from analysis.report import report as report
     from analysis.result import read as read
+    from analysis.tables import availability as availability
+    from analysis.tables import compare as compare
+    from analysis.tables import damage as damage
+    from analysis.tables import elections as elections
+    from analysis.tables import events as events
+    from analysis.tables import failover_times as failover_times
+    from analysis.tables import incidents as incidents
+    from analysis.tables import leaderships as leaderships
+    from analysis.tables import ledger as ledger
+    from analysis.tables import lengths as lengths
+    from analysis.tables import losses as losses
+    from analysis.tables import messages as messages
+    from analysis.tables import nines as nines
+    from analysis.tables import operations as operations
+    from analysis.tables import outages as outages
+    from analysis.tables import phases as phases
+    from analysis.tables import runs as runs
+    from analysis.tables import waterfall as waterfall
 
 if TYPE_CHECKING:  # Faults and workloads of your own: docs/extend.md.
-    from sim.scenario.faults import Fault as Fault
-    from sim.scenario.faults.fault import Ongoing as Ongoing
-    from sim.scenario.selectors import Targets as Targets
-    from sim.scenario.shapes import Length as Length
+    from sim.faults import Fault as Fault
+    from sim.faults.base import ActiveFault as ActiveFault
+    from sim.schema.base import PositiveDuration as PositiveDuration
+    from sim.schema.selectors import Targets as Targets
     from sim.workloads.client import Client as Client
     from sim.workloads.client import workload as workload
 
 if TYPE_CHECKING:  # Your own service, unmodified: docs/service.md.
-    from sim.services import leading as leading
-    from sim.services import node as node
-    from sim.services import servers as servers
-    from sim.services import service as service
-    from sim.services import synchronous as synchronous
+    from sim.hosted import leading as leading
+    from sim.hosted import node as node
+    from sim.hosted import servers as servers
+    from sim.hosted import service as service
+    from sim.hosted import synchronous as synchronous
 
 if TYPE_CHECKING:  # Write a protocol; `registry.register` makes it known.
     from protocols import registry as registry

@@ -19,7 +19,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim import replay
+from leadersim.runner import replay_command
 
 SNIFFED = 1 << 20
 """How many characters of a file are searched for the keys of a scenario: the most that one may have."""
@@ -69,7 +69,7 @@ def _asked(config: pytest.Config) -> range | None:
 def _seeds(spec: str) -> range:
     from click import BadParameter
 
-    from leadersim.cli.console import read_seeds_or_count
+    from leadersim.cli.output.console import read_seeds_or_count
 
     try:
         return read_seeds_or_count(spec.strip())
@@ -122,7 +122,9 @@ class _Collector:
         if not (self._found_any or _asked(config)):
             return []
         hint = "not recognised as a scenario; if it is one, `leadersim run --dry-run` says what is wrong"
-        return [f"leadersim: {replay.shortest(path)}: {hint}" for path in dict.fromkeys(self._doubtful)]
+        return [
+            f"leadersim: {replay_command.shortest(path)}: {hint}" for path in dict.fromkeys(self._doubtful)
+        ]
 
 
 def _names_protocol(text: str) -> bool:
@@ -151,7 +153,7 @@ class ScenarioFile(pytest.File):
         from sim.errors import UserError
 
         try:
-            scenario = leadersim.load(replay.shortest(self.path))
+            scenario = leadersim.load(replay_command.shortest(self.path))
         except UserError as error:
             raise self.CollectError(str(error)) from None
         for seed in _asked(self.config) or (scenario.seed,):
@@ -165,7 +167,9 @@ class ScenarioItem(pytest.Item):
         super().__init__(**rest)
         self._scenario = scenario
         self._seed = seed
-        self._replay = replay.command(self.path, seed, replay.flags(None, (), scenario.needs_trust))
+        self._replay = replay_command.command(
+            self.path, seed, replay_command.flags(None, (), scenario.needs_trust)
+        )
 
     def runtest(self) -> None:
         """Run it; anything but `pass` is a failure, with the report of `leadersim run`."""
@@ -194,8 +198,8 @@ class ScenarioItem(pytest.Item):
 
 def _report(result: leadersim.Result, command: str) -> str:
     """Return what `leadersim run` would print."""
-    from leadersim.cli.console import Look, harmless
-    from leadersim.cli.screen import report
+    from leadersim.cli.output.console import Look, harmless
+    from leadersim.cli.output.run_summary import report
 
     return harmless(report(result, Look(width=100, watched=True), command))
 

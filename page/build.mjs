@@ -1,5 +1,5 @@
 // Makes the four files that Python sends and embeds. Their first line says which sources they are made of:
-// tests/unit/test_page_bundles.py compares it, without Node.
+// tests/leadersim/play/test_page.py compares it, without Node.
 import { createHash } from 'node:crypto';
 import { readFileSync, readdirSync, statSync } from 'node:fs';
 import { build } from 'esbuild';
@@ -12,12 +12,12 @@ const notice = readFileSync('node_modules/preact/LICENSE', 'utf8').trim().replac
 
 const common = { bundle: true, minify: true, charset: 'utf8', target: 'es2022', logLevel: 'warning' };
 for (const [source, out] of [
-  ['src/element.tsx', '../analysis/lanes/lanes.js'],
+  ['src/element.tsx', '../analysis/summary/lanes/lanes.js'],
   ['src/play/main.tsx', '../leadersim/play/play.js'],
 ]) {
   await build({ ...common, entryPoints: [source], outfile: out, format: 'esm', jsx: 'automatic', jsxImportSource: 'preact',
     banner: { js: `/* ${made}\n  With Preact:\n  ${notice} */` } });
 }
-for (const [source, out] of [['src/lanes.css', '../analysis/lanes/lanes.css'], ['src/play/play.css', '../leadersim/play/play.css']]) {
+for (const [source, out] of [['src/lanes.css', '../analysis/summary/lanes/lanes.css'], ['src/play/play.css', '../leadersim/play/play.css']]) {
   await build({ ...common, entryPoints: [source], outfile: out, banner: { css: `/* ${made} */` } });
 }

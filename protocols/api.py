@@ -17,6 +17,11 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, Literal, Protocol, TypeVar, dataclass_transform
 
+MS = 1_000_000
+"""One millisecond. All times and durations are integer nanoseconds."""
+SECOND = 1000 * MS
+"""One second, in nanoseconds."""
+
 NodeId = str
 Handler = Callable[[NodeId, Any], None]
 T = TypeVar("T")
@@ -163,7 +168,7 @@ class Process(Protocol):
         """Begin; called once, before anything else."""
 
 
-class Predicate(Protocol):
+class SupportsLeads(Protocol):
     """A process that can be asked whether it leads, as its own code would ask before it acts.
 
     A process without this method is taken to believe what it last said by `Host.lead` and `Host.follow`.
@@ -173,7 +178,7 @@ class Predicate(Protocol):
         """Return the term under which it leads, judged now by its local clock; None: it does not."""
 
 
-class Outsider(Protocol):
+class MayLagBehind(Protocol):
     """A process that may be unable to follow a rightful leader, by the rules of its protocol."""
 
     def stays_out_of(self, term: int) -> bool:
@@ -257,9 +262,10 @@ class ProtocolSpec:
     assumptions: Assumptions = Assumptions()
     assume: Callable[[Any], Assumptions] | None = None  # parameters -> assumptions, where they depend on them
     exclusive_leadership: bool = False  # True: two leaders at once are a bug (leases), not Raft
-    # False: terms tell acquisitions apart and no more (a random value); see sim.watch. The contenders note
+    # False: terms tell acquisitions apart and no more (a random value); see sim.cluster.leader_events.
+    # The contenders note
     # `acquiring` before each attempt, with the term that it is for, and have a method `resign`: so they can
-    # be fenced all the same (sim.workloads.fence).
+    # be fenced all the same (sim.workloads.fencing).
     ordered_terms: bool = True
     # True: the servers know nothing of each other, and a contender needs a majority of them (Redlock).
     independent_servers: bool = False

@@ -54,7 +54,8 @@ HEADLINES: dict[str, Metric] = {
     "failed_writes": Metric("share", "share of the clients' commands not confirmed within the bound"),
     "messages_per_second": Metric("per_second", "messages sent per simulated second"),
 }
-"""What people ask for. They are in `analysis.losses` and `analysis.availability`, with all details.
+"""What people ask for. They are in `analysis.measures.failovers` and `analysis.measures.availability`,
+with all details.
 
 A leader *works* if it runs, leads, has served once, reaches what it needs, and has no write that waits for
 longer than the bound.
@@ -96,16 +97,6 @@ def of_damage(name: str) -> str:
     return COUNTED.get(name, f"{DETAIL}damage.{name}")
 
 
-LOST_STATE = frozenset(
-    {
-        "leader_completeness",
-        "state_machine_safety",
-        "log_matching",
-        "committed_immutable",
-        "acknowledged_lost",
-    }
-)
-"""Properties whose violation means that a committed or confirmed write was lost or changed."""
 VIEWS = {
     "system": "no leader worked (the start of the run is one)",
     "leadership": "no running node thought that it leads",

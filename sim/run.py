@@ -11,14 +11,14 @@ from threading import Lock
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import ProtocolSpec
-from sim.cluster import Cluster
+from sim.cluster.cluster import Cluster
+from sim.cluster.topology import Topology
+from sim.engine.recorder import Level
 from sim.errors import UserError
+from sim.faults.nemesis import Nemesis
 from sim.invariants import attach
-from sim.layout import Layout
-from sim.nemesis import Nemesis
-from sim.outcome import Run
-from sim.records import Record, kind_of
-from sim.trace import Level
+from sim.trace.records import Record, kind_of
+from sim.trace.run_data import Run
 
 if TYPE_CHECKING:
     from sim.scenario import Scenario
@@ -71,7 +71,7 @@ def simulate(
 
     Without a digest a short run takes a sixth less time.
     """
-    layout = layout_of(scenario, protocol)
+    layout = topology_of(scenario, protocol)
     if layout.protocol.runner is not None:
         run: Run = layout.protocol.runner(simulate, scenario, seed, trace, digest=digest)
         return run
@@ -79,7 +79,7 @@ def simulate(
 
 
 @quiet_collector()
-def _simulate(layout: Layout, seed: int, trace: Level, watched: Watched, digested: bool) -> Run:
+def _simulate(layout: Topology, seed: int, trace: Level, watched: Watched, digested: bool) -> Run:
     cluster, duration_ns = build(layout, seed, trace, digested), layout.scenario.duration_ns
     with watched(f"{layout.scenario.name}, seed {seed}", lambda: cluster.now / duration_ns):
         cluster.run()
@@ -132,7 +132,7 @@ def attempt(
     It keeps what clients did. `heard` counts the events whose kinds are in `listen`.
     `loops`: the protocol is known to have a busy loop.
     """
-    layout = layout_of(scenario)
+    layout = topology_of(scenario)
     if layout.protocol.runner is not None:
         tried: Attempt = layout.protocol.runner(attempt, scenario, seed, steps, listen, trace, loops)
         return tried
@@ -141,7 +141,7 @@ def attempt(
 
 @quiet_collector()
 def _attempt(
-    layout: Layout, seed: int, steps: int, listen: Iterable[str], trace: Level, loops: bool
+    layout: Topology, seed: int, steps: int, listen: Iterable[str], trace: Level, loops: bool
 ) -> Attempt:
     cluster, error = build(layout, seed, trace, digest=False), ""
     cluster.trace.details = []  # without the size of each message
@@ -187,7 +187,7 @@ def excerpt(scenario: Scenario, seed: int, from_ns: int, to_ns: int) -> list[Rec
 
     It is the run that `simulate` makes, since nothing is added to its queue.
     """
-    layout = layout_of(scenario)
+    layout = topology_of(scenario)
     if layout.protocol.runner is not None:
         found: list[Record] = layout.protocol.runner(excerpt, scenario, seed, from_ns, to_ns)
         return found
@@ -203,7 +203,7 @@ def excerpt(scenario: Scenario, seed: int, from_ns: int, to_ns: int) -> list[Rec
     return details
 
 
-def build(layout: Layout, seed: int, trace: Level = "digest", digest: bool = True) -> Cluster:
+def build(layout: Topology, seed: int, trace: Level = "digest", digest: bool = True) -> Cluster:
     """Return the world of one run, ready to start: with faults, and with invariants unless `off`."""
     cluster = Cluster(layout, seed, trace, digest)
     Nemesis(cluster)
@@ -212,11 +212,11 @@ def build(layout: Layout, seed: int, trace: Level = "digest", digest: bool = Tru
     return cluster
 
 
-_last: list[tuple[Any, Any, Layout]] = []
+_last: list[tuple[Any, Any, Topology]] = []
 
 
-def layout_of(scenario: Scenario, protocol: ProtocolSpec | None = None) -> Layout:
+def topology_of(scenario: Scenario, protocol: ProtocolSpec | None = None) -> Topology:
     """Return the layout of a scenario; the newest one is kept, since campaigns run one many times."""
     if not _last or _last[0][0] is not scenario or _last[0][1] is not protocol:
-        _last[:] = [(scenario, protocol, Layout(scenario, protocol))]
+        _last[:] = [(scenario, protocol, Topology(scenario, protocol))]
     return _last[0][2]

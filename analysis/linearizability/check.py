@@ -19,8 +19,8 @@ from analysis.linearizability.history import (
 from analysis.linearizability.reading import from_operations
 from analysis.linearizability.search import Budget, Found, Meter, OutOfBudget, Search
 from analysis.linearizability.windows import Window, Windows, impossible, windows_of
-from analysis.world import started
-from sim.outcome import Run
+from analysis.measures.state_history import started
+from sim.trace.run_data import Run
 
 Verdict = Literal["linearizable", "not", "unknown"]
 UNLIMITED: Final = Budget()

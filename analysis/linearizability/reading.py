@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-import sim.records
+import sim.trace.records
 from analysis.linearizability.history import (
     KNOSSOS,
     MODELS,
@@ -21,7 +21,7 @@ from analysis.linearizability.history import (
     Status,
     model_named,
 )
-from sim.records import Record
+from sim.trace.records import Record
 
 _MISSING: Final = object()
 
@@ -189,7 +189,8 @@ def _choice(part: str) -> dict[str, Any]:
 # Runs --------------------------------------------------------------------------------------------
 
 _NAMES: Final = {"get": "read", "put": "write", "cas": "cas"}
-"""The commands of the key-value store (`protocols.sessions`), as a compare-and-set register calls them."""
+"""The commands of the key-value store (`protocols.client_sessions`), as a compare-and-set register
+calls them."""
 
 
 def from_operations(records: Iterable[Record], name: str = "run") -> History:
@@ -201,13 +202,13 @@ def from_operations(records: Iterable[Record], name: str = "run") -> History:
     Raises:
         HistoryError: a command is not one of the key-value store.
     """
-    operations = (record for record in records if isinstance(record, sim.records.Operation))
+    operations = (record for record in records if isinstance(record, sim.trace.records.Operation))
     return History(
         name, "cas-register", tuple(_of_record(each) for each in operations if len(each.command) > 1)
     )
 
 
-def _of_record(record: sim.records.Operation) -> Operation:
+def _of_record(record: sim.trace.records.Operation) -> Operation:
     name, key, *arguments = record.command
     if name not in _NAMES:
         raise HistoryError(f"found the command {name!r}, expected one of {', '.join(_NAMES)}")

@@ -1,6 +1,6 @@
 """Pictures: one function per figure, which draws on the axes it is given, or on new ones, and returns them.
 
-Every function takes a *source* as the tables do (see `analysis.frames`); `lanes` takes one run. Save a
+Every function takes a *source* as the tables do (see `analysis.tables`); `lanes` takes one run. Save a
 picture with `save(ax, path)`; in a notebook it shows itself.
 """
 
@@ -14,13 +14,10 @@ import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
 
-from analysis import frames
-from analysis.frames.estimates import grouped
-from analysis.frames.failovers import PHASES
-from analysis.frames.tables import Source, run_columns
-from analysis.intervals import quantile
-from analysis.lanes import parts
-from analysis.metrics import duration
+from analysis import tables
+from analysis.confidence import quantile
+from analysis.measures.metrics import duration
+from analysis.measures.state_history import nodes_of
 from analysis.plots.style import (
     DAMAGE,
     FAINT,
@@ -47,10 +44,13 @@ from analysis.plots.style import (
 )
 from analysis.plots.style import save as save
 from analysis.result import Result
-from analysis.world import nodes_of
+from analysis.summary.lanes import parts
+from analysis.tables.across_runs import grouped
+from analysis.tables.failover_phases import PHASES
+from analysis.tables.per_run import Source, run_columns
 from sim.errors import UserError
 from sim.metrics import METRICS, VIEWS
-from sim.records import Violated
+from sim.trace.records import Violated
 
 # Which node led when -----------------------------------------------------------------------------
 
@@ -121,7 +121,7 @@ def availability_over_time(source: Source, by: str = "protocol", ax: Axes | None
     The bar of an outage shows how much of it no majority ran and was connected, and how much one did; not in
     what order. Of several runs: the share of them in which the system was available at each time.
     """
-    found, rows = frames.outages(source), frames.elections(source)
+    found, rows = tables.outages(source), tables.elections(source)
     length = float((rows["fault_at_s"] + rows["end_s"]).max()) if len(rows) else 0.0
     if length <= 0:
         return nothing(axes(ax), "no run")
@@ -178,7 +178,7 @@ def split_brain(source: Source, ax: Axes | None = None) -> Axes:
     Of several runs, each line has a column for each slice of time: the more runs had such an incident then,
     the higher it is.
     """
-    found = frames.incidents(source)
+    found = tables.incidents(source)
     ax = axes(ax, 2.6)
     if not len(found):
         return nothing(ax, "no incidents of split brain")
@@ -272,7 +272,7 @@ def failover_tail(
 def _curves(ax: Axes, source: Source, metric: str, by: str | Sequence[str], tail: bool) -> bool:
     """Draw a curve for each group; return whether there is any."""
     keys = [by] if isinstance(by, str) else list(by)
-    found = frames.lengths(source, metric)
+    found = tables.lengths(source, metric)
     for number, (key, rows) in enumerate(grouped(found, keys)):
         x = np.sort(rows["lasted_s"].to_numpy(dtype="float64"))
         over = np.arange(1, len(x) + 1) / len(x)
@@ -314,7 +314,7 @@ def failover_waterfall(
 
     A phase that no fail-over of the group completed is not drawn. The remark says how many were not finished.
     """
-    table = frames.waterfall(source)
+    table = tables.waterfall(source)
     table = table[table["cause"] != "start"]
     if not len(table):
         return nothing(axes(ax), "no fail-overs")
@@ -338,7 +338,7 @@ def failover_waterfall(
 
 def _means(table: pd.DataFrame, keys: list[str]) -> list[Row]:
     rows: list[Row] = []
-    for key, found in grouped(frames.phases(table, keys), keys):
+    for key, found in grouped(tables.phases(table, keys), keys):
         lengths = dict(zip(found["phase"], found["mean_s"], strict=True))
         count, still_open = int(found["failovers"].max()), int(found["open"].iloc[0])
         rows.append((label(key), lengths, f"n = {count}" + (f", {still_open} open" if still_open else "")))
@@ -371,7 +371,7 @@ def comparison_forest(source: Source, by: str = "protocol", ax: Axes | None = No
     right is the difference in the metric's own unit.
     """
     is_made = isinstance(source, pd.DataFrame) and "lower_share" in source.columns
-    found = source if isinstance(source, pd.DataFrame) and is_made else frames.compare(source, by=by)
+    found = source if isinstance(source, pd.DataFrame) and is_made else tables.compare(source, by=by)
     found = found[found["pairs"] > 0]
     ax = axes(ax, 1.2 + 0.3 * max(2, len(found)))
     if not len(found):
@@ -419,7 +419,7 @@ def heat_map(
     Raises:
         UserError: no such column or metric.
     """
-    table = frames.runs(source)
+    table = tables.runs(source)
     if not len(table):
         return nothing(axes(ax), "no runs")
     x, y = _sides(table, x, y)
@@ -454,7 +454,7 @@ MOST_TYPES = 8
 @picture
 def message_cost(source: Source, by: str = "protocol", ax: Axes | None = None) -> Axes:
     """Draw messages per simulated second by group, and by type where the traces are `full`."""
-    table = frames.runs(source)
+    table = tables.runs(source)
     if not len(table):
         return nothing(axes(ax, 3), "no runs")
     groups = list(grouped(table, [by]))
@@ -478,7 +478,7 @@ def message_cost(source: Source, by: str = "protocol", ax: Axes | None = None) -
 def _types(source: Source, by: str) -> dict[object, dict[str, float]]:
     """Return the share of each type of message by group; {} where no trace has messages."""
     try:
-        sent = frames.messages(source)
+        sent = tables.messages(source)
     except UserError:
         return {}
     if not len(sent) or by not in sent.columns or "type" not in sent.columns:
@@ -500,7 +500,7 @@ def latency_matrix(source: Source, ax: Axes | None = None) -> Axes:
 
     Needs traces of level `full`.
     """
-    sent = frames.messages(source)
+    sent = tables.messages(source)
     arrived = sent[sent["outcome"] == "delivered"]
     if not len(arrived):
         return nothing(axes(ax), "no messages were delivered")

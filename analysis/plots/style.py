@@ -20,10 +20,10 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Patch
 from matplotlib.ticker import FuncFormatter
 
-from analysis.lanes.element import asset
-from analysis.metrics import duration
-from analysis.world import bands, started
-from sim.records import Record
+from analysis.measures.metrics import duration
+from analysis.measures.state_history import bands, started
+from analysis.summary.lanes.element import asset
+from sim.trace.records import Record
 
 COLORS = dict(re.findall(r"--([\w-]+): light-dark\((#[0-9a-f]{6})", asset("lanes.css")))
 """Every colour of the light theme by its name."""

@@ -8,16 +8,16 @@ from io import BytesIO
 from pathlib import Path
 from typing import Any
 
-from analysis import frames, plots
-from analysis.card import template
-from analysis.lanes.element import asset, element
-from analysis.metrics import duration, shown
+from analysis import plots, tables
+from analysis.measures.metrics import duration, shown
+from analysis.measures.state_history import bands
 from analysis.report.timeline import packed, timeline
 from analysis.result import Result
-from analysis.story import answer, events
-from analysis.world import bands
+from analysis.summary.lanes.element import asset, element
+from analysis.summary.narrative import answer, events
+from analysis.summary.notebook_card import template
 from sim.metrics import DETAIL, METRICS
-from sim.records import Message
+from sim.trace.records import Message
 
 MOST_RUNS = 12
 """So many runs get a section of their own."""
@@ -113,13 +113,13 @@ MEANS = ("failover_time", "downtime", "two_leaders", "stale_writes", "failed_wri
 
 def _together(source: Any) -> dict[str, Any]:
     """Return what the template shows of several runs, or of a sweep, together."""
-    runs = frames.runs(source)
+    runs = tables.runs(source)
     names = ["scenario", "protocol", *(name for name in runs.columns if name.startswith("vary."))]
     by = [name for name in names if runs[name].nunique() > 1] or ["protocol"]
     shares = ["runs", "period_s", "availability", "low", "high", "nines", "downtime_s"]
     numbers = runs.astype(dict.fromkeys(MEANS, "float64"))
     means = numbers.groupby(by, sort=False, dropna=False)[list(MEANS)].mean()
-    times = frames.failover_times(source, by=by)
+    times = tables.failover_times(source, by=by)
     found = [
         ("How long there was no leader", plots.failover_cdf(source, by=by)),
         ("Where fail-overs spent their time", plots.failover_waterfall(source, by=by)),
@@ -131,7 +131,7 @@ def _together(source: Any) -> dict[str, Any]:
         "verdicts": [(str(name), int(count)) for name, count in runs["verdict"].value_counts().items()],
         "tables": [
             _table("Time without a leader, by fault", times, [*by, *times.columns[len(by) + 1 :]]),
-            _table("Availability", frames.availability(runs, by=by), [*by, *shares]),
+            _table("Availability", tables.availability(runs, by=by), [*by, *shares]),
             _table("Metrics, means over runs", means.reset_index(), [*by, *MEANS]),
         ],
         "plots": [_image(title, ax) for title, ax in found],

@@ -10,11 +10,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from operator import attrgetter
 from typing import Any
 
-from analysis.lanes import parts
-from analysis.lanes.messages import shortened
+from analysis.measures.state_history import bands, end_ns, started
 from analysis.result import Result
-from analysis.world import bands, end_ns, started
-from sim.records import (
+from analysis.summary.lanes import parts
+from analysis.summary.lanes.messages import shortened
+from sim.trace.records import (
     ClockChanged,
     FaultEnded,
     LinksCut,

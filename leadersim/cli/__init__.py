@@ -1,4 +1,4 @@
-"""The command `leadersim`: it returns the codes of `leadersim.cli.console.Exit` whatever happens.
+"""The command `leadersim`: it returns the codes of `leadersim.cli.output.console.Exit` whatever happens.
 
 Only click is imported here. The module of a command is imported when the command is asked for; it imports the
 engine, rich and numpy when the command runs. So help is instant.
@@ -18,19 +18,19 @@ from typing import NoReturn
 
 import click
 
-from leadersim.cli.console import Exit, color_option, discard, guard, say, warn
+from leadersim.cli.output.console import Exit, color_option, discard, guard, say, warn
 from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError
 
 COMMANDS = {
     # Its name, the module that has it, and the question that it answers.
     "Ask": {
         "run": ("run", "What happens to my cluster?"),
-        "compare": ("many", "Which protocol suits it best?"),
+        "compare": ("compare", "Which protocol suits it best?"),
         "tune": ("tune", "Which timeouts should I use?"),
         "year": ("year", "How many minutes a year are we without a leader?"),
     },
     "Find bugs": {
-        "hunt": ("hunt", "Can this protocol be broken? Tries random faults."),
+        "hunt": ("fuzz", "Can this protocol be broken? Tries random faults."),
         "explain": ("explain", "Which fault broke it, and which setting prevents that?"),
         "play": ("play", "Watch a run in the browser and change it."),
     },
@@ -72,7 +72,7 @@ class _Commands(click.Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in _MODULES:
             return None
-        command: click.Command = getattr(import_module(f"{__name__}.{_MODULES[cmd_name]}"), cmd_name)
+        command: click.Command = getattr(import_module(f"{__name__}.commands.{_MODULES[cmd_name]}"), cmd_name)
         return command
 
     def resolve_command(
@@ -196,8 +196,8 @@ def report_exception(replay: str = "") -> Exit:
     """
     import traceback
 
-    from leadersim.blame import in_code_of_users
-    from leadersim.replay import explaining, shortest
+    from leadersim.runner.replay_command import explaining, shortest
+    from leadersim.runner.user_traceback import in_code_of_users
 
     error = sys.exception()
     theirs = in_code_of_users(error)

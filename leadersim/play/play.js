@@ -1,4 +1,4 @@
-/* made by `make page` of e44fd4e0093e081a226fd348730d2a161090e556836ae6ab153a759bd431e0b2
+/* made by `make page` of 8dc3cf5296127c87256b3ee737324f7e15a32ee4825bbc0350a78f3226f66774
   With Preact:
   The MIT License (MIT)
   

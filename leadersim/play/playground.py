@@ -18,18 +18,18 @@ from urllib.parse import parse_qs, urldefrag
 
 import yaml
 
-from analysis.incidents import stale_writes
-from analysis.lanes import drawing
-from analysis.lanes.messages import messages
-from analysis.metrics import Facts
-from analysis.story import answer
-from leadersim.running import run
+from analysis.measures.metrics import Facts
+from analysis.measures.split_brain import stale_writes
+from analysis.summary.lanes import drawing
+from analysis.summary.lanes.messages import messages
+from analysis.summary.narrative import answer
+from leadersim.runner.single import run
+from sim.cluster.topology import Topology
 from sim.errors import BusyLoop, ScenarioError, UserError
-from sim.layout import Layout
 from sim.run import excerpt, simulate
 from sim.scenario import Fault, Scenario, load
 from sim.scenario.loading import names
-from sim.scenario.trust import Trusted
+from sim.schema.trust import Trusted
 
 Setup = Mapping[str, Any]
 """{protocol: key, seed: 7, fenced: true or null, faults: [{kind, of, at, for, who}]}; times in seconds.
@@ -79,7 +79,7 @@ class Playground:
         same = next((key for key, (_, block) in BESIDE.items() if block["name"] == name), "own")
         found: dict[str, tuple[str, dict[str, Any]]] = {}
         found[same] = (BESIDE[same][0] if same in BESIDE else name, {})
-        nodes = len(Layout(self.own).group.contenders)
+        nodes = len(Topology(self.own).group.contenders)
         for key, (title, block) in BESIDE.items():
             sized = {**block, "nodes": nodes}
             if key != same and self._can_run(sized):
@@ -175,7 +175,7 @@ class Playground:
     def look(self, setup: Setup, from_us: int, to_us: int) -> list[list[Any]]:
         """Return the messages sent between two moments."""
         scenario = self.scenario(setup)
-        group = Layout(scenario).group
+        group = Topology(scenario).group
         details = excerpt(scenario, int(setup["seed"]), int(from_us) * 1000, int(to_us) * 1000)
         return messages(details, {*group.contenders, *group.servers, *group.resources})
 

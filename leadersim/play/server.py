@@ -17,8 +17,8 @@ from pathlib import Path
 from threading import Lock
 from typing import Any
 
-from leadersim.campaigns.pools import LocalPool, cores
 from leadersim.play.playground import CALLS, Playground, reply
+from leadersim.sweeps.pools import LocalPool, cores
 from sim.errors import UserError
 
 FILES = {"/": "text/html", "/play.js": "text/javascript", "/play.css": "text/css"}

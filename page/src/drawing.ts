@@ -1,4 +1,4 @@
-// What Python draws of a run (`drawing` in analysis/lanes). Times are µs; lanes and reigns are places in lists.
+// What Python draws of a run (`drawing` in analysis/summary/lanes). Times are µs; lanes and reigns are places in lists.
 
 export type Role = 'leads' | 'follows' | 'campaigns' | 'serves' | 'none';
 export type Part = [lane: number, role: Role, condition: string, reign: number, from: number, to: number];
@@ -33,7 +33,7 @@ export const HUES = 6;
 export const hue = (reign: number) => (reign < 0 ? 'var(--quiet)' : `var(--hue${reign % HUES})`);
 export const onHue = (reign: number) => `var(--on${reign % HUES})`;
 
-/** A length of time for a sentence, as `spoken` in analysis/story.py says it. */
+/** A length of time for a sentence, as `spoken` in analysis/summary/narrative.py says it. */
 export function spoken(us: number): string {
   const s = us / 1e6;
   if (s < 0.0995) return `${s < 0.0095 ? +(s * 1000).toPrecision(2) : Math.round(s * 1000)} ms`;

@@ -11,8 +11,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from protocols.api import Handler, NodeId, ProtocolSpec, message, parameter
-from protocols.classic.member import MS, Highest, Member, roles
+from protocols.api import MS, Handler, NodeId, ProtocolSpec, message, parameter
+from protocols.classic.base import Highest, Member, roles
 from protocols.classic.paxos import Prepare, Promise
 from protocols.quorum import has_majority, majority
 

@@ -12,8 +12,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from protocols.api import Handler, NodeId, ProtocolSpec, message, parameter
-from protocols.classic.member import MS, Highest, Member, check_timeout, roles
+from protocols.api import MS, Handler, NodeId, ProtocolSpec, message, parameter
+from protocols.classic.base import Highest, Member, check_timeout, roles
 from protocols.quorum import has_majority
 
 

@@ -12,8 +12,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from protocols.api import Assumptions, Handler, NodeId, ProtocolSpec, message, parameter
-from protocols.classic.member import MS, Alive, Highest, Member, roles
+from protocols.api import MS, Assumptions, Handler, NodeId, ProtocolSpec, message, parameter
+from protocols.classic.base import Alive, Highest, Member, roles
 
 IDENTITIES = 1 << 48
 """Identities are drawn from so many numbers that two are hardly ever the same."""

@@ -11,8 +11,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from protocols.api import Assumptions, Handler, NodeId, ProtocolSpec, message, parameter
-from protocols.classic.member import MS, Highest, Member, check_timeout, roles
+from protocols.api import MS, Assumptions, Handler, NodeId, ProtocolSpec, message, parameter
+from protocols.classic.base import Highest, Member, check_timeout, roles
 
 NORMAL, VIEW_CHANGE, RECOVERING, STARTING = "normal", "view-change", "recovering", "starting"
 SILENT = (RECOVERING, STARTING)

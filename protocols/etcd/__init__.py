@@ -13,7 +13,7 @@ from protocols.etcd.election import BlindPut, Contender, KeyPerNode
 from protocols.etcd.parameters import PRESETS, EtcdParameters, check, conditions
 from protocols.etcd.service import EtcdService
 from protocols.etcd.store import EtcdMachine
-from protocols.lease.client import EmptyStorage
+from protocols.lease.base import EmptyStorage
 from protocols.raft import server_role
 
 

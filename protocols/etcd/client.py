@@ -13,8 +13,7 @@ from collections.abc import Callable, Generator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from protocols.api import Handler, Host, NodeId
-from protocols.connections import Connection, Connections
+from protocols.api import MS, SECOND, Handler, Host, NodeId
 from protocols.etcd.messages import (
     NO_LEASE,
     KeepAlive,
@@ -32,8 +31,9 @@ from protocols.etcd.messages import (
     WatchResponse,
     only_reads,
 )
-from protocols.etcd.parameters import MS, RENEWALS, RETRY_WAIT, SECOND, EtcdParameters
+from protocols.etcd.parameters import RENEWALS, RETRY_WAIT, EtcdParameters
 from protocols.script import Sleep
+from protocols.tcp import Connection, Connections
 
 BACKOFF_BASE = SECOND  # gRPC, doc/connection-backoff.md
 BACKOFF_FACTOR = 1.6

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from protocols.api import Group, Handler, Host
+from protocols.api import MS, Group, Handler, Host
 from protocols.etcd.client import Changed, Deleted, Do, EtcdClient, Script, Session, Task
 from protocols.etcd.messages import (
     Compare,
@@ -27,7 +27,7 @@ from protocols.etcd.messages import (
     Put,
     Txn,
 )
-from protocols.etcd.parameters import MS, EtcdParameters
+from protocols.etcd.parameters import EtcdParameters
 from protocols.script import Sleep
 
 PREFIX = "/election"

@@ -14,9 +14,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
-from protocols.api import NodeId
+from protocols.api import MS, SECOND, NodeId
 from protocols.etcd.messages import LeaseCheckpoint, LeaseId, LeaseRevoke, Renew, RenewReply
-from protocols.etcd.parameters import MS, SECOND, EtcdParameters
+from protocols.etcd.parameters import EtcdParameters
 from protocols.raft.service import Member
 
 SCAN_INTERVAL = 500 * MS

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, fields
 from typing import Any
 
-from protocols.api import Assumptions, Setting, parameter
-from protocols.lease.client import one_of, rate_is_a_share, seconds, shortened
+from protocols.api import MS, SECOND, Assumptions, Setting, parameter
+from protocols.lease.base import one_of, rate_is_a_share, seconds, shortened
 from protocols.raft.parameters import (
     ETCD_3_4,
     ETCD_3_5,
@@ -20,8 +20,6 @@ from protocols.raft.parameters import (
 )
 from protocols.raft.parameters import check as check_raft
 
-MS = 1_000_000
-SECOND = 1000 * MS
 RETRY_WAIT = 500 * MS
 """How often keep-alives are sent at most, and how long a session waits to open a new stream."""
 RENEWALS = 3

@@ -10,8 +10,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from protocols.api import Entry, Handler, NodeId, Refused
-from protocols.connections import Connection, Connections
+from protocols.api import MS, Entry, Handler, NodeId, Refused
 from protocols.etcd.leases import Lessor, Renewals
 from protocols.etcd.messages import (
     KeepAlive,
@@ -28,9 +27,10 @@ from protocols.etcd.messages import (
     WatchCreate,
     only_reads,
 )
-from protocols.etcd.parameters import MS, EtcdParameters
+from protocols.etcd.parameters import EtcdParameters
 from protocols.etcd.store import EtcdMachine, Watches
 from protocols.raft.service import Member, Proposal
+from protocols.tcp import Connection, Connections
 
 READ_INDEX_RETRY = 500 * MS
 """How long a member waits for a read index before it asks again (`readIndexRetryTime`)."""

@@ -13,9 +13,8 @@ from dataclasses import dataclass
 from operator import attrgetter, eq, gt, lt, ne
 from typing import Any
 
-from protocols import sessions
-from protocols.api import Host, record
-from protocols.connections import Connection
+from protocols import client_sessions
+from protocols.api import MS, Host, record
 from protocols.etcd.leases import Lease, Lessor
 from protocols.etcd.messages import (
     NO_LEASE,
@@ -43,7 +42,7 @@ from protocols.etcd.messages import (
     WatchEvent,
     WatchResponse,
 )
-from protocols.etcd.parameters import MS
+from protocols.tcp import Connection
 
 # Keys --------------------------------------------------------------------------------------------
 
@@ -200,7 +199,7 @@ class LeasesState:
 class MachineState:
     """A snapshot of everything."""
 
-    plain: sessions.KeyValueState
+    plain: client_sessions.KeyValueState
     store: StoreState
     leases: LeasesState
 
@@ -217,7 +216,7 @@ class EtcdMachine:
         self.leases: dict[LeaseId, Lease] = {}
         self.watches: Watches | None = None
         self.lessor: Lessor | None = None
-        self._plain = sessions.KeyValue()
+        self._plain = client_sessions.KeyValue()
         self._run: dict[type, Callable[[Any], Any]] = {
             Get: self.store.get,
             Put: self._put,

@@ -12,6 +12,8 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from protocols.api import (
+    MS,
+    SECOND,
     Assumptions,
     Group,
     Handler,
@@ -24,9 +26,7 @@ from protocols.api import (
     parameter,
     record,
 )
-from protocols.lease.client import (
-    MS,
-    SECOND,
+from protocols.lease.base import (
     VALIDITY,
     Contender,
     Image,

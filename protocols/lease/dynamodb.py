@@ -12,10 +12,20 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from protocols.api import Assumptions, Group, Handler, Host, NodeId, ProtocolSpec, message, parameter, record
-from protocols.lease.client import (
-    CLOCKS,
+from protocols.api import (
     SECOND,
+    Assumptions,
+    Group,
+    Handler,
+    Host,
+    NodeId,
+    ProtocolSpec,
+    message,
+    parameter,
+    record,
+)
+from protocols.lease.base import (
+    CLOCKS,
     Contender,
     Image,
     RequestId,

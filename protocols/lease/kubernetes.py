@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from protocols.api import (
+    SECOND,
     Assumptions,
     Group,
     Handler,
@@ -23,10 +24,9 @@ from protocols.api import (
     parameter,
     record,
 )
-from protocols.lease.client import (
+from protocols.lease.base import (
     CLOCKS,
     PPM,
-    SECOND,
     Contender,
     Image,
     RequestId,

@@ -11,10 +11,20 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from protocols.api import Assumptions, Group, Handler, Host, NodeId, ProtocolSpec, message, parameter, record
-from protocols.lease.client import (
-    CLOCKS,
+from protocols.api import (
     SECOND,
+    Assumptions,
+    Group,
+    Handler,
+    Host,
+    NodeId,
+    ProtocolSpec,
+    message,
+    parameter,
+    record,
+)
+from protocols.lease.base import (
+    CLOCKS,
     VALIDITY,
     Contender,
     Image,

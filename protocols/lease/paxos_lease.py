@@ -10,10 +10,20 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from protocols.api import Assumptions, Group, Host, NodeId, ProtocolSpec, Role, message, parameter, record
-from protocols.lease.client import (
+from protocols.api import (
     MS,
     SECOND,
+    Assumptions,
+    Group,
+    Host,
+    NodeId,
+    ProtocolSpec,
+    Role,
+    message,
+    parameter,
+    record,
+)
+from protocols.lease.base import (
     Contender,
     Image,
     assume_bounds,

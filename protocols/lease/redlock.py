@@ -11,12 +11,22 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from protocols.api import Assumptions, Group, Handler, Host, NodeId, ProtocolSpec, message, parameter, record
-from protocols.lease.client import (
-    CLOCKS,
+from protocols.api import (
     MS,
-    PPM,
     SECOND,
+    Assumptions,
+    Group,
+    Handler,
+    Host,
+    NodeId,
+    ProtocolSpec,
+    message,
+    parameter,
+    record,
+)
+from protocols.lease.base import (
+    CLOCKS,
+    PPM,
     Contender,
     Image,
     RequestId,

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from protocols.api import Entry, Handler, NodeId, ProtocolSpec, parameter, record
-from protocols.lease.client import assume_bounds, clock_of, contenders
+from protocols.lease.base import assume_bounds, clock_of, contenders
 from protocols.lease.lock_server import (
     Acquire,
     Answer,

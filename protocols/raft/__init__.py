@@ -11,11 +11,11 @@ from functools import partial
 from typing import Any
 
 from protocols.api import ProtocolSpec, Role
+from protocols.client_sessions import KeyValue, StateMachine, with_sessions
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import PRESETS, RaftParameters, check, conditions
 from protocols.raft.server import Raft
 from protocols.raft.service import Member, NoService, Service
-from protocols.sessions import KeyValue, StateMachine, with_sessions
 
 
 def _nodes(parameters: Any) -> int:

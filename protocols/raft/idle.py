@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import ClassVar
 
 from protocols.api import Handler, NodeId, message
-from protocols.raft.owner import Owner
+from protocols.raft.interfaces import Owner
 
 
 @message

@@ -11,7 +11,7 @@ from typing import Any
 
 from protocols.api import ChangeMembers, Entry, Handler, NodeId, record
 from protocols.quorum import committed_index, has_majority
-from protocols.raft.owner import Owner
+from protocols.raft.interfaces import Owner
 from protocols.raft.parameters import RaftParameters
 
 

@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Iterable
 
 from protocols.api import NodeId
-from protocols.raft.owner import Owner
+from protocols.raft.interfaces import Owner
 
 
 class Pipeline:

@@ -11,6 +11,7 @@ from collections import deque
 from collections.abc import Callable, Mapping
 
 from protocols.api import Handler, NodeId, Request
+from protocols.raft.interfaces import Owner
 from protocols.raft.messages import (
     AppendEntriesReply,
     Heartbeat,
@@ -18,7 +19,6 @@ from protocols.raft.messages import (
     ReadIndex,
     ReadIndexReply,
 )
-from protocols.raft.owner import Owner
 from protocols.raft.timers import NEVER, CheckQuorum, ElectionTimer
 
 Confirmed = Callable[[int | None], None]

@@ -16,7 +16,9 @@ from itertools import filterfalse
 from typing import Any, Literal
 
 from protocols.api import Entry, Group, Handler, Host, NodeId, Reply, Request
+from protocols.client_sessions import NEW, NOOP, STALE, KeyValue, Machine
 from protocols.raft.idle import IdleConnections
+from protocols.raft.interfaces import Part, Role
 from protocols.raft.log import Appended, HardState, Log, RaftStorage, SnapshotTaken, Truncated
 from protocols.raft.membership import Configuration, Membership, first_configuration
 from protocols.raft.messages import (
@@ -31,14 +33,12 @@ from protocols.raft.messages import (
     TimeoutNow,
     TransferRequestVote,
 )
-from protocols.raft.owner import Part, Role
 from protocols.raft.parameters import RaftParameters, heartbeat, priorities
 from protocols.raft.pipeline import Pipeline
 from protocols.raft.reads import Reads
 from protocols.raft.service import Member, NoService, Proposal, Propose, Proposed, Service
 from protocols.raft.timers import CheckQuorum, ElectionTimer
 from protocols.raft.transfer import Transfer
-from protocols.sessions import NEW, NOOP, STALE, KeyValue, Machine
 
 
 class Raft:

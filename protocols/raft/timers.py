@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from protocols.api import Handler, Host, NodeId, Timer
-from protocols.raft.owner import Owner
+from protocols.raft.interfaces import Owner
 from protocols.raft.parameters import NO_RANGE, is_plain, timeouts
 
 NEVER = -(1 << 62)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from protocols.api import Handler, NodeId, Stop, TransferLeadership
+from protocols.raft.interfaces import Owner
 from protocols.raft.messages import TimeoutNow, TransferRequestVote
-from protocols.raft.owner import Owner
 from protocols.raft.reads import Reads
 from protocols.raft.timers import ElectionTimer
 

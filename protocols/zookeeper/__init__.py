@@ -10,7 +10,7 @@ from dataclasses import replace
 from functools import partial
 
 from protocols.api import Process, ProtocolSpec, Role
-from protocols.lease.client import EmptyStorage
+from protocols.lease.base import EmptyStorage
 from protocols.zookeeper.history import ZooKeeperStorage
 from protocols.zookeeper.parameters import (
     ENSEMBLE_PRESETS,

@@ -10,8 +10,8 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any
 
-from protocols.api import Host, NodeId
-from protocols.connections import Connection, Connections
+from protocols.api import MS, Host, NodeId
+from protocols.tcp import Connection, Connections
 from protocols.zookeeper.messages import (
     CLIENT,
     FIRED_BY,
@@ -26,7 +26,7 @@ from protocols.zookeeper.messages import (
     WatchedEvent,
     watch_left_by,
 )
-from protocols.zookeeper.parameters import MS, ZooKeeperParameters
+from protocols.zookeeper.parameters import ZooKeeperParameters
 
 DISCONNECTED, CONNECTED, EXPIRED = "disconnected", "connected", "expired"
 CONNECTION_LOSS, SESSION_EXPIRED = "connection_loss", "session_expired"

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from protocols.api import Assumptions, Preset, Setting, parameter
+from protocols.api import MS, Assumptions, Preset, Setting, parameter
 
-MS = 1_000_000
 RECIPES = ("sequential", "herd", "curator", "kazoo")
 
 

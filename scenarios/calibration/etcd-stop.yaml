@@ -6,7 +6,7 @@ duration: 40s
 protocol: {name: raft, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
-# What a process takes for a message, so that the measured hand-overs come out (tests/calibration, two thirds of them).
+# What a process takes for a message, so that the measured hand-overs come out (tests/tools/calibration, two thirds of them).
 # Beside an election timeout it does not matter.
 nodes: {service_time: {lognormal: {median: 300us, p99: 1ms}}}
 faults:

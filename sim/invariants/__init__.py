@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from protocols.api import ProtocolSpec
-from sim.invariants import leadership, log, services
+from sim.invariants import leadership, log, sessions
 from sim.invariants.base import JUDGED, Handler, History, Invariant, Report, View, handlers
 
 __all__ = [
@@ -43,9 +43,9 @@ PROMISED: tuple[type[Invariant], ...] = (
     leadership.AnswerOrigin,
     log.SameMembers,
     log.NeedlessTruncation,
-    services.PrimaryOrder,
-    services.EphemeralLifetime,
-    services.SessionLifetime,
+    sessions.PrimaryOrder,
+    sessions.EphemeralLifetime,
+    sessions.SessionLifetime,
 )
 
 ELSEWHERE = {
@@ -60,7 +60,8 @@ ELSEWHERE = {
         "its answer (Herlihy and Wing, 1990)."
     ),
 }
-"""What `sim.convergence` judges after all was healed, and `analysis.histories` when the run is over."""
+"""What `sim.cluster.liveness` judges after all was healed, and `analysis.linearizability.of_run` when
+the run is over."""
 PROPERTIES = {cls.name: (cls.__doc__ or "").partition("\n")[0] for cls in (*GENERIC, *PROMISED)} | ELSEWHERE
 """Everything that is judged, by the name in a violation, with what it says."""
 

@@ -3,13 +3,13 @@
 The only package that imports pydantic and the YAML library. `load`, `loads` and `from_dict` read;
 `find` and `library` say where scenarios are; `json_schema` is for editors. What the engine reads
 are the attributes of `Scenario`, which are integers, strings, and the frozen classes of `faults`,
-`selectors`, `network`, `machines` and `sim.distributions`.
+`selectors`, `network`, `machines` and `sim.rng.distributions`.
 """
 
 from __future__ import annotations
 
 from sim.errors import Problem, ScenarioError
-from sim.scenario.faults import Fault
+from sim.faults import Fault
 from sim.scenario.loading import find, from_dict, library, load, loads
 from sim.scenario.model import Scenario, json_schema
 

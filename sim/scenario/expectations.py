@@ -6,11 +6,12 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Annotated, Any
 
-from sim.conditions import Condition
+from protocols.api import SECOND
 from sim.metrics import DETAIL, METRICS, VIOLATION_PREFIX
-from sim.scenario import units
-from sim.scenario.shapes import Context, nearest, together
-from sim.scenario.units import Written, found
+from sim.schema import quantities
+from sim.schema.base import Context, nearest, together
+from sim.schema.quantities import Written, found
+from sim.trace.expectation import Condition
 
 _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>)\s*(.*?)\s*")
 _LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*((?:==|!=|<=|>=|<|>).*)")
@@ -26,14 +27,14 @@ def _count(value: Any) -> float:
 
 
 _UNITS: dict[str, tuple[Callable[[Any], float], str]] = {
-    "seconds": (lambda value: units.duration(value) / units.SECOND, "a duration such as < 1s"),
-    "share": (units.share, "a share such as >= 95%"),
+    "seconds": (lambda value: quantities.duration(value) / SECOND, "a duration such as < 1s"),
+    "share": (quantities.share, "a share such as >= 95%"),
     "count": (_count, "an integer such as 0 or >= 1"),
     "per_second": (
-        lambda value: 0.0 if value in ("0/s", "0/min", "0/h") else units.rate(value).per_second,
+        lambda value: 0.0 if value in ("0/s", "0/min", "0/h") else quantities.rate(value).per_second,
         "a rate such as < 100/s",
     ),
-    "bytes": (lambda value: float(units.size(value)), "a size such as < 1MB"),
+    "bytes": (lambda value: float(quantities.size(value)), "a size such as < 1MB"),
 }
 """How the values of metrics are written, by unit: what reads them, and an example."""
 

@@ -13,13 +13,13 @@ from pydantic import ValidationError
 from protocols import registry as protocols
 from sim.errors import Problem, ScenarioError
 from sim.files import read_file
-from sim.scenario import document as documents
-from sim.scenario.choices import known_keys, specification
-from sim.scenario.document import Document, Path, Place, parse_value
+from sim.scenario.components import known_keys, specification
 from sim.scenario.model import Scenario
-from sim.scenario.shapes import Context, nearest, together
-from sim.scenario.trust import Trust, Trusted
-from sim.scenario.units import found
+from sim.schema import yaml_document as documents
+from sim.schema.base import Context, nearest, together
+from sim.schema.quantities import found
+from sim.schema.trust import Trust, Trusted
+from sim.schema.yaml_document import Document, Path, Place, parse_value
 from sim.workloads import registry as workloads
 
 

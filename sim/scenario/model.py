@@ -8,37 +8,39 @@ from pydantic import ConfigDict, Field, PrivateAttr, ValidationInfo, field_valid
 from pydantic.json_schema import GenerateJsonSchema
 from pydantic_core import core_schema
 
-from sim.scenario import class_names
-from sim.scenario.choices import Protocol, Workload
+from sim.faults import Fault, FaultField, check_occurrences, conflicts
+from sim.faults.triggers import Trigger
+from sim.scenario import validation
+from sim.scenario.components import Protocol, Workload
 from sim.scenario.expectations import Expect, Reach
-from sim.scenario.faults import Fault, FaultField, check_occurrences, orders, overlaps
-from sim.scenario.machines import Clocks, Disk, Nodes
-from sim.scenario.network import Network
-from sim.scenario.selectors import Someone
-from sim.scenario.shapes import SHARED, Context, Duration, Length, RateBound, Shape
-from sim.scenario.triggers import Trigger
-from sim.scenario.units import written_duration
+from sim.scenario.hardware import Clocks, Disk, Nodes
+from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
+from sim.schema.links import Network
+from sim.schema.quantities import written_duration
+from sim.schema.selectors import Someone
 
 VERSION = 1
 INITIAL_ENTRIES_MAX = 10_000_000
 
 
-class Converge(Shape):
+class Converge(Model):
     """The second phase: everything is healed and restarted, and a leader must serve in time."""
 
-    within_ns: Length = Field(alias="within", description="a leader must serve so soon after heal_at")
+    within_ns: PositiveDuration = Field(
+        alias="within", description="a leader must serve so soon after heal_at"
+    )
     heal_at_ns: Duration = Field(alias="heal_at", description="when every fault ends and every process runs")
     settle_ns: Duration = Field(
         0, alias="settle", description="within, without and cut_off begin so long after heal_at (default 0s)"
     )
-    steady_ns: Length | None = Field(
+    steady_ns: PositiveDuration | None = Field(
         None, alias="steady", description="then the same leader must lead for so long without a break"
     )
     without: Someone | None = Field(None, description="who is dead from heal_at on, such as minority")
     cut_off: Someone | None = Field(None, description="who runs but is isolated from then on, such as leader")
 
 
-class Initial(Shape):
+class Initial(Model):
     """What the servers have on their disks when the run begins."""
 
     log_lengths: tuple[Annotated[int, Field(ge=0, le=100_000)], ...] = Field(
@@ -47,7 +49,7 @@ class Initial(Shape):
     shuffle: bool = Field(False, description="which server has which log is drawn from the seed")
 
 
-class Grants(Shape):
+class Grants(Model):
     """Bounds within which the protocol must be safe, also where it assumes less.
 
     A violation beyond them is broken beyond the assumptions, if the protocol assumes less.
@@ -61,7 +63,7 @@ class Grants(Shape):
     delay_ns: Duration | None = Field(None, alias="delay", description="no message takes longer")
 
 
-class Scenario(Shape):
+class Scenario(Model):
     """A leader election scenario: a world, what goes wrong in it, and what is expected."""
 
     model_config = ConfigDict(title="leadersim scenario")
@@ -75,7 +77,7 @@ class Scenario(Shape):
         description="words in lower case, joined by hyphens",
     )
     about: str = Field("", description="what happens, and what it shows")
-    duration_ns: Length = Field(alias="duration", description="length of the run")
+    duration_ns: PositiveDuration = Field(alias="duration", description="length of the run")
     seed: Annotated[int, Field(ge=0, lt=1 << 64)] = Field(1, description="what all randomness comes from")
     protocol: Protocol = Field(description="who elects a leader, and how: a name and its parameters")
     workload: Workload | None = Field(None, description="what the leader is for: a name and its parameters")
@@ -87,7 +89,7 @@ class Scenario(Shape):
     converge: Converge | None = Field(None, description="second phase: heal everything, a leader must serve")
     faults: tuple[FaultField, ...] = Field((), description="what goes wrong: one timing and one action each")
     stop_when: Trigger | None = Field(None, description="the run ends when this happens")
-    bound_ns: Length = Field(
+    bound_ns: PositiveDuration = Field(
         "1s",
         validate_default=True,
         alias="bound",
@@ -168,20 +170,20 @@ class Scenario(Shape):
     @classmethod
     def _no_contradictions(cls, value: tuple[Fault, ...], info: ValidationInfo[Context]) -> tuple[Fault, ...]:
         check_occurrences(value, info.context)
-        overlaps.check(value, info.context)
+        conflicts.check(value, info.context)
         if (protocol := info.data.get("protocol")) is not None:
-            orders.check(value, protocol, info.context)
+            validation.check_admin_commands(value, protocol, info.context)
             named = {
                 (at, *keys): name for at, each in enumerate(value) for keys, name in each.classes.items()
             }
-            class_names.check(named, protocol.spec)
+            validation.check_class_names(named, protocol.spec)
         return value
 
     @field_validator("stop_when")
     @classmethod
     def _known_class(cls, value: Trigger | None, info: ValidationInfo[Context]) -> Trigger | None:
         if value is not None and (protocol := info.data.get("protocol")) is not None:
-            class_names.check(value.classes, protocol.spec)
+            validation.check_class_names(value.classes, protocol.spec)
         return value
 
     @property

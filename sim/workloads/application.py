@@ -12,16 +12,15 @@ from heapq import heappop, heappush
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from protocols.api import Handler, Host, NodeId, Reply, Request
-from sim.distributions import Constant, Distribution
-from sim.network.draws import Lengths
-from sim.sampling import Sampler
-from sim.workloads.fence import Claim
+from sim.rng.distributions import Constant, Distribution
+from sim.rng.sampling import Draws, Sampler
+from sim.workloads.fencing import Claim
 from sim.workloads.registry import RESOURCE
 from sim.workloads.resource import Action, Effect, EffectReply, Inquiry
 
 if TYPE_CHECKING:
-    from sim.cluster import Cluster
-    from sim.node import Node
+    from sim.cluster.cluster import Cluster
+    from sim.engine.node import Node
 
 T = TypeVar("T")
 Then = Callable[[EffectReply], None]
@@ -166,7 +165,7 @@ class Application:
             EffectReply: self.calls.on_reply,
             **({} if self.claim is None else self.claim.handlers),
         }
-        lengths = Lengths(Sampler(work, cluster.seed.key(f"{node.name} work")))
+        lengths = Draws(Sampler(work, cluster.seed.key(f"{node.name} work")))
         self._lengths = None if work == Constant(0) else lengths
         self._work: Alarms[Callable[[], None]] = Alarms(self.host, "work", lambda then: then())
 

@@ -10,21 +10,19 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import Handler, Host, NodeId, Refused, Reply, Request, Storage, parameter
-from sim.distributions import Constant, Exponential
+from protocols.api import MS, Handler, Host, NodeId, Refused, Reply, Request, Storage, parameter
+from sim.engine.kernel import Event, Steps
 from sim.errors import UserError
-from sim.kernel import Event, Steps
-from sim.network.draws import Lengths
-from sim.records import Operation
-from sim.sampling import Sampler
+from sim.rng.distributions import Constant, Exponential
+from sim.rng.sampling import Draws, Sampler
+from sim.trace.records import Operation
 from sim.workloads.application import Alarms
 from sim.workloads.registry import Added, WorkloadSpec, keeps_log
 
 if TYPE_CHECKING:
-    from sim.cluster import Cluster
-    from sim.rng import Stream
+    from sim.cluster.cluster import Cluster
+    from sim.rng.streams import Stream
 
-MS = 1_000_000
 SERIALS = 1_000_000_000  # so many numbers for its commands has each incarnation of a client
 
 
@@ -250,7 +248,7 @@ class OpenLoopClient(Caller):
         self._draw = draw
         mean = parameters.rate * parameters.clients
         gaps = Constant(mean) if parameters.arrival == "steady" else Exponential(mean)
-        self._gaps = Lengths(Sampler(gaps, cluster.seed.key(f"{host.id} arrivals")))
+        self._gaps = Draws(Sampler(gaps, cluster.seed.key(f"{host.id} arrivals")))
         self._choices = cluster.seed.stream(f"{host.id} commands")
         self._next = host.timer("next command", self._invoke)
 

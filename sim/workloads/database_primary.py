@@ -14,18 +14,17 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import NodeId, ProtocolSpec, Request, parameter, record
-from sim.distributions import Constant
-from sim.metrics import LOST_STATE
-from sim.records import Violated
+from sim.rng.distributions import Constant
+from sim.trace.records import LOST_STATE, Violated
 from sim.workloads.application import Application, Applications
 from sim.workloads.client import ClientParameters, check_clients, client_names, clients
 from sim.workloads.registry import BUILT_IN, RESOURCE, UPDATES_LOST, Added, WorkloadSpec, keeps_log
 from sim.workloads.resource import Action, Effect, EffectReply, Resource, ResourceImage, Truth
 
 if TYPE_CHECKING:
-    from sim.cluster import Cluster
-    from sim.node import Node
-    from sim.rng import Stream
+    from sim.cluster.cluster import Cluster
+    from sim.engine.node import Node
+    from sim.rng.streams import Stream
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,18 +13,17 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import NodeId, parameter, record
-from sim.distributions import Uniform
+from protocols.api import MS, NodeId, parameter, record
+from sim.rng.distributions import Uniform
 from sim.workloads.application import Application, Applications
-from sim.workloads.fence import resign
+from sim.workloads.fencing import resign
 from sim.workloads.registry import BUILT_IN, RESOURCE, Added, WorkloadSpec
 from sim.workloads.resource import Action, Effect, EffectReply, Resource, ResourceImage, Truth
 
 if TYPE_CHECKING:
-    from sim.cluster import Cluster
-    from sim.node import Node
+    from sim.cluster.cluster import Cluster
+    from sim.engine.node import Node
 
-MS = 1_000_000
 VISITS = 1_000_000
 """Each incarnation of a process has so many numbers for its visits."""
 

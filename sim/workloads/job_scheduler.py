@@ -11,18 +11,16 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import NodeId, parameter, record
-from sim.clock import WALL_EPOCH_NS
-from sim.distributions import Constant
+from protocols.api import MS, NodeId, parameter, record
+from sim.engine.clock import WALL_EPOCH_NS
+from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
 from sim.workloads.registry import BUILT_IN, RESOURCE, Added, WorkloadSpec
 from sim.workloads.resource import Action, Effect, EffectReply, Resource, ResourceImage, Truth
 
 if TYPE_CHECKING:
-    from sim.cluster import Cluster
-    from sim.node import Node
-
-MS = 1_000_000
+    from sim.cluster.cluster import Cluster
+    from sim.engine.node import Node
 
 
 @dataclass(frozen=True, slots=True)

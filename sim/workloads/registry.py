@@ -85,7 +85,8 @@ class WorkloadSpec:
     summary: str
     parameters: type  # a frozen dataclass of `protocols.api.parameter` fields
     attach: Callable[[Any, Any], dict[str, Added]]
-    """Called with the parameters and the `sim.cluster.Cluster` that is being built; returns its new nodes."""
+    """Called with the parameters and the `sim.cluster.cluster.Cluster` that is being built; returns its
+    new nodes."""
     check: Callable[[Any], Iterable[str]] = lambda parameters: ()  # returns the rules that they break
     clients: Callable[[Any], tuple[str, ...]] = lambda parameters: ()
     resources: Callable[[Any, ProtocolSpec], tuple[str, ...]] = lambda parameters, protocol: (RESOURCE,)

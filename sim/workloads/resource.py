@@ -1,6 +1,7 @@
 """What a leader acts on: a resource outside the group, with a fence if one is asked for.
 
-A fenced resource remembers, durably, which leader it let in last (`sim.workloads.fence`). A new leader first
+A fenced resource remembers, durably, which leader it let in last (`sim.workloads.fencing`). A new
+leader first
 inquires under its term, which lets it in. What it reads then cannot be changed by an effect of an old
 leader that is still on its way.
 
@@ -15,11 +16,11 @@ from copy import copy
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from protocols.api import Handler, Host, NodeId, message, record
-from sim.records import Damaged, DamageTotal, EffectJudged
-from sim.workloads.fence import NOBODY, Admitted, OwnerQuery, OwnerReply, fence_for
+from sim.trace.records import Damaged, DamageTotal, EffectJudged
+from sim.workloads.fencing import NOBODY, Admitted, OwnerQuery, OwnerReply, fence_for
 
 if TYPE_CHECKING:
-    from sim.cluster import Cluster
+    from sim.cluster.cluster import Cluster
 
 Action = tuple[Any, ...]
 """What an effect does, or an inquiry asks for: each workload has its own."""

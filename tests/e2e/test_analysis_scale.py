@@ -13,9 +13,9 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
-from leadersim.campaigns.store import schema
+from leadersim.sweeps.store import schema
+from tests.support.paths import ROOT
 
-ROOT = Path(__file__).parents[2]
 RUNS, PARTS = 10_000, 20
 SIZES = {
     "runs": 10_000,

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from tests.program import leadersim
+from tests.support.program import leadersim
 
 
 def test_run_prints_the_damage_and_what_exceeded_the_envelope() -> None:

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.program import leadersim
+from tests.support.program import leadersim
 
 READ: dict[str, Any] = {
     "proc": 1, "f": "read", "arg": None, "ret": 3, "status": "ok", "call": 0, "end": 1

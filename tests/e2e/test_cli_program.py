@@ -11,7 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.program import ROOT, leadersim
+from tests.support.paths import ROOT
+from tests.support.program import leadersim
 
 TOY = """\
 schema: 1

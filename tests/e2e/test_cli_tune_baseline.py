@@ -8,7 +8,7 @@ from subprocess import CompletedProcess
 
 import pytest
 
-from tests import program
+from tests.support import program
 
 TOY = """\
 schema: 1

@@ -9,7 +9,6 @@ import sys
 from collections.abc import Iterator
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 from threading import Thread
 from typing import Any
 
@@ -18,9 +17,9 @@ import pytest
 from leadersim import run
 from sim.scenario import loads
 from tests.e2e.browsing import Page
+from tests.support.paths import ROOT
 
 pytestmark = [pytest.mark.slow, pytest.mark.browser]
-ROOT = Path(__file__).parents[2]
 MOST_BYTES = 12_000_000
 
 

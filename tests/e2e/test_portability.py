@@ -13,8 +13,8 @@ from subprocess import CompletedProcess
 
 import pytest
 
-from leadersim import replay
-from tests.program import COMMAND, leadersim, python, script
+from leadersim.runner import replay_command
+from tests.support.program import COMMAND, leadersim, python, script
 
 WITHOUT_POSIX = """\
 import multiprocessing.context, os, signal, sys
@@ -98,9 +98,9 @@ def test_commands_are_quoted_for_the_shell_of_the_system(monkeypatch: pytest.Mon
     arguments = ["run", r"C:\my runs\a.yaml", r"C:\b.yaml", "expect.downtime=<1s"]
 
     monkeypatch.setattr(sys, "platform", "win32")
-    assert replay.quoted(arguments) == r'run "C:\my runs\a.yaml" C:\b.yaml "expect.downtime=<1s"'
+    assert replay_command.quoted(arguments) == r'run "C:\my runs\a.yaml" C:\b.yaml "expect.downtime=<1s"'
     monkeypatch.setattr(sys, "platform", "darwin")
-    assert replay.quoted(arguments) == r"run 'C:\my runs\a.yaml' 'C:\b.yaml' 'expect.downtime=<1s'"
+    assert replay_command.quoted(arguments) == r"run 'C:\my runs\a.yaml' 'C:\b.yaml' 'expect.downtime=<1s'"
 
 
 def test_output_folders_have_names_that_windows_allows(tmp_path: Path) -> None:

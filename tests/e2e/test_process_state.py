@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.program import ALWAYS_WORKERS, python, script
+from tests.support.program import ALWAYS_WORKERS, python, script
 
 # The libraries are imported first: what their own import does to the process is not leadersim's doing.
 PROGRAM = f"""\

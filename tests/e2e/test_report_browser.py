@@ -146,7 +146,7 @@ def test_fifty_thousand_messages_stay_fluid(browser: Any, tmp_path: Path) -> Non
 
     Few elements are drawn: one path for each type of message. (Bound: 100 ms of the page's thread.)
     """
-    from sim.records import Message
+    from sim.trace.records import Message
 
     made = two_leaders()
     names = ("n1", "n2", "n3")

@@ -12,10 +12,10 @@ from typing import Any
 import pytest
 
 from tests.e2e.browsing import Page
+from tests.support.paths import ROOT
 
 pytestmark = [pytest.mark.slow, pytest.mark.browser]
 
-ROOT = Path(__file__).parents[2]
 ASKED = re.compile(r"""(?:\bsrc=|<link[^>]*\bhref=|url\(|@import\s+)["']?(?:https?:)?//[^"')\s]+""")
 
 

@@ -16,9 +16,9 @@ import psutil
 import pyarrow.parquet as pq
 import pytest
 
-from tests.program import leadersim
+from tests.support.paths import ROOT
+from tests.support.program import leadersim
 
-ROOT = Path(__file__).parents[2]
 TOY = """\
 schema: 1
 name: toy
@@ -33,10 +33,10 @@ expect:
 TABLES = ("runs", "elections", "incidents", "outages")
 # However fast the machine is, workers run all but the first few seeds, in many small parts.
 SMALL_PARTS = """\
-import leadersim.campaigns
-leadersim.campaigns.PROBE_S = 0.01
-leadersim.campaigns.SERIAL_S = 0.0
-leadersim.campaigns.dispatch.TARGET_S = 0.05
+import leadersim.sweeps
+leadersim.sweeps.PROBE_S = 0.01
+leadersim.sweeps.SERIAL_S = 0.0
+leadersim.sweeps.dispatch.TARGET_S = 0.05
 """
 
 

@@ -10,7 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.test_sweep import ROOT, TOY, environment
+from tests.e2e.test_sweep import TOY, environment
+from tests.support.paths import ROOT
 
 OTHER = """\
 from dataclasses import replace

@@ -15,8 +15,9 @@ from shutil import copytree, ignore_patterns
 
 import pytest
 
-from tests.e2e.test_sweep import ROOT, TOY, begin, content, environment, parts, sweep, wait_until
-from tests.program import python, script
+from tests.e2e.test_sweep import TOY, begin, content, environment, parts, sweep, wait_until
+from tests.support.paths import ROOT
+from tests.support.program import python, script
 
 HAS_DASK = find_spec("distributed") is not None
 needs_dask = pytest.mark.skipif(

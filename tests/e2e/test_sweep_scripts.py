@@ -9,15 +9,16 @@ from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).parents[2]
+from tests.support.paths import ROOT
+
 SCRIPT = """\
-import leadersim.campaigns
+import leadersim.sweeps
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
-from leadersim.campaigns import sweep
+from leadersim.sweeps import sweep
 
 print("imported", flush=True)
-leadersim.campaigns.SERIAL_S = 0.0  # so that even a short sweep uses workers
+leadersim.sweeps.SERIAL_S = 0.0  # so that even a short sweep uses workers
 SCENARIO = {
     "schema": 1, "name": "toy", "about": "The leader is killed.", "duration": "1s",
     "protocol": {"name": "raft", "nodes": 3}, "faults": [{"at": "500ms", "crash": "leader"}],

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.program import ALWAYS_WORKERS, COMMAND, ROOT, python, script
+from tests.support.paths import ROOT
+from tests.support.program import ALWAYS_WORKERS, COMMAND, python, script
 
 SCENARIO = """\
 schema: 1
@@ -82,7 +83,7 @@ def test_commands_with_workers(theirs: Path, tmp_path: Path, arguments: str) -> 
         "with Server(ground := Playground(Path('s.yaml')), '') as server:\n"
         "    server.answer('glance', ground.start()['setup'])",
         pytest.param(
-            "import leadersim\nleadersim.run('s.yaml', protocol='tests.services.lock:THREAD')",
+            "import leadersim\nleadersim.run('s.yaml', protocol='tests.sim.hosted.lock:THREAD')",
             marks=pytest.mark.skipif(sys.platform != "linux", reason="hosted services need Linux"),
         ),
     ],

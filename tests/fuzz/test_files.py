@@ -24,9 +24,9 @@ from matplotlib import get_cachedir
 
 from leadersim import run, sweep
 from leadersim.cli import status
-from sim import load
+from sim.engine import run_limits
 from tests.fuzz.damage import damaged
-from tests.unit.repository_rules import ROOT
+from tests.support.paths import ROOT
 
 FILES = int(os.environ.get("FILES", "2000"))
 SECONDS_MAX = 20
@@ -56,8 +56,8 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     os.mkfifo(inside / "pipe")
     monkeypatch.chdir(inside)
     monkeypatch.syspath_prepend(inside)
-    monkeypatch.setattr(load, "EVENTS_MAX", 10**5)  # what would take long is not what is tested here
-    monkeypatch.setattr(load, "_TELLING_EVENTS", 5000)
+    monkeypatch.setattr(run_limits, "EVENTS_MAX", 10**5)  # what would take long is not what is tested here
+    monkeypatch.setattr(run_limits, "_TELLING_EVENTS", 5000)
     return inside
 
 

@@ -19,8 +19,8 @@ import pandas as pd
 import pytest
 
 import leadersim
-from leadersim import campaigns
-from leadersim.campaigns import Campaign, conduct, dispatch, plan
+from leadersim import sweeps
+from leadersim.sweeps import SweepPlan, conduct, dispatch, plan
 from sim.errors import UserError
 
 KILLS = int(os.environ.get("KILLS", "60"))
@@ -31,7 +31,7 @@ TOY: dict[str, Any] = {
 REFUSED = 2
 
 
-def _begin(made: Campaign, folder: Path, jobs: int) -> int:
+def _begin(made: SweepPlan, folder: Path, jobs: int) -> int:
     """Fork a process that goes on with the campaign; return its id."""
     child = os.fork()
     if child:
@@ -70,8 +70,8 @@ def test_kills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Whoever is killed: the campaign, a worker, the server that forks them, a second writer."""
     monkeypatch.setattr(dispatch, "TARGET_S", 0.02)  # small parts, so that there are many moments
     monkeypatch.setattr(dispatch, "LEAST_S", 0.01)
-    monkeypatch.setattr(campaigns, "PROBE_S", 0.01)
-    monkeypatch.setattr(campaigns, "SERIAL_S", 0.0)
+    monkeypatch.setattr(sweeps, "PROBE_S", 0.01)
+    monkeypatch.setattr(sweeps, "SERIAL_S", 0.0)
     made = plan(TOY, seeds=range(60))
     list(conduct(made, made.store(tmp_path / "whole", resume=False), jobs=1))
     whole, random = _rows(tmp_path / "whole"), Random(1)

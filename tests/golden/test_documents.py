@@ -19,8 +19,8 @@ import pytest
 
 from leadersim.cli import status
 from sim.scenario import load
+from tests.support.paths import ROOT
 
-ROOT = Path(__file__).parents[2]
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
 LONG = ("year",)
 """Its commands simulate for half a minute."""

@@ -11,11 +11,10 @@ import pytest
 
 import leadersim
 from leadersim.cli import status
-from leadersim.cli.console import Look
-from leadersim.cli.screen import report
+from leadersim.cli.output.console import Look
+from leadersim.cli.output.run_summary import report
 from tests.conftest import Golden
 
-ROOT = Path(__file__).parents[2]
 SCREENS = Path(__file__).parent / "screens"
 TERMINAL = Look(watched=True)
 

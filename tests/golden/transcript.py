@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from leadersim import run
-from sim.records import FaultEnded, FaultStarted, Followed, Message, Noted
+from sim.trace.records import FaultEnded, FaultStarted, Followed, Message, Noted
 
 Values = Mapping[str, Any]
 

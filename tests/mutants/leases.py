@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, ClassVar
 
 from protocols import registry
-from protocols.api import Group, Host, NodeId
+from protocols.api import SECOND, Group, Host, NodeId
 from protocols.lease.dynamodb import LockClient, LockItem, PutItem, Table
 from protocols.lease.kubernetes import (
     KubernetesParameters,
@@ -34,8 +34,8 @@ from protocols.lease.lock_server import (
 from protocols.lease.paxos_lease import PaxosLeaseNode
 from protocols.lease.redlock import NO_KEY, DeleteIfEqual, Key, RedisNode, RedlockContender, SetIfAbsent
 from protocols.script import Script, Sleep
-from sim.workloads.fence import ByOrder
-from tests.unit.lease_testing import SECOND, Outcome, outcome, world_of
+from sim.workloads.fencing import ByOrder
+from tests.support.lease import Outcome, outcome, world_of
 
 Entry = dict[str, Any]
 Harm = Callable[[Outcome], bool]

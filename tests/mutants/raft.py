@@ -16,15 +16,15 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 from unittest.mock import patch
 
-from protocols.api import Entry, Host, NodeId, ProtocolSpec
+from protocols.api import MS, Entry, Host, NodeId, ProtocolSpec
+from protocols.client_sessions import NOOP
 from protocols.quorum import committed_index, majority
 from protocols.raft import make_spec, server
 from protocols.raft.log import HardState
 from protocols.raft.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply
 from protocols.raft.server import Raft
 from protocols.raft.timers import ElectionTimer
-from protocols.sessions import NOOP
-from tests.unit.raft_testing import MS, TIMEOUT, RaftBench, append, figure_8_d, log_terms, request, storage
+from tests.support.raft import TIMEOUT, RaftBench, append, figure_8_d, log_terms, request, storage
 
 Story = Callable[[ProtocolSpec], Any]
 Mutant = TypeVar("Mutant", bound=type)

@@ -12,6 +12,7 @@ from collections.abc import Container
 from typing import Any
 
 from protocols.api import ChangeMembers, Entry, NodeId, ProtocolSpec, Request, TransferLeadership
+from protocols.client_sessions import NOOP, KeyValueState
 from protocols.quorum import has_majority, majority
 from protocols.raft.log import Appended, HardState, RaftStorage
 from protocols.raft.membership import Configuration, ConfiguredState, Membership, first_configuration
@@ -32,12 +33,11 @@ from protocols.raft.reads import Confirmed, Reads
 from protocols.raft.server import Raft
 from protocols.raft.timers import NEVER, CheckQuorum
 from protocols.raft.transfer import Transfer
-from protocols.sessions import NOOP, KeyValueState
 from tests.mutants.raft import CASES as CASES
 from tests.mutants.raft import MUTANTS as MUTANTS
 from tests.mutants.raft import known
-from tests.unit.raft_members_testing import configuration
-from tests.unit.raft_testing import TIMEOUT, RaftBench, append, entries, log_terms, request, storage
+from tests.support.raft import TIMEOUT, RaftBench, append, entries, log_terms, request, storage
+from tests.support.raft_members import configuration
 
 LEASE: dict[str, Any] = {"reads": "lease", "voter_stickiness": True, "check_quorum": True}
 N1_IN_1, N2_IN_2 = ("n1", 1), ("n2", 2)

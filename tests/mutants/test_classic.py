@@ -16,14 +16,14 @@ from typing import Any
 import pytest
 
 from protocols.classic import bully, paxos, ring, viewstamped
+from protocols.classic.base import HighestStorage
 from protocols.classic.bully import Bully
-from protocols.classic.member import HighestStorage
 from protocols.classic.paxos import MultiPaxos
 from protocols.classic.ring import RingMember
 from protocols.classic.viewstamped import Viewstamped
 from protocols.testing import LedNow
 from tests.mutants.mistake import mistake
-from tests.unit.classic_testing import ClassicBench
+from tests.support.classic import ClassicBench
 
 SUSPECTED = "the owner of the highest ballot is silent"
 

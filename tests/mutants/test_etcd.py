@@ -12,6 +12,7 @@ import pytest
 
 from analysis.result import Result
 from leadersim import run
+from protocols.api import MS
 from protocols.etcd import election
 from protocols.etcd.client import Changed, Deleted, Do, Script
 from protocols.etcd.election import Election, Mutex, ask, wait_deletes
@@ -20,7 +21,7 @@ from protocols.etcd.messages import Compact, Delete, Get, LeaseId, LeaseRevoke, 
 from protocols.etcd.parameters import EtcdParameters
 from sim.scenario import find, load
 from tests.mutants.mistake import mistake
-from tests.unit.etcd_testing import MS, EtcdBench, Played, S, campaign, store
+from tests.support.etcd import EtcdBench, Played, S, campaign, store
 
 
 def led_by_n1(**parameters: Any) -> EtcdBench:

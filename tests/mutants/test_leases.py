@@ -8,7 +8,7 @@ import pytest
 
 from sim.workloads import resource
 from tests.mutants.leases import MUTANTS, AsNumbers
-from tests.unit.lease_testing import outcome, world_of
+from tests.support.lease import outcome, world_of
 
 PAUSE: dict[str, Any] = {"faults": [{"at": "60s", "pause": "leader", "for": "40s"}], "duration": "110s"}
 

@@ -15,12 +15,11 @@ from unittest.mock import patch
 
 import pytest
 
-from protocols.api import Entry, Host
+from protocols.api import MS, Entry, Host
 from protocols.zookeeper import election, history, recipes, server, service
 from protocols.zookeeper.election import FOLLOWING, FastLeaderElection, Vote, supporters
 from protocols.zookeeper.history import History
 from protocols.zookeeper.messages import Ack, Diff, NewLeader, Proposal, Trunc, Txn, UpToDate
-from protocols.zookeeper.parameters import MS
 from protocols.zookeeper.recipes import (
     ROOT,
     WAIT,
@@ -34,11 +33,11 @@ from protocols.zookeeper.recipes import (
 )
 from protocols.zookeeper.server import Follower, Leader, Learner
 from protocols.zookeeper.tree import DataTree, Outcome, SessionTracker
-from sim.layout import Layout
-from sim.records import Led, Violated
+from sim.cluster.topology import Topology
 from sim.run import build
 from sim.scenario import from_dict
-from tests.unit.zookeeper_testing import Desk, Looking
+from sim.trace.records import Led, Violated
+from tests.support.zookeeper import Desk, Looking
 
 # Servers ----------------------------------------------------------------------------------------
 
@@ -254,7 +253,7 @@ def findings(scenario: dict[str, Any], seed: int, mutant: Mutant | None = None) 
     if mutant is not None:
         with patch.object(mutant.module, mutant.name, mutant.wrong):
             return findings(scenario, seed)
-    cluster = build(Layout(from_dict(scenario)), seed)
+    cluster = build(Topology(from_dict(scenario)), seed)
     cluster.run()
     records = cluster.trace.milestones
     found = {record.property for record in records if isinstance(record, Violated)}

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from protocols.api import MS
 from protocols.classic.bully import SPEC, BullyParameters, check
-from sim.records import Campaigned, Led
-from tests.unit.classic_testing import MS, ClassicBench
-from tests.unit.faults_testing import at, of, world
+from sim.trace.records import Campaigned, Led
+from tests.support.classic import ClassicBench
+from tests.support.faults import at, of, world
 
 ANSWER, COORDINATOR, SILENT = "no answer", "no coordinator", "coordinator is silent"
 

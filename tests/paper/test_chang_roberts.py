@@ -7,9 +7,10 @@ from itertools import permutations
 
 import pytest
 
-from protocols.classic.member import Alive
+from protocols.api import MS
+from protocols.classic.base import Alive
 from protocols.classic.ring import SPEC, RingParameters, check
-from tests.unit.classic_testing import MS, ClassicBench
+from tests.support.classic import ClassicBench
 
 
 def ring(identities: tuple[int, ...], **settings: object) -> ClassicBench:

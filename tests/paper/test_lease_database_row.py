@@ -10,7 +10,8 @@ from typing import Any
 
 import pytest
 
-from protocols.lease.client import Image
+from protocols.api import SECOND
+from protocols.lease.base import Image
 from protocols.lease.database_row import (
     SPEC,
     Claim,
@@ -26,7 +27,7 @@ from protocols.lease.database_row import (
     Wal,
     WalAck,
 )
-from tests.unit.lease_solo import SECOND, Solo
+from tests.support.lease_solo import Solo
 
 TTL = 30 * SECOND
 

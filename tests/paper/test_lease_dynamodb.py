@@ -9,8 +9,9 @@ from typing import Any
 
 import pytest
 
+from protocols.api import MS, SECOND
 from protocols.lease.dynamodb import SPEC, GetItem, ItemReply, LockItem, PutItem, PutReply, Stored
-from tests.unit.lease_solo import MS, SECOND, Solo
+from tests.support.lease_solo import Solo
 
 
 def client(**settings: Any) -> Solo:

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from protocols.api import SECOND
 from protocols.lease.kubernetes import (
     SPEC,
     CreateLease,
@@ -20,7 +21,7 @@ from protocols.lease.kubernetes import (
     WriteReply,
 )
 from protocols.testing import Sent
-from tests.unit.lease_solo import SECOND, Solo
+from tests.support.lease_solo import Solo
 
 
 def elector(**settings: Any) -> Solo:

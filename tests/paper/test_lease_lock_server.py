@@ -10,7 +10,8 @@ from typing import Any
 
 import pytest
 
-from protocols.lease.client import Image
+from protocols.api import SECOND
+from protocols.lease.base import Image
 from protocols.lease.lock_server import (
     SPEC,
     Acquire,
@@ -24,7 +25,7 @@ from protocols.lease.lock_server import (
     RenewReply,
     Watch,
 )
-from tests.unit.lease_solo import SECOND, Solo
+from tests.support.lease_solo import Solo
 
 A, B = (1, 1), (2, 1)
 

@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 
-from protocols.lease.client import Image
+from protocols.api import MS, SECOND
+from protocols.lease.base import Image
 from protocols.lease.paxos_lease import (
     SPEC,
     Accepted,
@@ -21,7 +22,7 @@ from protocols.lease.paxos_lease import (
     Release,
     Restarted,
 )
-from tests.unit.lease_solo import MS, SECOND, Solo
+from tests.support.lease_solo import Solo
 
 T = 7 * SECOND
 LOW, HIGH = 5_000_002, 9_000_002

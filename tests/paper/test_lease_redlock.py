@@ -9,9 +9,10 @@ from typing import Any
 
 import pytest
 
-from protocols.lease.client import Image
+from protocols.api import MS, SECOND
+from protocols.lease.base import Image
 from protocols.lease.redlock import SPEC, DeleteIfEqual, Done, ExtendIfEqual, Key, SetIfAbsent
-from tests.unit.lease_solo import MS, SECOND, Solo
+from tests.support.lease_solo import Solo
 
 
 def client(**settings: Any) -> Solo:

@@ -6,10 +6,11 @@ from typing import Any
 
 import pytest
 
-from protocols.classic.member import HighestStorage
+from protocols.api import MS
+from protocols.classic.base import HighestStorage
 from protocols.classic.paxos import SPEC, MultiPaxos, PaxosParameters, Prepare, check
 from protocols.testing import LedNow
-from tests.unit.classic_testing import MS, ClassicBench
+from tests.support.classic import ClassicBench
 
 SUSPECTED = "the owner of the highest ballot is silent"
 

@@ -8,7 +8,7 @@ import pytest
 
 from protocols.classic.omni_paxos import SPEC, HeartbeatReply, OmniPaxosParameters
 from protocols.classic.paxos import Prepare
-from tests.unit.classic_testing import ClassicBench
+from tests.support.classic import ClassicBench
 
 ROUND = "round"
 

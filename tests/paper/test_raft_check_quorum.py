@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from protocols.api import MS
 from protocols.raft.messages import (
     AppendEntriesReply,
     InstallSnapshotReply,
@@ -12,8 +13,7 @@ from protocols.raft.messages import (
     TransferRequestVote,
 )
 from protocols.testing import FollowedNow, RecordingHost
-from tests.unit.raft_testing import (
-    MS,
+from tests.support.raft import (
     TIMEOUT,
     RaftBench,
     append,

@@ -7,7 +7,7 @@ import pytest
 from protocols.raft.log import Appended, HardState, Truncated
 from protocols.raft.messages import AppendEntriesReply, RequestVoteReply
 from protocols.testing import Saved, Sent
-from tests.unit.raft_testing import (
+from tests.support.raft import (
     ELECTION_RESET,
     append,
     effects_of,

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
+from protocols.api import MS
+from protocols.client_sessions import NOOP
 from protocols.raft.log import Appended, HardState
 from protocols.raft.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply
-from protocols.sessions import NOOP
 from protocols.testing import LedNow, Saved, Sent, TimerCancelled, TimerSet, barriers
-from tests.unit.raft_testing import (
+from tests.support.raft import (
     ELECTION_RESET,
-    MS,
     TIMEOUT,
     append,
     effects_of,

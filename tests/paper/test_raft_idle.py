@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from protocols.api import MS
 from protocols.raft.messages import RequestVote
-from tests.unit.raft_testing import MS, RaftBench
+from tests.support.raft import RaftBench
 
 
 def silent_for(length_ms: int) -> RaftBench:

@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 
 from protocols.api import ChangeMembers, Entry
+from protocols.client_sessions import NOOP
 from protocols.raft import make_spec
 from protocols.raft.membership import Configuration, one_step
 from protocols.raft.messages import RequestVoteReply
-from protocols.sessions import NOOP
-from tests.unit.raft_members_testing import ALL, change, cluster, configuration, proposed
-from tests.unit.raft_testing import RaftBench, append, request, server, tell
+from tests.support.raft import RaftBench, append, request, server, tell
+from tests.support.raft_members import ALL, change, cluster, configuration, proposed
 
 # One at a time -------------------------------------------------------------------------------------
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from protocols.api import Reply
+from protocols.api import MS, Reply
 from protocols.raft.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -16,8 +16,7 @@ from protocols.raft.messages import (
 from protocols.raft.reads import Reads
 from protocols.raft.server import Raft
 from protocols.testing import RecordingHost
-from tests.unit.raft_testing import (
-    MS,
+from tests.support.raft import (
     TIMEOUT,
     RaftBench,
     append,

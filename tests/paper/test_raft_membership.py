@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from protocols.api import ChangeMembers, Entry, TransferLeadership
+from protocols.api import SECOND, ChangeMembers, Entry, TransferLeadership
+from protocols.client_sessions import NOOP, KeyValue
 from protocols.raft.membership import Configuration, ConfiguredState, changed
 from protocols.raft.messages import InstallSnapshot, RequestVoteReply, TimeoutNow
-from protocols.sessions import NOOP, KeyValue
 from protocols.testing import FollowedNow
-from sim.records import Led
-from tests.unit.faults_testing import SECOND, at, of, world
-from tests.unit.raft_members_testing import ALL, beat, change, cluster, configuration, proposed
-from tests.unit.raft_testing import RaftBench, append, notes, request, server, storage, tell, vote
+from sim.trace.records import Led
+from tests.support.faults import at, of, world
+from tests.support.raft import RaftBench, append, notes, request, server, storage, tell, vote
+from tests.support.raft_members import ALL, beat, change, cluster, configuration, proposed
 
 # Both ways -----------------------------------------------------------------------------------------
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from protocols.api import MS
 from protocols.raft.log import HardState
 from protocols.raft.messages import AppendEntries, PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from protocols.testing import Effect, Sent, TimerSet
-from tests.unit.raft_testing import (
-    MS,
+from tests.support.raft import (
     TIMEOUT,
     RaftBench,
     append,

@@ -17,7 +17,7 @@ from protocols.raft.messages import (
 )
 from protocols.raft.server import Raft
 from protocols.testing import RecordingHost
-from tests.unit.raft_testing import (
+from tests.support.raft import (
     RaftBench,
     append,
     effects_of,

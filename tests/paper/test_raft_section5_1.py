@@ -6,7 +6,7 @@ import pytest
 
 from protocols.raft.messages import AppendEntries, AppendEntriesReply, RequestVoteReply
 from protocols.testing import FollowedNow, Sent
-from tests.unit.raft_testing import (
+from tests.support.raft import (
     ELECTION_RESET,
     RaftBench,
     append,

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from protocols.api import MS
 from protocols.raft.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply
 from protocols.testing import TimerSet
-from tests.unit.raft_testing import (
+from tests.support.raft import (
     ELECTION_RESET,
-    MS,
     TIMEOUT,
     RaftBench,
     append,

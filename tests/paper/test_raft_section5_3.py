@@ -8,7 +8,7 @@ from protocols.api import Reply
 from protocols.raft.log import Appended
 from protocols.raft.messages import AppendEntries, AppendEntriesReply
 from protocols.testing import Saved, Sent, barriers, unbarriered
-from tests.unit.raft_testing import (
+from tests.support.raft import (
     RaftBench,
     append,
     data,

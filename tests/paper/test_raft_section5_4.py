@@ -8,7 +8,7 @@ import pytest
 
 from protocols.api import Entry
 from protocols.raft.messages import RequestVoteReply
-from tests.unit.raft_testing import (
+from tests.support.raft import (
     RaftBench,
     data,
     entries,

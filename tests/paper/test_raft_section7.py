@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from protocols.api import MS
+from protocols.client_sessions import KeyValueState
 from protocols.raft.log import SnapshotTaken
 from protocols.raft.messages import (
     AppendEntries,
@@ -11,11 +13,9 @@ from protocols.raft.messages import (
     InstallSnapshot,
     InstallSnapshotReply,
 )
-from protocols.sessions import KeyValueState
 from protocols.testing import Saved, Sent
-from tests.unit.raft_testing import (
+from tests.support.raft import (
     ELECTION_RESET,
-    MS,
     RaftBench,
     append,
     data,

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from protocols.api import Reply
+from protocols.client_sessions import KeyValue
 from protocols.raft.log import HardState
-from protocols.sessions import KeyValue
 from protocols.testing import FollowedNow, Sent
-from tests.unit.raft_testing import (
+from tests.support.raft import (
     RaftBench,
     append,
     data,

@@ -2,20 +2,10 @@
 
 from __future__ import annotations
 
+from protocols.api import MS
 from protocols.raft.messages import AppendEntries, AppendEntriesReply
 from protocols.testing import Effect
-from tests.unit.raft_testing import (
-    MS,
-    RaftBench,
-    append,
-    data,
-    leader,
-    log_terms,
-    request,
-    saved,
-    sent,
-    tell,
-)
+from tests.support.raft import RaftBench, append, data, leader, log_terms, request, saved, sent, tell
 
 
 def indices(effects: list[Effect], peer: str = "n2") -> list[tuple[int, int]]:

@@ -6,9 +6,10 @@ from typing import Any
 
 import pytest
 
+from protocols.api import MS
 from protocols.raft.messages import PreVoteReply, RequestVoteReply
 from protocols.testing import RecordingHost
-from tests.unit.raft_testing import MS, RaftBench, append, server, tell, vote
+from tests.support.raft import RaftBench, append, server, tell, vote
 
 TICK = 100 * MS
 

@@ -19,7 +19,7 @@ from protocols.raft.messages import (
 from protocols.raft.server import Raft
 from protocols.raft.service import Propose
 from protocols.testing import Effect, RecordingHost, Sent
-from tests.unit.raft_testing import (
+from tests.support.raft import (
     TIMEOUT,
     RaftBench,
     append,

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from protocols.api import Group
-from protocols.classic.member import HighestStorage
+from protocols.api import MS, Group
+from protocols.classic.base import HighestStorage
 from protocols.classic.viewstamped import (
     SPEC,
     Commit,
@@ -16,7 +16,7 @@ from protocols.classic.viewstamped import (
     check,
 )
 from protocols.testing import LedNow, RecordingHost, Saved, Sent, TimerSet
-from tests.unit.classic_testing import MS, ClassicBench
+from tests.support.classic import ClassicBench
 
 TIMER = "view change"
 

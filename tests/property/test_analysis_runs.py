@@ -12,10 +12,11 @@ from collections.abc import Callable
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from analysis.availability import outages, timeline
-from analysis.elections import calls, elections
-from analysis.incidents import leaderships, overlaps
-from sim.records import (
+from analysis.measures.availability import outages, timeline
+from analysis.measures.election_phases import calls, elections
+from analysis.measures.split_brain import leaderships, overlaps
+from sim.trace.client_stats import OperationTally
+from sim.trace.records import (
     Campaigned,
     Crashed,
     Followed,
@@ -31,7 +32,6 @@ from sim.records import (
     Stalled,
     Started,
 )
-from sim.tally import OperationTally
 
 SERVERS = ("a", "b", "c")
 NODES = (*SERVERS, "x")  # x may lead but is no server

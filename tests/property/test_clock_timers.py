@@ -7,8 +7,8 @@ from fractions import Fraction
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.clock import BILLION, STOPPED_PPB, Clock, NodeTimer
-from sim.kernel import Kernel
+from sim.engine.clock import BILLION, STOPPED_PPB, Clock, NodeTimer
+from sim.engine.kernel import Kernel
 
 RATES = st.integers(-BILLION // 2, BILLION)
 ACTIONS = st.one_of(

@@ -5,8 +5,8 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.distributions import Constant, Uniform
-from tests.unit.world import US, Kept, World
+from sim.rng.distributions import Constant, Uniform
+from tests.support.world import US, Kept, World
 
 ACTIONS = st.sampled_from(
     ["save", "save", "send", "send", "stall", "release", "crash", "torn crash", "start"]

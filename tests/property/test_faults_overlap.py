@@ -7,10 +7,10 @@ from typing import Any
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sim.cluster import Cluster
-from sim.records import FaultEnded, FaultStarted
-from sim.scenario.faults import network as cuts
-from tests.unit.faults_testing import at, of, world
+from sim.cluster.cluster import Cluster
+from sim.faults import network as cuts
+from sim.trace.records import FaultEnded, FaultStarted
+from tests.support.faults import at, of, world
 
 WAYS = st.sampled_from(["in", "out", "both"])
 NODES = st.sampled_from(["n1", "n2", "n3", "leader", "a follower", "all", "minority", "majority"])

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from protocols.api import Entry
 from sim.invariants import GENERIC
-from tests.unit.invariant_replay import Event, replay
+from tests.support.invariant_replay import Event, replay
 
 SERVERS = ("n1", "n2", "n3", "n4", "n5")
 

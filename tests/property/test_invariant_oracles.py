@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from protocols.api import Entry
 from sim.invariants.log import LogMatching, StateMachineSafety
-from tests.unit.invariant_replay import SERVERS, Event, replay
+from tests.support.invariant_replay import SERVERS, Event, replay
 
 Log = tuple[Entry, ...]
 

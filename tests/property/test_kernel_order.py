@@ -10,7 +10,7 @@ import simpy
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.kernel import Kernel, seeded_keys
+from sim.engine.kernel import Kernel, seeded_keys
 
 # Each call, when it runs, makes the calls of its list, so much later.
 Tree = list[tuple[int, "Tree"]]

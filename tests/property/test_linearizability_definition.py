@@ -10,7 +10,7 @@ import pytest
 
 from analysis.linearizability import MODELS, Check, Conventions, History, Operation, check
 from analysis.linearizability.history import Status
-from tests.unit.linearizability_cases import by_definition, is_legal, parts, start, up_to
+from tests.support.linearizability_cases import by_definition, is_legal, parts, start, up_to
 
 FAST, SOAK = 5_000, 100_000
 SIZE_MAX = 6

@@ -15,7 +15,7 @@ import pytest
 
 from analysis.linearizability import Conventions, History, Operation, check
 from analysis.linearizability.history import Status
-from tests.unit.linearizability_cases import by_plain_search, parts, start
+from tests.support.linearizability_cases import by_plain_search, parts, start
 
 FAST, SOAK = 2_000, 100_000
 VALUES = 3

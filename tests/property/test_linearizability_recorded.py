@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from functools import cache
-from pathlib import Path
 
 import pytest
 
 from analysis.linearizability import History, check, read_histories
+from tests.support.paths import ROOT
 
-FOLDER = Path(__file__).parents[2].parent / "shared" / "reference" / "histories"
+FOLDER = ROOT.parent / "shared" / "reference" / "histories"
 FILES = ("unit_cases.jsonl", "porcupine.jsonl")
 
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.distributions import Constant, Uniform
-from sim.network.spec import LinkSpec, Loss
-from tests.unit.world import MS, S, World
+from protocols.api import MS
+from sim.engine.network.spec import LinkSpec, Loss
+from sim.rng.distributions import Constant, Uniform
+from tests.support.world import S, World
 
 TOKENS = ("a", "b", "c")
 ACTIONS = st.tuples(

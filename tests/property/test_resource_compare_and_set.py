@@ -13,11 +13,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sim.cluster import Cluster
-from sim.records import Violated
-from sim.workloads.fence import ByOwner, OwnerQuery, OwnerReply
+from sim.cluster.cluster import Cluster
+from sim.trace.records import Violated
+from sim.workloads.fencing import ByOwner, OwnerQuery, OwnerReply
 from sim.workloads.resource import Effect, EffectReply, Resource
-from tests.unit.faults_testing import at, of, world
+from tests.support.faults import at, of, world
 
 Step = tuple[str, int, int]  # what, who, milliseconds until the next
 WHAT = ("ask", "ask", "begin", "begin", "lead", "lead", "act", "act", "act", "again", "forget", "crash")

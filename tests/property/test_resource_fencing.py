@@ -12,10 +12,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sim.records import Violated
-from sim.workloads.fence import Admitted
+from sim.trace.records import Violated
+from sim.workloads.fencing import Admitted
 from sim.workloads.resource import Durable, Effect, Inquiry, Resource
-from tests.unit.faults_testing import at, of, world
+from tests.support.faults import at, of, world
 
 Step = tuple[str, int, int]  # what, term, milliseconds until the next
 STEPS = st.lists(

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from sim.errors import ScenarioError
 from sim.scenario import Scenario, from_dict, loads
-from sim.scenario.units import DURATIONS, duration, written_duration
+from sim.schema.quantities import DURATIONS, duration, written_duration
 
 VALID = """\
 schema: 1

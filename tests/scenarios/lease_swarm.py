@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from leadersim.hunting.dice import scale
-from sim.rng import Seed, Stream
+from leadersim.fuzzing.draws import scale
+from sim.rng.streams import Seed, Stream
 
 Entry = dict[str, Any]
 

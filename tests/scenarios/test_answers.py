@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -16,11 +15,12 @@ import pytest
 import yaml
 
 import leadersim
-from analysis.metrics import Metrics
-from analysis.story import answer
-from sim.records import Led
+from analysis.measures.metrics import Metrics
+from analysis.summary.narrative import answer
+from sim.trace.records import Led
+from tests.support.paths import ROOT
 
-DOCS = Path(__file__).parents[2] / "docs"
+DOCS = ROOT / "docs"
 RUNS = 40
 DRAWS = 50_000
 Times = np.ndarray[Any, np.dtype[np.float64]]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import leadersim
-from tests.corpus.alarms import PROTOCOLS
+from tests.tools.corpus.alarms import PROTOCOLS
 
 
 @pytest.mark.slow

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from protocols.lease.client import shortened
+from protocols.api import SECOND
+from protocols.lease.base import shortened
 
-SECOND = 1_000_000_000
 TTL_S = 5
 BOUND = 0.01
 RATES = (-0.25, -0.05, -0.01, -0.001, 0.001, 0.01, 0.05, 0.25)

@@ -10,29 +10,23 @@ import csv
 from collections.abc import Callable, Iterable
 from concurrent.futures import ProcessPoolExecutor
 from functools import cache, partial
-from pathlib import Path
 from statistics import mean, median
 from typing import Any
 
 import pytest
 from scipy.stats import ks_2samp
 
-from sim.layout import Layout
+from protocols.api import SECOND
+from sim.cluster.topology import Topology
 from sim.run import build
-from tests.unit.lease_testing import (
-    SECOND,
-    longest_overlap_s,
-    outcome,
-    phase,
-    takeover_s,
-    world_of,
-)
+from tests.support.lease import longest_overlap_s, outcome, phase, takeover_s, world_of
+from tests.support.paths import ROOT
 
-MEASURED = Path(__file__).parents[1] / "calibration" / "failover.csv"
+MEASURED = ROOT / "tests" / "tools" / "calibration" / "failover.csv"
 CRASH = [{"at": "1s", "crash": "leader"}]
 
 
-def crash_after(plan: Callable[[], Layout], from_s: float, spread_s: float, number: int) -> float:
+def crash_after(plan: Callable[[], Topology], from_s: float, spread_s: float, number: int) -> float:
     """Return how long the take-over takes when the leader dies somewhere in that stretch of time."""
     took = takeover_s(plan(), number, int((from_s + phase(number) * spread_s) * SECOND))
     assert took is not None, f"seed {number}: nobody took over"
@@ -51,7 +45,7 @@ TAKEOVERS = [(1, 17.3), (2, 16.5), (4, 15.9)]
 
 
 @cache
-def kubernetes(standbys: int) -> Layout:
+def kubernetes(standbys: int) -> Topology:
     """Return a crash of the leader under the defaults of Kubernetes, without any delay."""
     settings = {"preset": "kubernetes-defaults", "nodes": standbys + 1}
     return world_of("kubernetes", settings=settings, faults=CRASH)
@@ -88,7 +82,7 @@ def test_kubernetes_takes_over_as_long_as_derived(standbys: int, expected: float
 
 
 @cache
-def fast_standbys(ratio: float) -> Layout:
+def fast_standbys(ratio: float) -> Topology:
     """Return a leader (n1) that is cut off, and standbys whose clocks run `ratio` times as fast."""
     drift = f"{(ratio - 1) * 100:.4f}%"
     others = [f"n{number}" for number in range(2, 10)]
@@ -129,7 +123,7 @@ def test_kubernetes_overlaps_if_and_only_if_the_ratio_is_above_five_quarters() -
 
 
 @cache
-def release_after_cut() -> Layout:
+def release_after_cut() -> Topology:
     """Return a leader that is cut off, and gives the Lease up when it fails to renew; perfect clocks."""
     return world_of(
         "kubernetes",
@@ -158,7 +152,7 @@ LOCK_SERVICES = ("lock-server", "replicated-lock", "database-row")
 
 
 @cache
-def jepsen(protocol: str, fenced: bool) -> Layout:
+def jepsen(protocol: str, fenced: bool) -> Topology:
     """Return locks of 2 s, sections of 0 to 2 s, and pauses of 5 s."""
     settings: dict[str, Any] = {"ttl": "2s", "poll_interval": "200ms"}
     if protocol == "database-row":
@@ -189,7 +183,7 @@ def test_a_lock_by_a_lease_is_no_mutex_and_needs_a_guard(protocol: str) -> None:
 
 
 @cache
-def row_on_postgres() -> Layout:
+def row_on_postgres() -> Topology:
     """Return the settings that were measured, on a machine of its own."""
     return world_of(
         "database-row",
@@ -226,7 +220,7 @@ ROUND_TRIP = 0.002
 
 
 @cache
-def promise(name: str) -> Layout:
+def promise(name: str) -> Topology:
     """Return a crash of the holder, under those settings of the lock server."""
     settings, network = PROMISES[name][0], {"latency": "1ms"}
     return world_of("lock-server", settings=settings, network=network, faults=CRASH, duration="300s")

@@ -11,14 +11,14 @@ from typing import Any
 
 import pytest
 
-from sim.records import EffectJudged, Led, Violated
 from sim.run import simulate
 from sim.scenario import from_dict
+from sim.trace.records import EffectJudged, Led, Violated
 from sim.workloads import resource
-from sim.workloads.fence import ByOwner, Claim
+from sim.workloads.fencing import ByOwner, Claim
 from tests.mutants.leases import AsNumbers
 from tests.scenarios.lease_swarm import ORDERED, UNORDERED, lease_swarm
-from tests.unit.lease_testing import outcome, world_of
+from tests.support.lease import outcome, world_of
 
 SB3 = ("stale_write", "fencing")
 ALL = (*ORDERED, *UNORDERED)

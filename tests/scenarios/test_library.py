@@ -13,8 +13,8 @@ import pytest
 
 from leadersim import run
 from sim.scenario import library, load
+from tests.support.paths import ROOT
 
-ROOT = Path(__file__).parents[2]
 FOLDER = ROOT / "scenarios"
 FILES = [path.relative_to(FOLDER).as_posix() for path in library()]
 MODELINE = "# yaml-language-server: $schema=../scenario.schema.json"

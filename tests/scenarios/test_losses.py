@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 
 import leadersim
-from analysis.intervals import quantile
-from analysis.losses import losses
+from analysis.confidence import quantile
+from analysis.measures.failovers import losses
 from analysis.result import Result
 
 SEEDS = range(4)

@@ -15,7 +15,7 @@ from analysis.result import Result
 from leadersim import run
 from protocols import registry
 from sim.metrics import of_damage
-from sim.rng import Seed, Stream
+from sim.rng.streams import Seed, Stream
 from tests.scenarios.test_workloads import QUICK, WORK
 
 PROTOCOLS = (

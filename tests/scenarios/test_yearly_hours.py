@@ -1,4 +1,5 @@
-"""`leadersim year` against every hour simulated; `python -m tests.calibration.yearly` does more of it."""
+"""`leadersim year` against every hour simulated; `python -m tests.tools.calibration.yearly` does more
+of it."""
 
 from __future__ import annotations
 
@@ -6,8 +7,8 @@ from dataclasses import replace
 
 import pytest
 
-from leadersim.yearly import Year, year
-from tests.calibration.yearly import SCENARIOS, Comparison, compare, every_hour, is_chance
+from leadersim.annual import Year, year
+from tests.tools.calibration.yearly import SCENARIOS, Comparison, compare, every_hour, is_chance
 
 
 @pytest.fixture(scope="module")
@@ -55,7 +56,7 @@ def test_chance_allows_one_figure_of_fifteen_to_be_far_off() -> None:
 @pytest.mark.slow
 def test_worker_processes_change_no_number(monkeypatch: pytest.MonkeyPatch) -> None:
     here = year("frozen-vms", within=1.0, most=10, jobs=1)
-    monkeypatch.setattr("leadersim.campaigns.SERIAL_S", 0.0)
+    monkeypatch.setattr("leadersim.sweeps.SERIAL_S", 0.0)
     there = year("frozen-vms", within=1.0, most=10, jobs=2)
 
     assert here.rows == there.rows

@@ -9,9 +9,9 @@ from unittest.mock import patch
 import pytest
 
 from leadersim import run
-from protocols.connections import Connection
+from protocols.tcp import Connection
 from protocols.zookeeper.service import ClientService
-from sim.records import Led
+from sim.trace.records import Led
 
 CRASH_NS = 10_000_000_000
 

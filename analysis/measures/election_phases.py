@@ -1,0 +1,376 @@
+"""How long there was no leader, by four definitions and phase by phase.
+
+An election begins when a new leader is called for. The *old leader* is the node that the last election
+brought into service. A new one is called for when a fault takes the old one:
+
+- it crashes ("crash") or is paused ("pause");
+- cut links keep it from a majority of the servers, or from a service that has one ("partition");
+- so many servers fail that it reaches no majority ("quorum").
+
+Without any of these a new leader is called for when the old one steps down, or another node leads in a higher
+term. The cause is then the action of another fault that is on the old leader ("disk"), "partition" if some of
+its links are cut, or else "unforced". An election ends when a leader has served. It is averted if the old
+leader comes back before a new one was elected; a lease may outlast the fault.
+
+Source of the definitions: Dissertation §9.4 measures "from when the old leader crashed until the other
+servers received the new leader's first heartbeat" (announced); Omni-Paxos (EuroSys 2023) the gap between
+decided proposals (service).
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from operator import attrgetter
+
+from analysis.measures.state_history import FaultsOn, instants, started
+from sim.trace.cluster_state import State
+from sim.trace.records import Answered, Campaigned, Crashed, LeaderKnown, Led, Record, Served
+
+_AT = attrgetter("at_ns")
+
+
+@dataclass(frozen=True, slots=True)
+class Election:
+    """One loss of a leader and what followed. All lengths are counted from `fault_at_ns`.
+
+    cause: "start" (of the run) or one of those above. At the start old_term is 0 and old_leader "".
+    elected_ns: until a running node thought it leads in a higher term; `new_leader` is the first that did.
+    announced_ns: until a majority of all contenders, running or not, had heard of one and the same leader
+        of `new_term` or a later term; the leader itself counts.
+    served_ns: until a leader of `new_term` or a later term committed a command: `serving_leader`.
+    answered_ns: until a client saw a success from `new_term` or a later term.
+    end_ns: until the end of the run; a length that is None was not finished by then.
+    first_candidacy_ns, winning_candidacy_ns: until the first candidacy for a higher term, and until that of
+        `new_leader` for `new_term`; 0 if it was under way before.
+    last_round_began_ns: until the first candidacy of any node for `new_term`.
+    led_on_ns: until the old leader stopped working, as the losses have it; 0 where these are not known.
+    split_rounds: terms with a candidate and no winner, from the fault to the service.
+    """
+
+    fault_at_ns: int
+    cause: str
+    old_leader: str
+    old_term: int
+    new_leader: str | None
+    new_term: int | None
+    serving_leader: str | None
+    serving_term: int | None
+    elected_ns: int | None
+    announced_ns: int | None
+    served_ns: int | None
+    answered_ns: int | None
+    end_ns: int
+    first_candidacy_ns: int | None
+    winning_candidacy_ns: int | None
+    last_round_began_ns: int | None
+    split_rounds: int
+    led_on_ns: int = 0
+
+    @property
+    def unfinished(self) -> bool:
+        """Whether no node thought it leads in a higher term by the end of the run."""
+        return self.elected_ns is None
+
+    @property
+    def detection_ns(self) -> int | None:
+        """From the fault to the first candidacy."""
+        return self.first_candidacy_ns
+
+    @property
+    def candidacy_ns(self) -> int | None:
+        """From the first candidacy to the one that won, failed rounds included."""
+        return _difference(self.winning_candidacy_ns, self.first_candidacy_ns)
+
+    @property
+    def failed_rounds_ns(self) -> int | None:
+        """The part of candidacy before any node was a candidate in the term that was won."""
+        return _difference(self.last_round_began_ns, self.first_candidacy_ns)
+
+    @property
+    def last_round_ns(self) -> int | None:
+        """The rest of candidacy: the winner was not the first candidate of its term."""
+        return _difference(self.winning_candidacy_ns, self.last_round_began_ns)
+
+    @property
+    def votes_ns(self) -> int | None:
+        """From the winning candidacy until the winner thought it leads."""
+        return _difference(self.elected_ns, self.winning_candidacy_ns)
+
+    @property
+    def first_service_ns(self) -> int | None:
+        """From there to the service, also of another leader if the first one fell before it served."""
+        return _difference(self.served_ns, self.elected_ns)
+
+
+def _difference(later: int | None, earlier: int | None) -> int | None:
+    return None if later is None or earlier is None else later - earlier
+
+
+def elections(records: Sequence[Record]) -> list[Election]:
+    """Return the elections of a run in order of the fault; the first is that at its start.
+
+    If the first new leader falls before it has served, the election goes on: `new_leader` names the first
+    one and `serving_leader` the one that served.
+
+    Raises:
+        ValueError: the records do not begin with RunStarted.
+    """
+    found = calls(records).elections
+    history = _History(records)
+    return [history.election(call) for call in found]
+
+
+class _History:
+    """The candidacies, winners, announcements and answers of a run, each in order of time."""
+
+    __slots__ = ("announced", "answered", "campaigned", "ended_at_ns", "first_in_term", "set_out", "won")
+
+    def __init__(self, records: Sequence[Record]) -> None:
+        self.ended_at_ns = records[-1].at_ns
+        self.campaigned = [r for r in records if type(r) is Campaigned]
+        self.answered = [r for r in records if type(r) is Answered]
+        self.set_out = {(r.node, r.term): r.at_ns for r in reversed(self.campaigned)}
+        self.first_in_term = {r.term: r.at_ns for r in reversed(self.campaigned)}
+        self.won = {r.term for r in records if type(r) is Led}
+        self.announced = list(_announcements(records))
+
+    def election(self, call: Call) -> Election:
+        since, new_term = call.fault_at_ns, call.new_term
+        winning = self._winning(call)
+        first = self._first_candidacy(call, winning)
+        return Election(
+            fault_at_ns=since,
+            cause=call.cause,
+            old_leader=call.old_leader,
+            old_term=call.old_term,
+            new_leader=call.new_leader,
+            new_term=new_term,
+            serving_leader=call.serving_leader,
+            serving_term=call.serving_term,
+            elected_ns=_difference(call.believed_at_ns, since),
+            announced_ns=_difference(_first(self.announced, since, new_term), since),
+            served_ns=_difference(call.served_at_ns, since),
+            answered_ns=_difference(_first(self.answered, since, new_term), since),
+            end_ns=self.ended_at_ns - since,
+            first_candidacy_ns=_difference(first, since),
+            winning_candidacy_ns=_difference(winning, since),
+            last_round_began_ns=_difference(self._last_round_began(call, first, winning), since),
+            split_rounds=self._split_rounds(call),
+        )
+
+    def _winning(self, call: Call) -> int | None:
+        """Return when the winner became a candidate, or the time of the fault if that was earlier."""
+        if call.believed_at_ns is None or call.new_leader is None or call.new_term is None:
+            return None
+        at_ns = self.set_out.get((call.new_leader, call.new_term))
+        if at_ns is None or at_ns > call.believed_at_ns:
+            return None
+        return max(at_ns, call.fault_at_ns)
+
+    def _first_candidacy(self, call: Call, winning: int | None) -> int | None:
+        first = _first(self.campaigned, call.fault_at_ns, call.old_term + 1)
+        if winning is None:
+            # The protocol has no candidacies, or the winner needed none.
+            return None if call.believed_at_ns is not None else first
+        return winning if first is None else min(first, winning)
+
+    def _last_round_began(self, call: Call, first: int | None, winning: int | None) -> int | None:
+        if first is None or winning is None:
+            return None
+        assert call.new_term is not None
+        return max(first, min(winning, self.first_in_term.get(call.new_term, winning)))
+
+    def _split_rounds(self, call: Call) -> int:
+        to = self.ended_at_ns if call.served_at_ns is None else call.served_at_ns
+        since = bisect_left(self.campaigned, call.fault_at_ns, key=_AT)
+        upto = bisect_left(self.campaigned, to + 1, key=_AT)
+        tried = {c.term for c in self.campaigned[since:upto] if c.term > call.old_term}
+        return len(tried - self.won)
+
+
+def _announcements(records: Sequence[Record]) -> Iterable[LeaderKnown]:
+    """Yield the record by which a majority of the contenders had heard of a leader."""
+    contenders = started(records).contenders
+    majority = len(contenders) // 2 + 1
+    heard: dict[tuple[str, int], set[str]] = {}
+    for record in records:
+        if type(record) in (Led, LeaderKnown) and record.node in contenders:
+            leader = record.node if type(record) is Led else record.leader
+            knowing = heard.setdefault((leader, record.term), set())
+            before = len(knowing)
+            knowing.add(record.node)
+            if before < len(knowing) == majority:
+                yield record
+
+
+def _first(events: Sequence[Record], since_ns: int, term: int | None) -> int | None:
+    """Return the time of the first of `events` from `since_ns` on that has that term or a later one."""
+    if term is None:
+        return None
+    start = bisect_left(events, since_ns, key=_AT)
+    return next((events[i].at_ns for i in range(start, len(events)) if events[i].term >= term), None)
+
+
+# The search --------------------------------------------------------------------------------------
+
+
+@dataclass(slots=True)
+class Call:
+    """One election under way; what has not happened yet is None."""
+
+    fault_at_ns: int
+    cause: str
+    old_leader: str  # "" at the start of the run
+    old_term: int  # 0 at the start of the run
+    new_leader: str | None = None
+    new_term: int | None = None
+    believed_at_ns: int | None = None
+    serving_leader: str | None = None
+    serving_term: int | None = None
+    served_at_ns: int | None = None
+    recovered_at_ns: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Calls:
+    """All elections of a run in order, and the number of those that were averted."""
+
+    elections: tuple[Call, ...]
+    averted: int
+
+
+def calls(records: Sequence[Record]) -> Calls:
+    """Return the elections that were called for, the first of them at the start of the run.
+
+    The old leader has come back if it can lead, and thinks it does, for the bound of the run or to its end.
+    A command may take as long as the bound; a leader that wakes up only to step down has not come back.
+    """
+    start = started(records)
+    search = _Search(State.of(start), start.at_ns, start.bound_ns)
+    for at_ns, together in instants(records):
+        changed = search.apply(together)
+        while changed:
+            changed = search.step(at_ns)
+    return search.finish()
+
+
+class _Search:
+    """Follows the world instant by instant; at any time an election is open or there is a leader."""
+
+    __slots__ = (
+        "averted", "bound_ns", "candidacies", "crashed", "done", "faults", "leader", "open", "served",
+        "since_ns", "world",
+    )  # fmt: skip
+
+    def __init__(self, world: State, at_ns: int, bound_ns: int) -> None:
+        self.world = world
+        self.bound_ns = bound_ns
+        self.done: list[Call] = []
+        self.averted = 0
+        self.open: Call | None = Call(at_ns, "start", "", 0)
+        self.leader = ("", 0)  # the node and its term
+        self.since_ns = at_ns  # when it began to serve
+        self.candidacies: dict[tuple[str, int], int] = {}
+        self.faults = FaultsOn()
+        self.crashed: set[str] = set()  # at this instant
+        self.served: list[Served] = []  # at this instant
+
+    def apply(self, together: Sequence[Record]) -> bool:
+        """Take in the records of an instant; return whether any of them can matter to `step`."""
+        self.crashed.clear()
+        self.served.clear()
+        changed = False
+        for record in together:
+            kind = type(record)
+            if kind is Campaigned:
+                self.candidacies.setdefault((record.node, record.term), record.at_ns)
+            elif kind is Served:
+                self.served.append(record)
+            elif kind is Crashed:
+                self.crashed.add(record.node)
+            else:
+                self.faults.apply(record)
+            changed |= self.world.apply(record)
+        return changed or bool(self.served)
+
+    def step(self, at_ns: int) -> bool:
+        """Take note of one change, if there is one; called until there is none."""
+        if self.open is None:
+            return self._watch_leader(at_ns)
+        if self.open.believed_at_ns is None:
+            return self._await_new_leader(self.open, at_ns)
+        return self._await_service(self.open, at_ns)
+
+    def _watch_leader(self, at_ns: int) -> bool:
+        node, term = self.leader
+        highest = self.world.highest_believer()
+        if not self._leads(node, term):
+            # It may have crashed and started again at one instant.
+            struck = "crash" if node in self.crashed else self.world.ailment(node)
+            self._call(at_ns, struck or self._fault_on(node))
+        elif highest is not None and highest[0] > term:
+            # Nothing was missing until the other node became a candidate: its candidacy took the time.
+            candidacy = self.candidacies.get((highest[1], highest[0]), at_ns)
+            self._call(max(candidacy, self.since_ns), self._fault_on(node))
+        else:
+            return False
+        return True
+
+    def _leads(self, node: str, term: int) -> bool:
+        return self.world.beliefs.get(node) == term and self.world.has_quorum(node)
+
+    def _fault_on(self, node: str) -> str:
+        fault = self.faults.latest_on(node)
+        if fault is not None:
+            return fault.action
+        return "partition" if self.world.is_touched(node) else "unforced"
+
+    def _call(self, fault_at_ns: int, cause: str) -> None:
+        self.open = Call(fault_at_ns, cause, *self.leader)
+
+    def _await_new_leader(self, call: Call, at_ns: int) -> bool:
+        if call.recovered_at_ns is not None and at_ns - call.recovered_at_ns >= self.bound_ns:
+            return self._avert()
+        highest = self.world.highest_believer()
+        if highest is not None and highest[0] > call.old_term:
+            call.believed_at_ns = at_ns
+            call.new_term, call.new_leader = highest
+            return True
+        return self._await_recovery(call, at_ns)
+
+    def _await_recovery(self, call: Call, at_ns: int) -> bool:
+        if self._leads(call.old_leader, call.old_term):
+            if call.recovered_at_ns is None:
+                call.recovered_at_ns = at_ns
+        elif call.recovered_at_ns is not None:
+            if self.world.beliefs.get(call.old_leader) == call.old_term:
+                return self._avert()  # another fault has struck it, and calls for the next election
+            call.recovered_at_ns = None
+        return False
+
+    def _avert(self) -> bool:
+        self.averted += 1
+        self.open = None
+        return True
+
+    def _await_service(self, call: Call, at_ns: int) -> bool:
+        assert call.new_term is not None
+        for served in self.served:
+            if served.term >= call.new_term:
+                call.served_at_ns = self.since_ns = at_ns
+                call.serving_leader, call.serving_term = self.leader = served.node, served.term
+                self.done.append(call)
+                self.open = None
+                return True
+        return False
+
+    def finish(self) -> Calls:
+        """Return what was found by the end of the run."""
+        call = self.open
+        if call is not None and call.believed_at_ns is None and call.recovered_at_ns is not None:
+            self._avert()
+        if self.open is not None:
+            self.done.append(self.open)
+        return Calls(tuple(self.done), self.averted)

@@ -1,0 +1,1 @@
+"""How one run is presented: sentences, the timeline of lanes, and the notebook card."""

@@ -1,0 +1,28 @@
+"""Tables as data frames, of one run or many, from memory, files or sweeps alike.
+
+Every function takes a *source*: a `Result`, a path (a trace file, or the directory of a run, of several, or
+of a sweep), or a list of these. Rows begin with scenario, protocol and seed (and `vary.<path>` in sweeps).
+Columns ending in `_s` are seconds (float64; NaN: did not happen by the end of the run), counts and terms are
+`Int64` with `<NA>`, names `string`. An empty table has the same columns and types.
+"""
+
+from __future__ import annotations
+
+from analysis.tables.across_runs import availability as availability
+from analysis.tables.across_runs import compare as compare
+from analysis.tables.across_runs import failover_times as failover_times
+from analysis.tables.across_runs import lengths as lengths
+from analysis.tables.across_runs import nines as nines
+from analysis.tables.failover_phases import phases as phases
+from analysis.tables.failover_phases import waterfall as waterfall
+from analysis.tables.per_run import damage as damage
+from analysis.tables.per_run import elections as elections
+from analysis.tables.per_run import events as events
+from analysis.tables.per_run import incidents as incidents
+from analysis.tables.per_run import leaderships as leaderships
+from analysis.tables.per_run import ledger as ledger
+from analysis.tables.per_run import losses as losses
+from analysis.tables.per_run import messages as messages
+from analysis.tables.per_run import operations as operations
+from analysis.tables.per_run import outages as outages
+from analysis.tables.per_run import runs as runs

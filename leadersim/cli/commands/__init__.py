@@ -1,0 +1,1 @@
+"""The subcommands of `leadersim`, one module each."""

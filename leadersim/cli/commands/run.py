@@ -1,0 +1,388 @@
+"""`run`: what happens to the cluster. One run is shown here; many are in `leadersim.cli.commands.compare`."""
+
+from __future__ import annotations
+
+import sys
+import tempfile
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import asdict, dataclass, field, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+import leadersim
+from analysis.formatting import metric
+from leadersim.cli import report_exception
+from leadersim.cli.options import Request, need_paths, request_options, say_skipped
+from leadersim.cli.output.console import (
+    OF_VERDICT,
+    Exit,
+    current_look,
+    discard,
+    json_of,
+    read_share,
+    say,
+    warn,
+    worst,
+)
+from leadersim.cli.output.progress import Progress
+from leadersim.runner import replay_command as replay
+from sim.errors import OUT_OF_MEMORY, Problem, ScenarioError, UserError
+
+if TYPE_CHECKING:
+    from sim.engine.recorder import Level
+
+TRACE_LEVELS = ("off", "digest", "summary", "full")
+
+
+@dataclass(frozen=True, slots=True)
+class Job:
+    """One run: a scenario as the flags made it, a seed, and the folder for its files."""
+
+    scenario: leadersim.Scenario
+    seed: int
+    replay: str
+    folder: Path | None = None
+
+
+Show = Callable[["leadersim.Result", Job], str]
+
+
+@click.command()
+@request_options
+@click.option(
+    "--trace", type=click.Choice(TRACE_LEVELS), default="digest", show_default=True,
+    help="How much of a run to keep for --out; off: no invariants are checked either.",
+)  # fmt: skip
+@click.option(
+    "--verify-determinism", "verify", is_flag=True, help="Run each twice more and compare the traces."
+)
+@click.option("--safety", is_flag=True, help="Judge only what the protocol promises, no expected times.")
+@click.option("--dry-run", is_flag=True, help="Check the scenarios, and run nothing.")
+@click.option(
+    "--save-baseline", metavar="FILE", type=click.Path(path_type=Path),
+    help="Write what the scenarios come to, under 400 seeds, to a small file.",
+)  # fmt: skip
+@click.option(
+    "--baseline", metavar="FILE", type=click.Path(path_type=Path),
+    help="Run the scenarios of such a file again; fail if they got worse.",
+)  # fmt: skip
+@click.option(
+    "--allow", type=read_share, metavar="SHARE", default="10%", show_default=True,
+    help="How much worse than the baseline is no failure.",
+)  # fmt: skip
+def run(
+    trace: Level,
+    verify: bool,
+    dry_run: bool,
+    save_baseline: Path | None,
+    baseline: Path | None,
+    allow: float,
+    **flags: Any,
+) -> Exit:
+    """Run scenarios: files, folders, or names of examples. Say what happens to the cluster.
+
+    \b
+    leadersim run leader-crash
+    leadersim run my.yaml --seeds 100 --vary protocol.nodes=3,5
+    leadersim run scenarios/ --save-baseline baseline.json
+    leadersim run --baseline baseline.json --allow 10%
+
+    With several seeds, protocols or values there is one summary, and --out leaves tables.
+    """
+    request = Request.of(**flags)
+    if baseline is not None:
+        from leadersim.cli.commands.baseline import check
+
+        return check(request, baseline, allow)
+    need_paths(request)
+    if dry_run:
+        return _check_only(request)
+    if save_baseline is not None:
+        from leadersim.cli.commands.baseline import save
+
+        return save(request, save_baseline)
+    if not request.is_many:
+        return _run_each(request, trace, verify)
+    if trace != "digest" or verify:
+        raise click.UsageError(
+            "--trace and --verify-determinism go with one seed, protocol and setting",
+            click.get_current_context(),
+        )
+    from leadersim.cli.commands.compare import summarise
+
+    return summarise(request)
+
+
+def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
+    """Run each scenario once, one after the other."""
+    from sim.scenario import find
+
+    protocol = request.protocols[0] if request.protocols else None
+    files = find(request.paths)
+    skipped: list[str] = []
+    files, scenarios = _load_all(files, request, protocol, skipped)
+    left_out = dict.fromkeys(name for scenario in scenarios for name in scenario.dropped)
+    if left_out and not request.quiet:
+        warn(f"{protocol} has no parameter {', '.join(left_out)}; left out")
+    out = request.out
+    if out is not None:
+        _check_folder(out, scenarios)
+
+    def jobs() -> Iterator[Job]:
+        for file, scenario in zip(files, scenarios, strict=True):
+            seed = request.seeds[0] if request.seeds else scenario.seed
+            own = f"{scenario.name}-{scenario.protocol.name}-{seed}" if len(scenarios) > 1 else ""
+            folder = None if out is None else out / own.replace(":", "-")  # Windows allows no colon
+            changes = replay.flags(protocol, request.overrides, scenario.needs_trust)
+            yield Job(scenario, seed, replay.command(file, seed, changes), folder)
+
+    runs = Runs(len(scenarios), _how(request, scenarios), trace, request.quiet, verify)
+    runs.conduct(jobs())
+    _close(runs, out, request.as_json)
+    say_skipped(skipped)
+    return runs.code
+
+
+def _how(request: Request, scenarios: Sequence[leadersim.Scenario]) -> Show:
+    if request.as_json:
+        return _as_json
+    if len(scenarios) == 1 and not request.quiet:
+        return _as_report(request.verbose)
+    seeds = [request.seeds[0]] if request.seeds else [scenario.seed for scenario in scenarios]
+    return _as_line(scenarios, seeds, request.quiet)
+
+
+def _check_only(request: Request) -> Exit:
+    """Validate scenarios without running them: `FILE: ok` for each, or what is wrong with it, and where."""
+    from leadersim.cli.commands.compare import planned
+    from sim.run import build, topology_of
+    from sim.scenario import find, load
+    from sim.schema.trust import modules
+
+    if request.trusted is True or modules(request.trusted or ()):
+        raise click.UsageError("--dry-run runs no code, also none that you trust")
+
+    found: dict[Path, list[Problem]] = {}
+    for path in find(request.paths):
+        try:
+            if request.is_many:
+                scenarios = [cell.load() for cell in planned(replace(request, paths=(str(path),))).cells]
+            else:
+                protocol = next(iter(request.protocols), None)
+                scenarios = [load(path, request.overrides, protocol, trusted=request.trusted)]
+            for scenario in scenarios:
+                build(topology_of(scenario), scenario.seed)  # some things only the parts together can tell
+            found[path] = []
+        except ScenarioError as error:
+            found[path] = error.problems
+        except UserError as error:
+            found[path] = [Problem(str(path), 1, 1, "", str(error))]
+    if request.as_json:
+        listed = [
+            {"file": str(path), "ok": not problems, "problems": [*map(asdict, problems)]}
+            for path, problems in found.items()
+        ]
+        sys.stdout.write(json_of(listed))
+    else:
+        if not request.quiet:
+            sys.stdout.writelines(f"{path}: ok\n" for path, problems in found.items() if not problems)
+            sys.stdout.flush()
+        wrong = dict.fromkeys(problem for problems in found.values() for problem in problems)
+        sys.stderr.writelines(f"{problem}\n" for problem in wrong)
+    return Exit.BAD_INPUT if any(found.values()) else Exit.PASS
+
+
+def _close(runs: Runs, out: Path | None, as_json: bool) -> None:
+    """Say how it all ended, as far as that was not said by the runs themselves."""
+    if runs.stopped:
+        warn(runs.stopped)
+    if runs.saved and not runs.quiet:
+        say(f"wrote result.json, trace.jsonl, trace.parquet: {out}/{'*/' if runs.planned > 1 else ''}")
+    if runs.planned > 1 and not (as_json or runs.quiet):
+        ended = [f"{runs.counts[status]} {status}" for status in OF_VERDICT if runs.counts[status]]
+        left = runs.planned - runs.counts.total()
+        sys.stdout.write(f"{runs.planned} runs: {', '.join(ended + [f'{left} not run'] * (left > 0))}\n")
+
+
+def _load_all(
+    files: Sequence[Path], request: Request, protocol: str | None, skipped: list[str]
+) -> tuple[list[Path], list[leadersim.Scenario]]:
+    """Return all scenarios with their files, or raise one ScenarioError with the problems of all of them.
+
+    Of several, one that is valid with its own protocol only is skipped: it may name a node that the other
+    protocol does not have.
+    """
+    from sim.scenario import load
+
+    def is_valid(file: Path) -> bool:
+        try:
+            load(file, request.overrides, trusted=request.trusted)
+        except ScenarioError:
+            return False
+        return True
+
+    loaded: dict[Path, leadersim.Scenario] = {}
+    problems: dict[Problem, None] = {}
+    for file in files:
+        try:
+            loaded[file] = load(file, request.overrides, protocol, trusted=request.trusted)
+        except ScenarioError as error:
+            if protocol and len(files) > 1 and is_valid(file):
+                skipped.append(f"{replay.shortest(file)} with {protocol}: {error.problems[0].message}")
+            else:
+                problems |= dict.fromkeys(error.problems)
+    if problems:
+        raise ScenarioError(list(problems))
+    if not loaded:
+        raise UserError(f"nothing to run: {skipped[0]}")
+    return [*loaded], [*loaded.values()]
+
+
+def _check_folder(out: Path, scenarios: Sequence[leadersim.Scenario]) -> None:
+    """Refuse before anything runs what cannot be written."""
+    names = [scenario.name for scenario in scenarios]
+    twice = next((name for name in names if names.count(name) > 1), None)
+    if twice is not None:
+        raise UserError(
+            f"--out {out}: two scenarios are named {twice}, and would overwrite each other's files"
+        )
+    try:
+        out.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryFile(dir=out):
+            pass
+    except OSError as error:
+        raise UserError(f"--out {out}: cannot be written: {error.strerror or error}") from None
+
+
+@dataclass(slots=True)
+class Runs:
+    """How to do the runs, and what became of them so far; nothing of the first changes what happens."""
+
+    planned: int
+    show: Show
+    trace: Level = "digest"
+    quiet: bool = False
+    verify: bool = False
+    counts: Counter[str] = field(default_factory=Counter)  # by status
+    saved: int = 0  # runs whose files were written
+    code: Exit = Exit.PASS
+    stopped: str = ""  # why not everything was run
+
+    def conduct(self, jobs: Iterable[Job]) -> None:
+        """Do all jobs in order and print what `show` makes of each; stop when interrupted."""
+        with Progress(self.planned, self.quiet) as progress:
+            try:
+                for job in jobs:
+                    self._do(job, progress)
+            except KeyboardInterrupt:
+                self.stopped = f"interrupted: {self.counts.total()} of {self.planned} runs finished"
+                self._note(Exit.INTERRUPTED)
+            except BrokenPipeError:
+                discard(sys.stdout)  # the reader has read enough: that is no failure
+            except UserError as error:
+                self.stopped = str(error)
+                self._note(Exit.BAD_INPUT)
+
+    def _note(self, code: Exit) -> None:
+        self.code = worst((self.code, code))
+
+    def _do(self, job: Job, progress: Progress) -> None:
+        text, status, ended = "", "crashed", False
+        try:
+            result = leadersim.run(job.scenario, seed=job.seed, trace=self.trace)
+            text, status, ended = self.show(result, job), result.verdict.status, True
+        except UserError:
+            raise
+        except MemoryError:
+            raise UserError(OUT_OF_MEMORY) from None
+        except Exception:
+            with progress.hidden():
+                if report_exception(job.replay) is Exit.FAIL:
+                    status = "fail"
+        self.counts[status] += 1
+        self._note(OF_VERDICT[status])
+        progress.advance(failed=status != "pass")
+        try:
+            if job.folder is not None and ended:
+                result.replay = job.replay
+                result.write(job.folder)
+                self.saved += 1
+        finally:  # the answer is shown even if the disk is full
+            with progress.hidden():
+                sys.stdout.write(text)
+                sys.stdout.flush()
+        if self.verify and ended:
+            self._verify(job, progress)
+
+    def _verify(self, job: Job, progress: Progress) -> None:
+        """Run it twice more, and say whether the traces are the same."""
+        found = leadersim.verify_determinism(job.scenario, job.seed)
+        runs = f"two runs of {job.scenario.name}, seed {job.seed}"
+        with progress.hidden():
+            if found is not None:
+                self._note(Exit.OUR_BUG)
+                say(f"NOT DETERMINISTIC: {runs} part at record {found.index}")
+                say(f"  first:  {found.first or 'had ended'}")
+                say(f"  second: {found.second or 'had ended'}")
+                say(f"replay: {job.replay} --verify-determinism")
+            elif not self.quiet:
+                say(f"deterministic: {runs} left the same trace")
+
+
+# How a run is shown ---------------------------------------------------------------------------------
+
+KEY_FIGURES = {
+    # What the line calls it: the metric.
+    "fail-over": "failover_time",
+    "available": "availability",
+    "failed writes": "failed_writes",
+}
+_COLORS = {"pass": "green", "fail": "red", "inconclusive": "yellow"}
+
+
+def _as_json(result: leadersim.Result, job: Job) -> str:
+    if result.verdict.status != "pass":
+        say(f"replay: {job.replay}")
+    return json_of(result.as_dict(), indent=None)
+
+
+def _as_report(verbose: bool) -> Show:
+    def show(result: leadersim.Result, job: Job) -> str:
+        from leadersim.cli.output.run_summary import report  # it needs rich, which takes a tenth of a second
+
+        return report(result, current_look(), job.replay, verbose)
+
+    return show
+
+
+def _as_line(scenarios: Sequence[leadersim.Scenario], seeds: Sequence[int], quiet: bool) -> Show:
+    """Return what shows each run on a line, in columns that fit all; what did not pass with its reason."""
+    color = current_look().color
+    names = max(len(scenario.name) for scenario in scenarios)
+    protocols = max(len(scenario.protocol.name) for scenario in scenarios)
+    digits = len(str(max(seeds)))
+
+    def show(result: leadersim.Result, job: Job) -> str:
+        verdict = result.verdict
+        if quiet and verdict.status == "pass":
+            return ""
+        status = f"{verdict.status:<12}"
+        if color:
+            status = click.style(status, _COLORS[verdict.status], bold=verdict.status == "fail")
+        run = f"{result.name:<{names}}  {result.protocol:<{protocols}}  seed {result.seed:<{digits}}"
+        figures = "  ".join(f"{label} {_figure(result, name)}" for label, name in KEY_FIGURES.items())
+        line = f"{status}  {run}  {figures}".rstrip() + "\n"
+        if verdict.status == "pass":
+            return line
+        return line + "".join(f"  {reason}\n" for reason in verdict.reasons[:1]) + f"  replay: {job.replay}\n"
+
+    return show
+
+
+def _figure(result: leadersim.Result, name: str) -> str:
+    at_least = result.metrics.at_least(name)
+    text = metric(name, result.metrics[name]) if at_least is None else ">" + metric(name, at_least)
+    return f"{text:<7}"

@@ -1,0 +1,1 @@
+"""What the commands print: tables, timelines, progress bars and run summaries."""

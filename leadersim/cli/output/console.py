@@ -1,0 +1,291 @@
+"""What all commands share: exit codes, seeds, colours, and how they print."""
+
+from __future__ import annotations
+
+import io
+import json
+import os
+import re
+import shutil
+import sys
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import chdir
+from dataclasses import dataclass
+from difflib import get_close_matches
+from enum import IntEnum
+from importlib.machinery import PathFinder
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Any, TextIO
+
+import click
+
+from sim.metrics import METRICS
+
+
+class Exit(IntEnum):
+    """What the command line returns to the shell. Of several runs the one further down wins."""
+
+    PASS = 0
+    INCONCLUSIVE = 3
+    INCOMPLETE = 4  # a campaign that lost runs
+    FAIL = 1
+    BAD_INPUT = 2
+    INTERRUPTED = 130
+    OUR_BUG = 70
+
+
+OF_VERDICT = {
+    "pass": Exit.PASS,
+    "fail": Exit.FAIL,
+    "inconclusive": Exit.INCONCLUSIVE,
+    "crashed": Exit.OUR_BUG,
+}
+
+
+def worst(codes: Iterable[Exit]) -> Exit:
+    """Return the worst of the codes, PASS if there are none."""
+    return max(codes, key=list(Exit).index, default=Exit.PASS)
+
+
+# Arguments ------------------------------------------------------------------------------------------
+
+SEED_MAX = 2**64 - 1
+
+
+def read_seed(text: str) -> int:
+    """Return a seed: a whole number that fits 64 bits without a sign."""
+    if not re.fullmatch("[0-9]{1,20}", text) or int(text) > SEED_MAX:
+        several = f"; for several: --seeds {text}" if ".." in text else ""
+        raise click.BadParameter(f"found {text!r}, expected a whole number from 0 to {SEED_MAX}{several}")
+    return int(text)
+
+
+def read_seeds(text: str) -> range:
+    """Return seeds from one to another, both included: `0..9` is ten of them."""
+    match = re.fullmatch(r"(\d{1,20})\.\.(\d{1,20})", text, re.ASCII)
+    if not match or int(match[2]) > SEED_MAX:
+        raise click.BadParameter(
+            f"found {text!r}, expected a number of runs such as 100, or seeds such as 0..9"
+        )
+    first, last = int(match[1]), int(match[2])
+    if last < first:
+        raise click.BadParameter(f"found {text!r}, which counts down; expected {last}..{first}")
+    return range(first, last + 1)
+
+
+def read_seeds_or_count(text: str) -> range:
+    """Return seeds from one to another, or as many as a number says, counted from 0."""
+    if not re.fullmatch("[0-9]{1,12}", text):
+        return read_seeds(text)
+    if not int(text):
+        raise click.BadParameter("found '0', expected at least one seed")
+    return range(int(text))
+
+
+def read_names(_: click.Context, __: click.Parameter, value: str | None) -> tuple[str, ...]:
+    """Return the names in `a,b`; none without the option."""
+    found = tuple(part.strip() for part in value.split(",")) if value is not None else ()
+    if "" in found or len(set(found)) < len(found):
+        raise click.BadParameter(f"found {value!r}, expected names such as raft,lease, each once")
+    return found
+
+
+def find_modules_here(named: Iterable[str] | None = None) -> None:
+    """Make modules in the working directory importable, after all installed ones.
+
+    Every file there can then be imported, also by a library that looks for an optional dependency. So the
+    directory is added only if the user trusts it, or has named a module that is in it and nowhere else.
+
+    Args:
+        named: The modules on the command line, such as `mine` for `mine:SPEC`. None stands for --trust.
+    """
+    here = str(Path.cwd())
+    packages = {module.partition(".")[0] for module in named or ()} - {""}
+    needed = any(PathFinder.find_spec(name, [here]) and not find_spec(name) for name in packages)
+    if (named is None or needed) and here not in sys.path:
+        sys.path.append(here)
+
+
+def import_matplotlib() -> None:
+    """Import matplotlib so that it does not read a `matplotlibrc` in the working directory.
+
+    Such a file can name a module to import, and can have LaTeX run on text of its own.
+    """
+    with chdir(Path(__file__).parent):
+        import matplotlib  # noqa: F401
+
+
+def known_metric(name: str) -> str:
+    """Return the name of a metric, or refuse one that there is not."""
+    if name not in METRICS:
+        near = get_close_matches(name, METRICS, 1)
+        hint = f"did you mean {near[0]}?" if near else "see leadersim show metrics"
+        raise click.BadParameter(f"unknown metric {name!r}; {hint}")
+    return name
+
+
+def read_share(text: str) -> float:
+    """Return a share such as `10%`."""
+    if not re.fullmatch(r"\d{1,4}(\.\d{1,4})?%", text, re.ASCII):
+        raise click.BadParameter(f"found {text!r}, expected a share such as 10%")
+    return float(text.removesuffix("%")) / 100
+
+
+def read_duration(text: str) -> int:
+    """Return a length of time such as `150ms` in nanoseconds."""
+    from sim.schema.quantities import duration
+
+    try:
+        return duration(text)
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
+
+
+# Printing -------------------------------------------------------------------------------------------
+
+
+def say(message: str) -> None:
+    """Print a message on stderr, as it is; a closed stderr is no reason to lose the exit code."""
+    try:
+        print(message, file=sys.stderr, flush=True)
+    except OSError:
+        discard(sys.stderr)
+
+
+def warn(message: str) -> None:
+    """Print a message of the program itself on stderr."""
+    say(f"leadersim: {message}")
+
+
+_OURS = r"\x1b\[[0-9;]*m|\r\x1b\[K"  # colours, and the line of progress
+_CONTROL = re.compile(f"({_OURS})|[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+_COMMAND = re.compile(r"^(\s*:)(?=:)|(#)(?=#\w*\[)", re.MULTILINE)
+
+
+def harmless(text: str) -> str:
+    """Return text that neither controls a terminal nor gives commands to the CI that reads its log.
+
+    >>> harmless("\x1b]0;title\x07 \x1b[1mbold"), harmless("::error::no")
+    ('�]0;title� \x1b[1mbold', ': :error::no')
+    """
+    text = _CONTROL.sub(lambda found: found[1] or "\ufffd", text)
+    return _COMMAND.sub(lambda found: f"{found[1] or found[2]} ", text)
+
+
+def printable(text: str) -> str:
+    """Return a name on one line, without anything that does more than to be read."""
+    return "".join(each if each.isprintable() else "\ufffd" for each in text)
+
+
+def guard(stream: TextIO) -> None:
+    """Make all that is written to a stream harmless: names, texts and paths may come from strangers."""
+    write = stream.write
+    stream.write = lambda text: write(harmless(text))  # type: ignore[method-assign]
+
+
+def discard(stream: TextIO) -> None:
+    """Let the interpreter flush into nothing when it ends: the reader has gone."""
+    if not isinstance(stream, io.TextIOWrapper):
+        return
+    try:
+        nowhere = os.open(os.devnull, os.O_WRONLY)
+        os.dup2(nowhere, stream.fileno())
+    except (OSError, ValueError):
+        return
+    os.close(nowhere)
+
+
+def json_of(found: object, indent: int | None = 2) -> str:
+    """Return JSON that ends its line, with null for NaN and infinity, which JSON does not have."""
+    finite = json.loads(json.dumps(found), parse_constant=lambda name: None)
+    return json.dumps(finite, indent=indent) + "\n"
+
+
+# What the terminal can show -------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, slots=True)
+class Look:
+    """How to print; `unicode`: more than ASCII; `watched`: on a terminal."""
+
+    color: bool = False
+    width: int = 80
+    unicode: bool = True
+    watched: bool = False
+
+
+def look(stream: TextIO, wanted: bool | None, environment: Mapping[str, str]) -> Look:
+    """Return how to print to `stream`: 80 columns and no colour where nobody watches.
+
+    `wanted` says whether to colour; None: as the environment and the stream have it.
+    """
+    watched = stream.isatty()
+    width = shutil.get_terminal_size((80, 24)).columns if watched else 80
+    unicode = (stream.encoding or "").lower().startswith("utf")
+    return Look(_colors(watched, environment) if wanted is None else wanted, width, unicode, watched)
+
+
+def _colors(watched: bool, environment: Mapping[str, str]) -> bool:
+    """Return whether to colour; a variable that is set to nothing is not set.
+
+    NO_COLOR wins over FORCE_COLOR, both over what the stream is (https://no-color.org,
+    https://bixense.com/clicolors).
+    """
+    if environment.get("NO_COLOR"):
+        return False
+    if environment.get("FORCE_COLOR") or environment.get("CLICOLOR_FORCE", "0") != "0":
+        return True
+    return watched and environment.get("TERM") != "dumb"
+
+
+def current_look() -> Look:
+    """Return how the running command prints to stdout."""
+    context = click.get_current_context(silent=True)
+    return look(sys.stdout, context.color if context else None, os.environ)
+
+
+def color_option(command: Callable[..., Any]) -> Callable[..., Any]:
+    """Add `--color`; it may stand before or after the name of the command."""
+    return click.option(
+        "--color", type=click.Choice(["auto", "always", "never"]), expose_value=False, callback=_remember,
+        help="Colours; auto: on a terminal, unless NO_COLOR is set.",
+    )(command)  # fmt: skip
+
+
+def _remember(context: click.Context, _: click.Parameter, value: str | None) -> None:
+    if value is not None:
+        context.color = {"auto": None, "always": True, "never": False}[value]
+
+
+def drawn(parts: Iterable[object], look: Look, width: int = 10_000) -> str:
+    """Return what rich makes of texts and tables, without blanks at the ends of lines.
+
+    By default nothing is wrapped: a folded number is no number.
+    """
+    from rich.console import Console  # it takes a tenth of a second
+
+    buffer = io.StringIO()
+    console = Console(
+        file=buffer, width=width, force_terminal=look.color, no_color=not look.color,
+        color_system="standard" if look.color else None,
+        legacy_windows=False, highlight=False, markup=False, emoji=False,
+    )  # fmt: skip
+    for part in parts:
+        console.print(part)
+    return "".join(f"{line.rstrip()}\n" for line in buffer.getvalue().splitlines())
+
+
+def columns(head: Sequence[str], rows: Iterable[Sequence[str]], look: Look) -> str:
+    """Return a table that fits the terminal: if need be without its last columns."""
+    lines = [head, *rows]
+    widths = [max(len(line[i]) for line in lines) for i in range(len(head))]
+    while sum(widths) + 2 + 3 * (len(widths) - 1) > look.width and len(widths) > 2:
+        widths.pop()
+    texts = [
+        "  "
+        + "   ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=False)).rstrip()
+        + "\n"
+        for line in lines
+    ]
+    return (click.style(texts[0], dim=True) if look.color else texts[0]) + "".join(texts[1:])

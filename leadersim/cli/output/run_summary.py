@@ -1,0 +1,432 @@
+"""One run on a terminal: what happened, who led when, the verdict, and what to do next.
+
+Everything else is shown on demand: faults, metrics, assumptions, expectations, digest.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import groupby
+from typing import TYPE_CHECKING, Any
+
+from rich.table import Table
+from rich.text import Text
+
+from analysis.formatting import duration, metric, rate_error, seconds
+from analysis.measures.state_history import nodes_of, started
+from analysis.measures.verdict import ALWAYS, BoundHeld, bounds
+from analysis.summary.narrative import answer, events
+from leadersim.cli.output.console import Look, drawn
+from leadersim.cli.output.lanes import (
+    STATES,
+    Scale,
+    State,
+    fault_keys,
+    fault_rows,
+    lanes,
+    spans,
+    time_axis,
+    violations,
+)
+from leadersim.cli.output.wording import FENCE_IT, UNTIL_WHEN
+from leadersim.runner.replay_command import explaining, shortest
+from sim.metrics import DAMAGE, DETAIL, ELECTED, HEADLINES, METRICS, PHASES, VIEWS
+from sim.trace.records import FaultStarted, Violated
+from sim.workloads.fencing import fence_for
+
+if TYPE_CHECKING:
+    from analysis.measures.metrics import Metrics
+    from leadersim import Result
+
+LANES_MAX = 40
+NAME_WIDTH = 27
+COLUMNS_MIN, COLUMNS_MAX = 20, 400
+DRAWN_MAX = 12
+EVENTS_MAX = 8
+REASONS_MAX = 5
+STATUS = {
+    "pass": ("PASSED", "bold green"),
+    "fail": ("FAILED", "bold red"),
+    "inconclusive": ("TESTED NOTHING", "bold yellow"),
+}
+BOUNDS = {
+    # What a protocol assumes to be bounded.
+    "clock_rate": "clock rate error",
+    "clock_error": "clock error",
+    "pause": "pause",
+    "delay": "message delay",
+}
+_MARKS = {True: ("ok", "green"), False: ("FAILED", "bold red"), None: ("UNDECIDED", "yellow")}
+Parts = Iterator[Text | Table]
+
+
+def report(result: Result, look: Look, replay: str, verbose: bool = False) -> str:
+    """Return one run, ready to print: the answer, the lanes on a terminal, the events, the verdict.
+
+    `replay` reproduces the run; `verbose` adds everything that was measured.
+    """
+    blocks = [_answer, *([_lanes] if look.watched or verbose else []), _events]
+    if verbose:
+        blocks = [_answer, _header, _lanes_and_faults, _all_events, _metrics, _assumptions, _conditions]
+    parts = (part for block in blocks for part in (*block(result, look), ""))
+    # The last lines are never wrapped: they are copied and searched for.
+    text = drawn(parts, look, look.width) + drawn(_verdict(result, look, replay, verbose), look)
+    return re.sub("\n{3,}", "\n\n", text)
+
+
+def _answer(result: Result, look: Look) -> Parts:
+    yield from map(Text, answer(result.metrics))
+
+
+def _events(result: Result, look: Look, most: int = EVENTS_MAX) -> Parts:
+    found = events(result.metrics)
+    shown = sorted(sorted(found, key=lambda event: -event.weight)[:most], key=lambda event: event.at_ns)
+    if not shown:
+        return
+    table = Table(box=None, show_header=False, padding=(0, 2, 0, 0), pad_edge=False)
+    table.add_column(justify="right", min_width=8, no_wrap=True)
+    table.add_column(no_wrap=True)
+    table.add_column()
+    for event in shown:
+        table.add_row(f"{event.at_ns / 1e9:.1f} s", event.what, event.effect)
+    yield table
+    if len(found) > len(shown):
+        yield Text(f"  and {len(found) - len(shown)} shorter ones: -v", "dim")
+
+
+def _all_events(result: Result, look: Look) -> Parts:
+    yield from _events(result, look, len(result.records))
+
+
+def _header(result: Result, look: Look) -> Parts:
+    yield Text.assemble((result.name, "bold"), f"   {result.protocol}, seed {result.seed}")
+    about = " ".join(result.scenario.about.split()) if result.scenario else ""
+    if about:
+        yield Text(about)
+    yield from (Text(line, "dim") for line in (*_drawn(result.drawn), *_fence(result.scenario)))
+
+
+def _drawn(drawn: Mapping[str, str]) -> Iterator[str]:
+    """Yield a line per quantity that was drawn: `drawn clock drift: n1 +12 ppm, n2 -3 ppm`."""
+    by_quantity: dict[str, list[str]] = {}
+    for name, value in drawn.items():
+        node, _, quantity = name.partition(" ")
+        by_quantity.setdefault(quantity, []).append(f"{node} {value}")
+    for quantity, values in by_quantity.items():
+        more = f" and {len(values) - DRAWN_MAX} more" if len(values) > DRAWN_MAX else ""
+        yield f"drawn {quantity}: {', '.join(values[:DRAWN_MAX])}{more}"
+
+
+def _fence(scenario: Any) -> Iterator[str]:
+    """Yield how the leader's resources are fenced, if they are."""
+    workload = getattr(scenario, "workload", None)
+    if workload is None or not getattr(workload.parameters, "fenced", False):
+        return
+    protocol = scenario.protocol.spec
+    if workload.spec.resources(workload.parameters, protocol):
+        yield f"fence {fence_for(True, protocol.ordered_terms).meaning}"
+
+
+def _margin(result: Result) -> int:
+    return max(map(len, [*nodes_of(result.records), "faults"])) + 2
+
+
+def _scale(result: Result, look: Look) -> Scale:
+    return Scale.of(result.records, min(COLUMNS_MAX, max(COLUMNS_MIN, look.width - _margin(result) - 1)))
+
+
+def _lanes(result: Result, look: Look) -> Parts:
+    """Yield what each node was over time, a line each."""
+    margin, scale = _margin(result), _scale(result, look)
+    drawn = lanes(result.records, scale)
+    yield Text(" " * margin + time_axis(scale), "dim")
+    for node, lane in list(drawn.items())[:LANES_MAX]:
+        stretches = (
+            (_symbol(cell.state, look) * len(list(cells)), cell.style) for cell, cells in groupby(lane)
+        )
+        yield Text.assemble(node.ljust(margin), *stretches)
+    if len(drawn) > LANES_MAX:
+        yield Text(f"and {len(drawn) - LANES_MAX} more nodes")
+    broken = violations(result.records, scale)
+    if broken:
+        marks = "".join("!" if column in broken else " " for column in range(scale.columns))
+        yield Text.assemble("broken".ljust(margin), (marks, "bold red"))
+    there = {cell.state for lane in drawn.values() for cell in lane}
+    present = [state for state in STATES[:-1] if state in there]
+    yield Text("   ".join(f"{_symbol(state, look)} {state.name}" for state in present), "dim")
+
+
+def _lanes_and_faults(result: Result, look: Look) -> Parts:
+    """Yield the lanes with the faults above them, each with its letter, and what the letters mean."""
+    margin, scale, faults = _margin(result), _scale(result, look), spans(result.records)
+    for number, row in enumerate(fault_rows(faults, scale, "─" if look.unicode else "-")):
+        yield Text.assemble(("" if number else "faults").ljust(margin), (row, "yellow"))
+    yield from _lanes(result, look)
+    column = duration(scale.end_ns // scale.columns)
+    yield Text(f"A column is {column} and shows the first of these that was in it.", "dim")
+    yield from (Text(f"  {key}") for key in fault_keys(faults))
+
+
+def _symbol(state: State, look: Look) -> str:
+    return state.symbol if look.unicode else state.plain
+
+
+def _assumptions(result: Result, look: Look) -> Parts:
+    """What the protocol tolerates, what the scenario grants, and how far the run went."""
+    found = bounds(result.records)
+    if not found:
+        return
+    yield Text("Envelope", "bold")
+    table = Table(box=None, show_header=False, padding=(0, 2, 0, 1))
+    table.add_row("", f"{result.protocol} tolerates", "granted", "the worst", style="dim")
+    for bound in found:
+        assumed, granted, worst, beyond = (
+            "-" if value is None else (rate_error if bound.unit == "ppm" else seconds)(value)
+            for value in (bound.assumed, bound.granted, bound.measured, bound.exceeded_by)
+        )
+        too_much = Text(f"{beyond} too much" if bound.exceeded_by is not None else "", "yellow")
+        table.add_row(bound.bound, assumed, granted, f"{worst} {bound.worst_of}".rstrip(), too_much)
+    yield table
+
+
+def _conditions(result: Result, look: Look) -> Parts:
+    verdict = result.verdict
+    if not verdict.reach and not verdict.expectations:
+        return
+    yield Text("Expectations", "bold")
+    table = Table(box=None, show_header=False, padding=(0, 1, 0, 1))
+    for label, outcomes in (("reach", verdict.reach), ("expect", verdict.expectations)):
+        for outcome in outcomes:
+            condition = outcome.condition
+            found = measured(condition.metric, outcome.measured, outcome.at_least)
+            table.add_row(label, expected(condition.metric, condition.text), found, Text(*_MARKS[outcome.ok]))
+    yield table
+
+
+def expected(name: str, text: str) -> str:
+    """Return an expectation as one phrase: `detail.election.elected.longest < 1s`, `same_term == 0`."""
+    operator = re.match(r"[<>=!]+", text)
+    return f"{name} {operator[0]} {text[operator.end() :].strip()}" if operator else f"{name} == {text}"
+
+
+def measured(name: str, value: float | int | None, at_least: float | None) -> str:
+    """Return what was measured, or how far the measurement got."""
+    if value is None:
+        return "not measured" if at_least is None else f"at least {metric(name, at_least)}"
+    return metric(name, value)
+
+
+# The verdict ----------------------------------------------------------------------------------------
+
+
+def _verdict(result: Result, look: Look, replay: str, verbose: bool) -> Iterator[Text]:
+    """Yield the verdict with its reasons, what was violated and why, and the next command."""
+    verdict, start = result.verdict, started(result.records)
+    reasons, (word, style) = _reasons(result), STATUS[verdict.status]
+    run = f"{result.protocol}, {len(start.contenders)} nodes, seed {result.seed}"
+    if len(reasons) == 1 and len(f"{word}  {reasons[0]} ({run})") <= look.width:
+        yield Text.assemble((word, style), f"  {reasons[0]} ({run})")
+    else:
+        yield Text.assemble((word, style), f"  {run}")
+        yield from (Text(f"  {reason}") for reason in reasons[:REASONS_MAX])
+    if len(reasons) > REASONS_MAX:
+        yield Text(f"  and {len(reasons) - REASONS_MAX} more")
+    yield from map(Text, _why(result))
+    if verbose:
+        yield Text(f"digest: {result.digest or 'none at trace level off'}", "dim")
+    if verdict.status != "pass":
+        yield Text(f"replay: {replay}")
+        if verdict.status == "fail" and replay:
+            yield Text(f"why:    {explaining(replay)}")
+    elif _waits_for_faults(result):
+        length = seconds(result.records[-1].at_ns / 1e9)
+        yield Text(f"No fault struck within {length}. To simulate a year of them:", "dim")
+        yield Text(f"leadersim year {shortest(getattr(result.scenario, 'source', ''))}", "dim")
+    else:
+        yield Text("This is one run. For typical and worst times: --seeds 100", "dim")
+
+
+def _waits_for_faults(result: Result) -> bool:
+    """Return whether the scenario has faults that come at random, and none has come."""
+    faults = getattr(result.scenario, "faults", ())
+    struck = any(type(record) is FaultStarted for record in result.records)
+    return not struck and any(fault.rate or fault.seen for fault in faults)
+
+
+def _reasons(result: Result) -> list[str]:
+    """Return what decided the verdict; violations of one property are one reason, with its first evidence."""
+    verdict = result.verdict
+    if verdict.status == "pass":
+        conditions = [outcome.condition.metric for outcome in (*verdict.reach, *verdict.expectations)]
+        checks = len(conditions) + sum(
+            name not in conditions and result.metrics[name] is not None for name in ALWAYS
+        )
+        return [f"{checks} check{'s' if checks != 1 else ''}"]
+    found = []
+    for name, group in _by_property(verdict.violations).items():
+        # Violations that are excused or expected are no reasons.
+        counted = [each for each in group if any(_is_about(reason, each) for reason in verdict.reasons)]
+        if counted:
+            first = counted[0]
+            times = "" if len(counted) == 1 else f"{len(counted)} times, first "
+            at = f"{times}at {first.at_ns / 1e9:.1f} s by {', '.join(first.nodes)}"
+            found.append(f"{name} violated {at}: {first.evidence}")
+    for outcome in verdict.expectations:
+        if outcome.ok is False:
+            name, text = outcome.condition.metric, outcome.condition.text
+            found.append(f"{name} is {measured(name, outcome.measured, outcome.at_least)}, expected {text}")
+    about_violations = tuple(f"{each.property} violated" for each in verdict.violations)
+    rest = [r for r in verdict.reasons if not r.startswith(("expected ", *about_violations))]
+    return [*found, *rest]
+
+
+def _by_property(found: Sequence[Violated]) -> dict[str, list[Violated]]:
+    groups: dict[str, list[Violated]] = {}
+    for each in found:
+        groups.setdefault(each.property, []).append(each)
+    return groups
+
+
+def _is_about(reason: str, violated: Violated) -> bool:
+    return reason.startswith(f"{violated.property} violated at {violated.at_ns / 1e9:.6f} s")
+
+
+def _why(result: Result) -> Iterator[str]:
+    """Yield which assumptions of the protocol were broken, if that let a violation happen; and a remedy."""
+    broken = {each.broken_assumption for each in result.verdict.violations if each.broken_assumption}
+    exceeded = [each for each in bounds(result.records) if each.exceeded_by is not None]
+    if broken and exceeded:
+        yield from (_exceeded(result.protocol, bound) for bound in exceeded)
+    else:
+        yield from (f"Broken assumption: {each}" for each in sorted(broken))
+    workload = getattr(result.scenario, "workload", None)
+    fenced = getattr(workload.parameters, "fenced", None) if workload else None
+    if result.metrics["stale_writes"] and fenced is False:
+        is_service = result.scenario is not None and result.scenario.protocol.spec.runner is not None
+        yield UNTIL_WHEN if is_service else FENCE_IT
+
+
+def _exceeded(protocol: str, bound: BoundHeld) -> str:
+    show = rate_error if bound.unit == "ppm" else seconds
+    name, most = BOUNDS[bound.bound], f" of more than {show(bound.assumed)}" if bound.assumed else ""
+    return (
+        f"{protocol} does not tolerate a {name}{most}; here it was {show(bound.measured)} ({bound.worst_of})."
+    )
+
+
+# Metrics --------------------------------------------------------------------------------------------
+
+_PLANS: tuple[tuple[str, list[str], str, str], ...] = (
+    # Title; rows and columns of a table, which together name a metric; single metrics under it.
+    ("Metrics", [], "", " ".join(HEADLINES)),
+    (
+        "Details: elections (in `expect:` they are detail.elections and so on)",
+        [f"election.{name}" for name in ELECTED], "shortest longest",
+        "elections elections.unfinished split_votes unforced_changes leaderships highest_term",
+    ),
+    ("Phases of an election, means", [], "", " ".join(f"election.{phase}" for phase in PHASES)),
+    ("Two leaders", ["overlaps"], " longest total", "writes.accepted writes.refused"),
+    ("Damage", [], "", " ".join(f"damage.{name}" for name in DAMAGE)),
+    (
+        "Outages", [f"outages.{view}" for view in VIEWS], " longest total",
+        "outages.with_majority outages.no_majority",
+    ),
+    (
+        "Clients", [], "",
+        "operations operations.ok operations.fail operations.info operations.attempts "
+        "latency.p50 latency.p99 latency.longest",
+    ),
+    ("Cost", [], "", "messages bytes disk_syncs"),
+)  # fmt: skip
+
+
+@dataclass(frozen=True, slots=True)
+class Section:
+    """One block of metrics: a table whose first row is its head, and single numbers under it.
+
+    Both are empty where nothing was measured.
+    """
+
+    title: str
+    table: list[tuple[str, ...]]
+    facts: list[tuple[str, str]]
+
+
+def sections(values: Metrics) -> list[Section]:
+    """Return what to show of the metrics, without what was not measured and empty sections."""
+    made = [
+        Section(title, _rows(rows, columns.split(" "), values), _facts(facts.split(), values))
+        for title, rows, columns, facts in _PLANS
+    ]
+    return [section for section in made if section.table or section.facts]
+
+
+def _full(name: str) -> str:
+    """Return the name of a metric as `expect:` has it."""
+    return name if name in HEADLINES else DETAIL + name
+
+
+def _rows(rows: Sequence[str], columns: Sequence[str], values: Metrics) -> list[tuple[str, ...]]:
+    """Return the rows that have a value, below their head; the column "" is the row's own metric."""
+    shown = [row for row in rows if not _is_of_absent_clients(row, values)]
+    table = [(row, *(_text(f"{row}.{column}".rstrip("."), values) for column in columns)) for row in shown]
+    found = [row for row in table if set(row[1:]) - {"-", ""}]
+    return [("", *(column or "count" for column in columns)), *found] if found else []
+
+
+def _facts(names: Sequence[str], values: Metrics) -> list[tuple[str, str]]:
+    """Return the metrics that say something: bytes and effects are counted only in some runs."""
+    return [
+        (name, _text(name, values))
+        for name in names
+        if not _is_of_absent_clients(name, values)
+        and _full(name) in METRICS
+        and values[_full(name)] is not None
+        and (values[_full(name)] or not name.startswith(("writes.", "bytes")))
+    ]
+
+
+def _is_of_absent_clients(name: str, values: Metrics) -> bool:
+    """Return whether the metric speaks of clients in a run in which none asked for anything."""
+    return not values["detail.operations"] and (
+        name.endswith((".client", ".answered")) or name.startswith("operations")
+    )
+
+
+def _text(name: str, values: Metrics) -> str:
+    """Return a metric; an election time that the end of the run cut off is `> 1.5s`, what it is at least."""
+    name = _full(name)
+    if name not in METRICS:
+        return ""
+    at_least = values.at_least(name)
+    return metric(name, values[name]) if at_least is None else "> " + metric(name, at_least)
+
+
+def _metrics(result: Result, look: Look) -> Parts:
+    for section in sections(result.metrics):
+        yield Text(section.title, "bold")
+        if section.table:
+            table = Table(box=None, show_header=False, padding=(0, 0, 0, 1))
+            table.add_column(min_width=NAME_WIDTH)
+            for _ in section.table[0][1:]:
+                table.add_column(justify="right", min_width=8)
+            for number, row in enumerate(section.table):
+                table.add_row(*row, style="" if number else "dim")
+            yield table
+        if section.facts:
+            yield _side_by_side(section.facts, max(1, look.width // 40))
+
+
+def _side_by_side(facts: Sequence[tuple[str, str]], pairs: int) -> Table:
+    """Return names and values side by side, read down the columns."""
+    table = Table(box=None, show_header=False, padding=(0, 0, 0, 1))
+    for number in range(pairs):
+        table.add_column(min_width=0 if number else NAME_WIDTH, no_wrap=True)
+        table.add_column(justify="right", min_width=8)
+        table.add_column()
+    height = -(-len(facts) // pairs)
+    for number in range(height):
+        table.add_row(*(cell for name, value in facts[number::height] for cell in (name, value, "")))
+    return table

@@ -1,0 +1,124 @@
+"""What a failure may need, whichever fault or block brings it: restarts, wrong clocks, late messages.
+
+Each comes with the same world without it, which `explain` tries, and with what code commonly gets wrong
+about it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+
+from leadersim.fuzzing.shrink import World, is_length, places, put, spared, without
+from sim.faults import FAULTS, Fault
+from sim.schema.quantities import duration, written_duration
+
+FASTER = 20
+CUTS = tuple(name for name, fault in FAULTS.items() if "mode" in fault.model_fields)
+"""The faults that take links away: each says whether it drops messages or holds them."""
+
+
+@dataclass(frozen=True, slots=True)
+class Hardship:
+    """Something that protocols have to cope with. `eased` returns a world without it; `instead` says how."""
+
+    name: str
+    instead: str
+    advice: str
+    eased: Callable[[World], World]
+
+
+def _cut_off_instead(kinds: tuple[str, ...], world: World) -> World:
+    """Return the world in which those nodes run on, and are cut off for as long."""
+    common = {field.alias or name for name, field in Fault.model_fields.items()}
+    for index, fault in enumerate(world.get("faults", ())):
+        kind = next((key for key in kinds if key in fault), None)
+        length = fault.get("for", fault.get("restart_after"))
+        if kind and length:
+            timing = {key: value for key, value in fault.items() if key in common}
+            world = put(world, ("faults", index), {**timing, "isolate": fault[kind], "for": length})
+    return world
+
+
+def _without_faults(kinds: tuple[str, ...], world: World) -> World:
+    faults = enumerate(world.get("faults", ()))
+    numbers = [index for index, fault in faults if any(kind in fault for kind in kinds)]
+    return spared(world, *numbers) if numbers else world
+
+
+def _perfect(block: str, kind: str, world: World) -> World:
+    """Return the world without that block, and without faults of that kind."""
+    return _without_faults((kind,), without(world, (block,)) if world.get(block) else world)
+
+
+def _never(key: str, world: World) -> World:
+    """Return the world in which that happens to no message."""
+    for path, _ in places(world):
+        if path[-1] == key and path[0] in ("network", "faults"):
+            world = put(world, path, "0%")
+    return world
+
+
+def _lossless(world: World) -> World:
+    return _without_faults(CUTS, _never("loss", world))
+
+
+def _faster(world: World) -> World:
+    for path, value in places(world):
+        if "latency" in path and is_length(value):
+            world = put(world, path, written_duration(duration(value) // FASTER))
+    return world
+
+
+HARDSHIPS = (
+    # The most telling ones first: nearly every race needs some latency.
+    Hardship(
+        "restarts",
+        "nodes that restart are only cut off for as long",
+        "Look for what a restart forgets. Save it before others rely on it, or wait until it has run out.",
+        partial(_cut_off_instead, ("crash", "stop")),
+    ),
+    Hardship(
+        "clocks",
+        "all clocks are right",
+        "Leave a margin for clocks that drift, and compare no times of different clocks.",
+        partial(_perfect, "clocks", "clock"),
+    ),
+    Hardship(
+        "disks",
+        "saves take no time",
+        "Rely on a record only when it is durable: save first, then send.",
+        partial(_perfect, "disk", "disk"),
+    ),
+    Hardship(
+        "pauses",
+        "nodes that stand still are only cut off for as long",
+        "Time passes between a check and the act. Read the clock again, or let the receiver check the term.",
+        partial(_cut_off_instead, ("pause",)),
+    ),
+    Hardship(
+        "duplicates",
+        "no message comes twice",
+        "Make a second copy harmless. Count senders, not messages.",
+        partial(_never, "duplicate"),
+    ),
+    Hardship(
+        "reordering",
+        "no message is held back",
+        "Tell a late message from a fresh one, by its term or by the request that it answers.",
+        partial(_never, "reorder"),
+    ),
+    Hardship(
+        "loss",
+        "no message is lost",
+        "Look at what a node does when it hears nothing. It has to ask again, and to give up in time.",
+        _lossless,
+    ),
+    Hardship(
+        "latency",
+        f"the network is {FASTER} times as fast",
+        "A message is old when it arrives. Count time from the request, and check that the news still holds.",
+        _faster,
+    ),
+)

@@ -1,0 +1,214 @@
+"""Draws faults that a protocol has to bear: as long as its own times."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from leadersim.fuzzing.draws import scale, us
+from protocols.api import Assumptions
+from sim.rng.streams import Stream
+
+Entry = dict[str, Any]
+
+SHORTEST_NS = 2000
+MOST = 300
+"""So often one kind of fault happens at most, so that a world has time for the protocol."""
+
+
+@dataclass(frozen=True, slots=True)
+class FaultContext:
+    """What the faults of one world are drawn around."""
+
+    times: list[int]  # that the protocol is set to
+    latency_ns: float
+    span_ns: float  # faults begin within it
+    pace_ns: float  # how long it takes to replace a leader
+    tolerates: Assumptions  # nothing goes beyond
+    orders: tuple[str, ...]  # what its processes can be told: "transfer service leader"
+    victims: tuple[str, ...]  # the only nodes that may crash, where memory matters; else empty
+    has_service: bool  # the servers are not the contenders
+
+    def length(self, dice: Stream) -> str:
+        """Return how long something lasts."""
+        if dice.chance(0.5):
+            return us(self.pace_ns * scale(dice, 0.7, 5))
+        return us(dice.choice(self.times) * scale(dice, 0.05, 3))
+
+
+def by_chance(dice: Stream, ground: FaultContext, count: int) -> list[Entry]:
+    """Return so many faults of any kind, at any time."""
+    return [_timing(dice, ground) | any_fault(dice, ground, dice.choice(WHO)) for _ in range(count)]
+
+
+def any_fault(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    """Return a fault of any kind that the protocol bears, without its timing."""
+    return dice.choice(_kinds(ground))(dice, ground, who)
+
+
+def _timing(dice: Stream, ground: FaultContext) -> Entry:
+    if dice.chance(0.7):
+        gap_ns = dice.choice((ground.pace_ns, dice.choice(ground.times))) * scale(dice, 0.7, 5)
+        rate = min(60_000, max(1, round(60e9 / max(gap_ns, ground.span_ns / MOST))))
+        return {"rate": f"{rate}/min", "from": us(ground.span_ns * 0.6 * dice.random())}
+    # Faults at one fixed time each may contradict each other, and would be refused.
+    start = ground.span_ns * (0.03 + 0.87 * dice.random())
+    return {"at": f"{us(start)}..{us(start + ground.latency_ns + 2000)}"}
+
+
+WHO = (
+    *("leader",) * 6, *("service leader",) * 3, *("a follower",) * 2, *("a server",) * 3, "a contender",
+    "minority", "majority without the leader", "minority with the leader",
+)  # fmt: skip
+
+
+# Kinds --------------------------------------------------------------------------------------------
+
+Kind = Callable[[Stream, FaultContext, str], Entry]
+
+
+def _crash(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    """Crash somebody for long, or for a moment: then others have not missed it."""
+    length = us(ground.latency_ns) if dice.chance(0.4) else ground.length(dice)
+    host: Entry = {"host": "down"} if dice.chance(0.2) else {}
+    return {"crash": list(ground.victims) or who, "restart_after": length, **host}
+
+
+def _crash_all(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    return {"crash": dice.choice(("all", "servers", "contenders")), "restart_after": ground.length(dice)}
+
+
+def _stop(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    return {"stop": who, "restart_after": ground.length(dice)}
+
+
+def _pause(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    most = ground.tolerates.pause_ns
+    return {"pause": who, "for": ground.length(dice) if most is None else us(0.95 * most)}
+
+
+def _mode(dice: Stream, ground: FaultContext) -> Entry:
+    held = ground.tolerates.delay_ns is None and dice.chance(0.4)
+    return {"mode": "hold"} if held else {}
+
+
+def _isolate(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    direction = dice.choice(("both", "both", "in", "out"))
+    return {"isolate": who, "for": ground.length(dice), "direction": direction, **_mode(dice, ground)}
+
+
+def _partition(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    whom = "others" if dice.chance(0.6) else "a server"  # the rest may still elect a leader
+    return {"partition": [[who], [whom]], "for": ground.length(dice), **_mode(dice, ground)}
+
+
+def _cut(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    start, end = dice.choice(((who, "a server"), ("a server", who), (who, "all"), ("all", who)))
+    return {"cut": {"from": start, "to": end}, "for": ground.length(dice), **_mode(dice, ground)}
+
+
+def _shape(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    """Cut some links between servers so that a leader is still possible."""
+    shape: Entry = dice.choice(({"ring": True}, {"bridge": "leader"}, {"bridge": "a follower"}))
+    return {**shape, "for": ground.length(dice)}
+
+
+def _flap(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    times = {"up": ground.length(dice), "down": ground.length(dice)}
+    return {"flap": {"between": [who, "a server"], **times}, "for": ground.length(dice)}
+
+
+def _lossy(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    return {"degrade": {dice.choice(("from", "to")): who, "loss": "50%"}, "for": ground.length(dice)}
+
+
+def _late(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    kinds: tuple[Entry, ...] = (
+        {"latency": ground.length(dice)},
+        {"duplicate": "80%"},
+        {"reorder": {"share": "50%", "by": ground.length(dice)}},
+    )
+    return {
+        "degrade": {dice.choice(("from", "to")): who, **dice.choice(kinds)},
+        "for": ground.length(dice),
+    }
+
+
+def _disk(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    kinds: tuple[Entry, ...] = (
+        {"fsync": ground.length(dice)}, {"fsync": ground.length(dice)}, {"stall": True}, {"torn": True},
+    )  # fmt: skip
+    return {"disk": {"of": who, **dice.choice(kinds)}, "for": ground.length(dice)}
+
+
+def _step(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    return {"clock": {"of": who, "step": dice.choice(("", "-")) + ground.length(dice)}}
+
+
+def _rate(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    most = ground.tolerates.clock_rate_ppm
+    rate = 300_000 if most is None else min(300_000, most)
+    return {
+        "clock": {"of": who, "rate": dice.choice(("", "-")) + f"{rate}ppm"},
+        "for": ground.length(dice),
+    }
+
+
+def _slow(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    return {"slow": who, "factor": f"{round(scale(dice, 2, 200))}x", "for": ground.length(dice)}
+
+
+def _transfer(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    told = dice.choice([each for each in ground.orders if each.startswith("transfer ")])
+    target: Entry = {"to": "a follower"} if told == "transfer leader" and dice.chance(0.3) else {}
+    return {"transfer": told.removeprefix("transfer "), **target}
+
+
+def _members(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    changes: tuple[Entry, ...] = (
+        {"voters": "a server"},
+        {"voters": "majority"},
+        {"learners": "a server"},
+        {"remove": "a server"},
+        {"remove": "leader", "voters": "all"},
+        {"remove": "minority", "voters": "a server"},
+    )
+    return {"members": dice.choice(changes)}
+
+
+def _campaign(dice: Stream, ground: FaultContext, who: str) -> Entry:
+    return {"campaign": dice.choice(("a contender", "a follower"))}
+
+
+def orders(ground: FaultContext) -> list[tuple[Kind, int]]:
+    """Return the kinds of order that the processes know, each with its weight."""
+    known = {each.partition(" ")[0] for each in ground.orders}
+    kinds = {"transfer": (_transfer, 2), "members": (_members, 4), "campaign": (_campaign, 1)}
+    return [kind for name, kind in kinds.items() if name in known]
+
+
+def _kinds(ground: FaultContext) -> list[Kind]:
+    """Return what may be done in this world; what stands there twice is drawn twice as often."""
+    tolerates = ground.tolerates
+    timely = tolerates.delay_ns is None
+    still = tolerates.pause_ns is None
+    allowed: tuple[tuple[Kind, int, bool], ...] = (
+        (_crash, 5, True),
+        (_crash_all, 1, not ground.victims),
+        (_stop, 1, not ground.victims),
+        (_pause, 2, still or (tolerates.pause_ns or 0) > SHORTEST_NS),
+        (_isolate, 2, True),
+        (_partition, 4, True),
+        (_cut, 2, True),
+        (_shape, 1, True),
+        (_flap, 1, True),
+        (_lossy, 1, True),
+        (_late, 1, timely),
+        (_disk, 2, True),
+        (_step, 1, tolerates.clock_error_ns is None),
+        (_rate, 1, tolerates.clock_rate_ppm != 0),
+        (_slow, 1, still and timely),
+        *((kind, weight, True) for kind, weight in orders(ground)),
+    )
+    return [kind for kind, weight, fits in allowed if fits for _ in range(weight)]

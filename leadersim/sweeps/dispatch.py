@@ -1,0 +1,188 @@
+"""Hands chunks to a pool and sees to it that every run is done once, whatever dies meanwhile.
+
+A chunk whose workers died is handed in again. If that happens twice, it runs alone: so it is known which
+chunk is to blame. One that fails alone is halved, until a single seed is left. That seed becomes a row with
+the verdict `crashed`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, CancelledError, Future, wait
+from dataclasses import replace
+from heapq import heappop, heappush
+
+from leadersim.sweeps.grid import Span
+from leadersim.sweeps.pools import PATIENCE_S, Pool, SweepLost
+from leadersim.sweeps.store import crashed
+from leadersim.sweeps.worker import Done, Work
+from sim.errors import UserError, in_a_line
+
+TARGET_S = 1.0
+LEAST_S = 0.5
+SUSPECT = 2
+"""From so many failures on, a chunk runs alone."""
+GUILTY = 4
+"""After so many failures, a chunk of one seed is reported: at least two of them alone."""
+BREAKS_MAX = 25
+"""After so many broken pools without any chunk done, the fault is not in the chunks."""
+Finished = tuple[Span, Done]
+
+
+class Supply:
+    """Cuts what is to be done into chunks of about a second, by what the latest runs cost."""
+
+    def __init__(self, gaps: Sequence[Span], workers: int, usual_s: float = TARGET_S) -> None:
+        self._gaps = list(reversed(gaps))
+        self._left = sum(gap.length for gap in gaps)
+        self._workers = workers
+        self.learn(usual_s)
+
+    def learn(self, pace_s: float) -> None:
+        """Take note of what a run costs, in CPU seconds."""
+        self._pace_s = max(pace_s, 1e-6)
+
+    def take(self) -> Span | None:
+        """Return the next chunk, None if all are taken."""
+        if not self._gaps:
+            return None
+        gap = self._gaps.pop()
+        length = min(gap.length, self._size())
+        if length < gap.length:
+            self._gaps.append(replace(gap, start=gap.start + length))
+        self._left -= length
+        return replace(gap, stop=gap.start + length)
+
+    def _size(self) -> int:
+        """Return the length of a chunk; towards the end it is shorter, so that no worker waits for long."""
+        fair = self._left // (2 * self._workers)
+        return max(1, min(int(TARGET_S / self._pace_s), max(fair, int(LEAST_S / self._pace_s))))
+
+
+class Dispatch:
+    """Runs spans on a pool; `work` makes what is sent, `usual_s` is what a run costs at a guess."""
+
+    def __init__(
+        self, pool: Pool, gaps: Sequence[Span], work: Callable[[Span], Work], usual_s: float = TARGET_S
+    ) -> None:
+        self._pool = pool
+        self._gaps = gaps
+        self._supply = Supply(gaps, pool.workers, usual_s)
+        self._work = work
+        self._waiting: list[Span] = []
+        self._flying: dict[Future[Done], Span] = {}
+        self._held: dict[tuple[int, int], Finished] = {}
+        self._breaks = 0
+
+    def in_order(self, keep: Callable[[Span, Done], None]) -> Iterator[Finished]:
+        """Yield every chunk in the order of cells and seeds; `keep` gets each as soon as it is done.
+
+        No more than a few chunks for each worker are held back, whatever the number of runs.
+
+        Raises:
+            UserError: a worker refused its work, or workers die whatever they do.
+            SweepLost: the pool was cancelled from outside, or has no workers left.
+        """
+        finished = self._finished()
+        for gap in self._gaps:
+            at = gap.start
+            while at < gap.stop:
+                while (gap.cell, at) not in self._held:
+                    span, done = next(finished)
+                    keep(span, done)
+                    self._held[span.cell, span.start] = span, done
+                span, done = self._held.pop((gap.cell, at))
+                yield span, done
+                at = span.stop
+
+    def _finished(self) -> Iterator[Finished]:
+        while self._fill():
+            arrived, _ = wait(self._flying, PATIENCE_S, FIRST_COMPLETED)
+            if not arrived:
+                self._pool.check_workers()
+            for future in [each for each in self._flying if each in arrived]:
+                if future in self._flying:  # a broken pool takes all of them at once
+                    yield from self._settle(future)
+
+    # Handing in ----------------------------------------------------------------------------------
+
+    def _fill(self) -> bool:
+        """Hand in what there is room for; return whether anything is under way."""
+        while self._has_room():
+            span = heappop(self._waiting) if self._waiting else self._supply.take()
+            if span is None:
+                break
+            try:
+                self._flying[self._pool.submit(self._work(span))] = span
+            except BrokenExecutor as error:
+                heappush(self._waiting, span)
+                self._replace_pool(error)
+        return bool(self._flying)
+
+    def _has_room(self) -> bool:
+        if any(span.failures >= SUSPECT for span in (*self._waiting[:1], *self._flying.values())):
+            return not self._flying
+        # A worker may have one chunk to do and one to go on with.
+        workers, under_way = self._pool.workers, len(self._flying)
+        room = under_way < (2 * workers if workers > 1 else 1)
+        return room and (under_way + len(self._held) < 8 * workers or not under_way)
+
+    # What came of it -----------------------------------------------------------------------------
+
+    def _settle(self, future: Future[Done]) -> Iterator[Finished]:
+        try:
+            done = future.result()
+        except BrokenExecutor as error:
+            yield from self._break(error)
+        except UserError:
+            raise
+        except CancelledError as error:
+            raise SweepLost("the scheduler dropped the work") from error
+        except Exception as error:
+            yield from self._blame(self._flying.pop(future), error)
+        else:
+            yield self._accept(self._flying.pop(future), done)
+
+    def _accept(self, span: Span, done: Done) -> Finished:
+        self._breaks = 0
+        self._supply.learn(done.pace_s)
+        stop = span.start + done.ran
+        if stop < span.stop:
+            heappush(self._waiting, replace(span, start=stop))
+        return replace(span, stop=stop), done
+
+    def _break(self, error: BrokenExecutor) -> Iterator[Finished]:
+        """Keep what was done when the pool broke; the rest of what was under way failed."""
+        wait(self._flying)
+        flying, self._flying = self._flying, {}
+        self._replace_pool(error)
+        for future, span in flying.items():
+            if future.exception() is None:
+                yield self._accept(span, future.result())
+            elif len(flying) == 1:
+                yield from self._blame(span, error)
+            else:
+                heappush(self._waiting, replace(span, failures=span.failures + 1))
+
+    def _replace_pool(self, error: BrokenExecutor) -> None:
+        self._breaks += 1
+        if self._breaks > BREAKS_MAX:
+            raise UserError(
+                f"worker processes keep dying and get nothing done: {error} (a script whose own protocol is"
+                ' swept must begin the sweep below `if __name__ == "__main__":`)'
+            ) from error
+        self._pool.rebuild()
+
+    def _blame(self, span: Span, error: Exception) -> Iterator[Finished]:
+        """Try again a chunk that is known to have failed, halve it, or name its one seed."""
+        failures = span.failures + 1
+        if failures <= SUSPECT or (span.length == 1 and failures < GUILTY):
+            heappush(self._waiting, replace(span, failures=failures))
+        elif span.length > 1:
+            middle = span.start + span.length // 2
+            heappush(self._waiting, replace(span, stop=middle, failures=SUSPECT))
+            heappush(self._waiting, replace(span, start=middle, failures=SUSPECT))
+        else:
+            (seed,) = self._work(span).seeds
+            rows = crashed(seed, f"the worker died of it: {in_a_line(error)}")
+            yield span, Done(rows, 1, TARGET_S)

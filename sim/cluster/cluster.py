@@ -1,0 +1,277 @@
+"""The world of one run: kernel, network, nodes, workload, faults and checkers, wired together."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from protocols.api import ReplicatedLog, Storage
+from sim.cluster.drift_and_stalls import start_background
+from sim.cluster.end_of_run import End
+from sim.cluster.fault_model import NEVER_EXCUSED, FaultModel
+from sim.cluster.leader_events import LeaderEvents, MemberWatch
+from sim.cluster.topology import Topology
+from sim.engine.clock import Clock
+from sim.engine.disk import Disk
+from sim.engine.kernel import Kernel, TimeStandsStill, seeded_keys
+from sim.engine.network.network import Network
+from sim.engine.node import AcquisitionOrder, Create, Node
+from sim.engine.recorder import Level, Trace, record_details
+from sim.engine.run_limits import RunLimits
+from sim.errors import BusyLoop
+from sim.rng.distributions import Constant
+from sim.rng.sampling import Draws, Sampler
+from sim.rng.streams import Seed, Stream
+from sim.trace.client_stats import Costs, OperationTally
+from sim.trace.records import RunEnded, RunStarted, Violated
+
+_ZERO = Constant(0)
+
+
+class Cluster:
+    """One world, built but not yet run; implements `sim.invariants.base.View`."""
+
+    def __init__(self, layout: Topology, seed: int, level: Level, digest: bool = True) -> None:
+        self.layout = layout
+        self.scenario = scenario = layout.scenario
+        self.protocol = layout.protocol
+        self.parameters = layout.parameters
+        self.roles = layout.roles
+        self.group = layout.group
+        self.servers = layout.group.servers  # the nodes whose majority decides
+        self.contenders = layout.group.contenders  # the nodes that may lead
+        self.regions = layout.regions
+        self.seed = Seed(seed)
+        seeded = scenario.tie_break == "seeded"
+        self.load = RunLimits(self.seed.key("tie break") if seeded else 0)
+        self.kernel = Kernel(self._keys(self.load.count))
+        weighed = any(each.metric == "detail.bytes" for each in (*scenario.reach, *scenario.expect))
+        self.costs = Costs(weigh=weighed or level in ("summary", "full"))
+        self.trace = Trace(self.kernel, level, digest or self.costs.weigh)
+        self.tally = OperationTally(scenario.bound_ns)
+        self.nodes: dict[str, Node] = {}
+        self.network: Network
+        self.effects_accepted = 0
+        self.closing: list[Callable[[], None]] = []  # what is to be done at the end of the run
+        self.torn: list[str] = []  # nodes whose crashes leave torn writes just now
+        self.ended = ""
+        self.ends_at_violation = False
+        self.drawn: dict[str, str] = {}
+        if level == "full":
+            record_details(self.trace)
+        self._build()
+
+    # Building -----------------------------------------------------------------------------------
+
+    def _keys(self, counter: Callable[[], int]) -> Callable[[], int]:
+        return seeded_keys(counter) if self.scenario.tie_break == "seeded" else counter
+
+    def reserve_keys(self, count: int) -> Callable[[], int]:
+        """Set aside the next `count` tie-breaking keys of the kernel, and return what hands them out."""
+        return self._keys(self.load.reserve(count))
+
+    def _build(self) -> None:
+        scenario, layout, group = self.scenario, self.layout, self.group
+        lengths = self._log_lengths()
+        streams = self.seed.streams([f"{name} protocol" for name in self.roles])
+        for name, role in self.roles.items():
+            storage: Any = role.storage()
+            if name in lengths:
+                storage.preload(lengths[name])
+            self._add(name, _creator(self, role), storage, streams[f"{name} protocol"])
+        if layout.workload is not None:
+            for name, added in layout.workload.spec.attach(layout.workload.parameters, self).items():
+                random = self.seed.stream(f"{name} protocol")
+                self._add(name, added.create, added.storage.copy(), random)
+        first = layout.first_draws(self.nodes).draw(self.seed)
+        self.network = Network(self.trace, self.nodes, layout.link, self.seed, self.costs, first)
+        numbering = None if self.protocol.ordered_terms else AcquisitionOrder()
+        MemberWatch(self.trace)
+        self.watch = LeaderEvents(self.trace, self.nodes, scenario.bound_ns, group, numbering)
+        for name, node in self.nodes.items():
+            node.network = self.network
+            node.contends = name not in group.servers or name in group.contenders
+            node.numbering = numbering if node.contends else None
+        self.bounds = FaultModel(self)
+        self.network.timed = self.bounds.timed
+
+    def _log_lengths(self) -> dict[str, int]:
+        """Return how long the log of each server is at the start; nothing if all are empty."""
+        initial = self.scenario.initial
+        if initial is None:
+            return {}
+        left, stream = list(initial.log_lengths), self.seed.stream("initial logs")
+        if initial.shuffle:
+            left = [left.pop(stream.randrange(0, len(left))) for _ in initial.log_lengths]
+            self.drawn["log lengths"] = ", ".join(map(str, left))
+        return dict(zip(self.servers, left, strict=True))
+
+    def _add(self, name: str, create: Create, storage: Storage, random: Stream) -> None:
+        clock = Clock(self.kernel, self._drift(name), self._offset(name))
+        disk = Disk(self.kernel, storage)
+        node = Node(name, self.trace, clock, disk, create, random)
+        self.nodes[name] = node
+        self.set_usual_disk_speed(node, name)
+        if self.scenario.nodes.service_time != _ZERO:
+            self.set_usual_service_time(node)
+
+    def set_usual_disk_speed(self, node: Node, stream: str) -> None:
+        """Let a disk be as fast as the scenario says; draws come from streams of that name."""
+        disk = self.scenario.disk
+        if disk.write != _ZERO or disk.fsync != _ZERO or not node.disk.instant:
+            node.disk.set_speed(disk.write, disk.fsync, self.seed, stream)
+
+    def set_usual_service_time(self, node: Node) -> None:
+        """Let a node's processor be as fast as the scenario says."""
+        service = self.scenario.nodes.service_time
+        key = self.seed.key(f"{node.name} service")
+        node.set_service_time(None if service == _ZERO else Draws(Sampler(service, key)))
+
+    def _drift(self, name: str) -> int:
+        distribution = self.scenario.clocks.drift.get(name, _ZERO)
+        if distribution == _ZERO:
+            return 0
+        drift = Sampler(distribution, self.seed.key(f"{name} clock drift")).block()[-1]
+        self.drawn[f"{name} clock drift"] = f"{drift / 1000:+g} ppm"
+        return drift
+
+    def _offset(self, name: str) -> int:
+        if self.scenario.clocks.offset == _ZERO:
+            return 0
+        offset = Sampler(self.scenario.clocks.offset, self.seed.key(f"{name} clock offset")).block()[-1]
+        self.drawn[f"{name} clock offset"] = f"{offset / 1e6:+g} ms"
+        return offset
+
+    # Running ------------------------------------------------------------------------------------
+
+    def run(self) -> None:
+        """Run from beginning to end."""
+        self.begin()
+        self.load.watch(self.trace, self.scenario.duration_ns)
+        try:
+            self.kernel.run()
+        except TimeStandsStill as error:
+            raise BusyLoop(f"{error}: {self.protocol.name} acts again and again without waiting") from None
+        self.finish()
+
+    def begin(self) -> None:
+        """Start every process, and queue the end, which is later than planned if no leader works then."""
+        self.load.limit_memory(self.kernel, len(self.nodes))
+        self.start()
+        self.kernel.call_at(self.scenario.duration_ns, End(self, self.watch.is_stalled).look)
+
+    def start(self) -> None:
+        """Start every process at time 0."""
+        scenario, group = self.scenario, self.group
+        self.trace.milestone(
+            RunStarted(
+                0,
+                scenario.name,
+                self.protocol.name,
+                self.seed.value,
+                scenario.duration_ns,
+                group.contenders,
+                group.servers,
+                group.clients,
+                group.resources,
+                scenario.bound_ns,
+                self.protocol.independent_servers,
+            )
+        )
+        start_background(self)
+        late = scenario.nodes.start
+        for name, node in self.nodes.items():
+            if late == _ZERO or name not in self.roles:
+                node.start()
+            else:
+                after_ns = Sampler(late, self.seed.key(f"{name} start")).block()[-1]
+                self.kernel.call_at(after_ns, Node.start, node)
+
+    def stop(self, reason: str) -> None:
+        """End the run here."""
+        if not self.ended:
+            self.ended = reason
+            self.kernel.stop()
+
+    def finish(self) -> None:
+        """Record what is known only at the end of the run."""
+        self.watch.finish()
+        for close in self.closing:
+            close()
+        self.count_up(self.ended or "duration")
+
+    def count_up(self, reason: str) -> None:
+        """Record the totals, and why the run has ended. No code of the protocol runs."""
+        self.tally.finish(self.now)
+        self.costs.messages = self.network.messages
+        self.costs.fsyncs = sum(node.disk.fsyncs for node in self.nodes.values())
+        self.trace.milestone(RunEnded(self.now, reason))
+
+    def broken(self, assumption: str) -> None:
+        """Remember that storage is not stable from here on."""
+        self.bounds.broken(assumption)
+
+    def report(self, property: str, nodes: tuple[str, ...], evidence: str) -> None:
+        """Record a violation, unless it is of a promise whose condition was broken before."""
+        if not self.bounds.is_promised(property):
+            return
+        outside, granted = self.bounds.judge()
+        if outside and property == NEVER_EXCUSED:
+            evidence += f" (broken before, which is no excuse: {outside})"
+            outside = ""
+        if granted and not outside:
+            evidence += f" (granted by the scenario, but more than the protocol tolerates: {granted})"
+        self.trace.milestone(Violated(self.now, property, nodes, evidence, outside))
+        if self.ends_at_violation and not outside:
+            self.stop("violation")
+
+    # The god view -------------------------------------------------------------------------------
+
+    @property
+    def now(self) -> int:
+        """True time."""
+        return self.kernel._now
+
+    def log(self, node: str) -> ReplicatedLog | None:
+        """Return the replicated log of a live process, if it has one."""
+        return getattr(self.nodes[node].process, "log", None)
+
+    def durable_log(self, node: str) -> ReplicatedLog | None:
+        """Return the replicated log on a node's disk, if it has one."""
+        return getattr(self.nodes[node].disk.image, "log", None)
+
+    def durable_vote(self, node: str) -> tuple[int, str | None] | None:
+        """Return the term on a node's disk and who has its vote in it, if it votes."""
+        image: Any = self.nodes[node].disk.image
+        return (image.current_term, image.voted_for) if hasattr(image, "voted_for") else None
+
+    def clock(self, node: str) -> int:
+        """Return what a node's monotonic clock shows."""
+        return self.nodes[node].clock.now()
+
+    def reads_alone(self, node: str) -> bool:
+        """Return whether a live process answers reads now without asking anybody."""
+        process: Any = self.nodes[node].process
+        return hasattr(process, "reads_alone") and bool(process.reads_alone())
+
+    def believes(self, node: str) -> int | None:
+        """Return the term under which the node thinks that it leads."""
+        return self.nodes[node].belief
+
+    def leader(self) -> str | None:
+        """Return the live contender that leads under the highest term, paused or not."""
+        return self._highest(self.contenders)
+
+    def service_leader(self) -> str | None:
+        """Return the same for the servers of a service."""
+        return self._highest(self.servers)
+
+    def _highest(self, names: tuple[str, ...]) -> str | None:
+        beliefs = [(self.nodes[name].belief, name) for name in names]
+        believers = [(term, name) for term, name in beliefs if term is not None]
+        return max(believers)[1] if believers else None
+
+
+def _creator(cluster: Cluster, role: Any) -> Create:
+    group, parameters = cluster.group, cluster.parameters
+    return lambda host, storage: role.create(host, group, parameters, storage)

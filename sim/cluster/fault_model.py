@@ -1,0 +1,227 @@
+"""What a run did to clocks, processes and messages, against what its protocol assumes.
+
+A protocol assumes bounds (`protocols.api.Assumptions`); a scenario grants bounds within which the
+protocol has to be safe. A violation is *beyond the assumptions* once something went beyond what the
+protocol assumes, unless the scenario grants that much: then the protocol does not fit the scenario. A
+protocol that assumes nothing of a kind has no excuse of that kind. Parameters that break a rule, and
+disks that lie to a protocol which needs them, are outside too. Two leaders in one term are never excused.
+
+Looked at are the nodes of the protocol, contenders and servers, up to the moment of the violation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from protocols.api import Assumptions
+from sim.trace.records import BoundMeasured
+
+if TYPE_CHECKING:
+    from sim.engine.node import Node
+    from sim.engine.world import World
+
+PPB_PER_PPM = 1000
+NEVER_EXCUSED = "election_safety"
+"""The property whose violation fails a run whatever assumption was broken before."""
+Measured = tuple[int, str]
+"""The worst so far, and who did it: a node, or a link as "n1>n2"; "" if nobody."""
+
+
+@dataclass(frozen=True, slots=True)
+class Bound:
+    """One bound: what is assumed and granted of it (None: nothing), in ppb or nanoseconds."""
+
+    name: str
+    meaning: str
+    assumed: int | None
+    granted: int | None
+
+    @property
+    def of_interest(self) -> bool:
+        """True if the protocol or the scenario names this bound."""
+        return self.assumed is not None or self.granted is not None
+
+    def is_broken(self, measured: int) -> bool:
+        """Return whether this is more than the protocol assumes."""
+        return self.assumed is not None and measured > self.assumed
+
+    def is_outside(self, measured: int) -> bool:
+        """Return whether this is more than it assumes, and than the scenario grants."""
+        return self.is_broken(measured) and (self.granted is None or measured > self.granted)
+
+
+def bounds_of(cluster: World) -> tuple[Bound, ...]:
+    """Return the bounds of a cluster's protocol and scenario."""
+    assumed, granted = cluster.protocol.assumed(cluster.parameters), cluster.scenario.grants
+    rate = None if assumed.clock_rate_ppm is None else assumed.clock_rate_ppm * PPB_PER_PPM
+    return (
+        Bound("clock_rate", "the clock of {} was off by", rate, granted.clock_rate_ppb),
+        Bound(
+            "clock_error", "the wall clock of {} was wrong by", assumed.clock_error_ns, granted.clock_error_ns
+        ),
+        Bound("pause", "{} stood still for", assumed.pause_ns, granted.pause_ns),
+        Bound("delay", "a message took, over {},", assumed.delay_ns, granted.delay_ns),
+    )
+
+
+class FaultModel:
+    """Watches one run."""
+
+    def __init__(self, cluster: World) -> None:
+        self._cluster, scenario = cluster, cluster.scenario
+        self._nodes: list[Node] = [cluster.nodes[name] for name in cluster.roles]
+        self.bounds = bounds_of(cluster)
+        assumed = cluster.protocol.assumed(cluster.parameters)
+        self._stable_storage, self._down_at_once = assumed.stable_storage, assumed.down_at_once
+        self._conditions = dict(cluster.protocol.conditions(cluster.parameters))
+        self._down: set[str] = set()
+        self._most_down = 0
+        rules = [
+            rule for block in (scenario.protocol, scenario.workload) if block for rule in block.broken_rules
+        ]
+        self._broken = f"the parameters break a rule: {rules[0]}" if rules else ""
+        self._paused_at: dict[str, int] = {}
+        self._pause: Measured = (0, "")
+        self._delay: Measured = (0, "")
+        self._measures: dict[str, Callable[[], Measured]] = {
+            "clock_rate": lambda: max((node.clock.worst_ppb, node.name) for node in self._nodes),
+            "clock_error": lambda: max((node.clock.worst_error_ns(), node.name) for node in self._nodes),
+            "pause": self._longest_pause,
+            "delay": lambda: self._delay,
+        }
+        cluster.closing.append(self._close)
+        cluster.trace.listen("paused", self._paused)
+        cluster.trace.listen("resumed", self._resumed)
+        cluster.trace.listen("crashed", self._resumed)
+        cluster.trace.listen("condition_broken", self._lapse)
+        if any(each and each.down_at_once is not None for each in (assumed, *self._conditions.values())):
+            self._count_down(not self._stable_storage)
+
+    def broken(self, assumption: str) -> None:
+        """Remember that storage was not stable, which the protocol assumes."""
+        if self._stable_storage:
+            self._broken = self._broken or assumption
+
+    def timed(self, source: str, target: str) -> Callable[[int], None] | None:
+        """Return what to call with the delay of each message over a link; None if nobody bounds delays.
+
+        Timing messages costs time, so a run without such a bound does not do it.
+        """
+        roles, link = self._cluster.roles, f"{source}>{target}"
+        bounded = any(each and each.delay_ns is not None for each in self._conditions.values())
+        if source not in roles or target not in roles or not (self.bounds[-1].of_interest or bounded):
+            return None
+
+        def took(delay_ns: int) -> None:
+            if delay_ns > self._delay[0]:
+                self._delay = delay_ns, link
+
+        return took
+
+    def judge(self) -> tuple[str, str]:
+        """Return which assumption was broken before a violation that happens now, and a second text.
+
+        Each is "" if there is nothing. The second text names bounds that the protocol does not tolerate but
+        that the scenario grants.
+        """
+        measured = [(bound, *self._measures[bound.name]()) for bound in self.bounds]
+        outside = [self._said(*found) for found in measured if found[0].is_outside(found[1])]
+        granted = [self._said(*found) for found in measured if found[0].is_broken(found[1])]
+        return "; ".join(filter(None, (self._broken, *outside))), "" if outside else "; ".join(granted)
+
+    @property
+    def lapsed(self) -> frozenset[str]:
+        """The promises that are not judged any more."""
+        return frozenset(name for name in self._conditions if not self.is_promised(name))
+
+    def is_promised(self, property: str) -> bool:
+        """Return whether the protocol promises that, and the condition of the promise was kept so far."""
+        condition = self._conditions.get(property, Assumptions())
+        if condition is None:
+            return False
+        limits = {
+            "clock_rate": condition.clock_rate_ppm and condition.clock_rate_ppm * PPB_PER_PPM,
+            "clock_error": condition.clock_error_ns,
+            "pause": condition.pause_ns,
+            "delay": condition.delay_ns,
+        }
+        kept = all(self._measures[name]()[0] <= most for name, most in limits.items() if most is not None)
+        return kept and (condition.down_at_once is None or self._most_down <= condition.down_at_once)
+
+    def _lapse(self, node: str, property: str) -> None:
+        if property in self._conditions:  # what is promised without a condition cannot be taken back
+            self._conditions[property] = None
+
+    def _said(self, bound: Bound, measured: int, who: str) -> str:
+        assert bound.assumed is not None
+        show = ratio if bound.name == "clock_rate" else length
+        protocol, more = self._cluster.protocol.name, show(measured - bound.assumed)
+        text = f"{bound.meaning.format(who)} {show(measured)}; {protocol} tolerates {show(bound.assumed)}"
+        if bound.granted is not None:
+            text += f", {show(bound.granted)} are granted"
+        return f"{bound.name}: {text} ({more} too much)"
+
+    def _count_down(self, until_led: bool) -> None:
+        """Watch how many nodes are down at once; `until_led`: until they know again who leads."""
+        listen, roles = self._cluster.trace.listen, self._cluster.roles
+
+        def down(node: str) -> None:
+            if node in roles:
+                self._down.add(node)
+                self._most_down = max(self._most_down, len(self._down))
+            if self._down_at_once is not None and self._most_down > self._down_at_once:
+                self._broken = self._broken or (
+                    f"{self._most_down} nodes were down at once; "
+                    f"{self._cluster.protocol.name} tolerates {self._down_at_once}"
+                )
+
+        listen("crashed", down)
+        for kind in ("led", "leader_known") if until_led else ("started",):
+            listen(kind, lambda node, *values: self._down.discard(node))
+
+    def _paused(self, node: str) -> None:
+        self._paused_at[node] = self._cluster.now
+
+    def _resumed(self, node: str) -> None:
+        if node in self._paused_at:
+            length_ns = self._cluster.now - self._paused_at.pop(node)
+            if node in self._cluster.roles:
+                self._pause = max(self._pause, (length_ns, node))
+
+    def _longest_pause(self) -> Measured:
+        now, roles = self._cluster.now, self._cluster.roles
+        lasting = [(now - since, node) for node, since in self._paused_at.items() if node in roles]
+        return max([self._pause, *lasting])
+
+    def _close(self) -> None:
+        """Record the worst value of each bound that the protocol or the scenario names."""
+        for bound in self.bounds:
+            if bound.of_interest:
+                worst, who = self._measures[bound.name]()
+                record = BoundMeasured(
+                    self._cluster.now, bound.name, bound.assumed, bound.granted, worst, who if worst else ""
+                )
+                self._cluster.trace.milestone(record)
+
+
+def ratio(ppb: int) -> str:
+    """Return a rate error as people write it.
+
+    >>> ratio(250_000_000), ratio(100_000), ratio(1)
+    ('25%', '100ppm', '0.001ppm')
+    """
+    return f"{ppb / 1e7:g}%" if ppb >= 1_000_000 else f"{ppb / 1000:g}ppm"
+
+
+def length(ns: int) -> str:
+    """Return a length of time as people write it.
+
+    >>> length(2_500_000_000), length(1_500_000), length(0)
+    ('2.5s', '1.5ms', '0s')
+    """
+    for unit, name in ((1_000_000_000, "s"), (1_000_000, "ms"), (1_000, "us")):
+        if ns >= unit:
+            return f"{ns / unit:.4g}{name}"
+    return f"{ns}ns" if ns else "0s"

@@ -1,0 +1,200 @@
+"""Milestones of a protocol: what the analysis needs to know, kept at every trace level."""
+
+from __future__ import annotations
+
+from collections import deque
+from typing import TYPE_CHECKING
+
+from sim.engine.recorder import Trace
+from sim.trace.records import Answered, Campaigned, LeaderKnown, MembersChanged, Served, Stalled
+
+if TYPE_CHECKING:
+    from protocols.api import Group
+    from sim.engine.node import AcquisitionOrder, Node
+
+
+class LeaderEvents:
+    """Listens to a run and writes Campaigned, LeaderKnown, Served, Answered and Stalled.
+
+    All of them are about the contenders. How the members of a service elect their own leader shows in a
+    full trace.
+    """
+
+    __slots__ = (
+        "_bound_ns", "_group", "_leader", "_nodes", "_numbering", "_pending", "_replaced",
+        "_served", "_trace", "newest_answer",
+    )  # fmt: skip
+
+    def __init__(
+        self,
+        trace: Trace,
+        nodes: dict[str, Node],
+        bound_ns: int,
+        group: Group,
+        numbering: AcquisitionOrder | None,
+    ) -> None:
+        self._group = group
+        self._numbering = numbering
+        self._trace = trace
+        self._nodes = nodes
+        self._bound_ns = bound_ns
+        self._served: set[tuple[str, int]] = set()  # nodes and the terms in which they have served
+        self.newest_answer = -1  # the term from which a client had one
+        # Of the newest leader: what it appended and did not commit yet, as (index, time).
+        self._leader = ("", -1)
+        self._pending: deque[tuple[int, int]] = deque()
+        # Of old leaders that still think they lead: the term, and since when their oldest write waits.
+        self._replaced: dict[str, tuple[int, int]] = {}
+        trace.listen("campaigned", self.campaigned)
+        trace.listen("leader_known", self.leader_known)
+        trace.listen("led", self.led)
+        trace.listen("followed", self.followed)
+        trace.listen("effect", self.effect)
+
+    def campaigned(self, node: str, term: int) -> None:
+        """A node became a candidate."""
+        if node in self._group.contenders:
+            self._trace.milestone(Campaigned(self._trace.now, node, self._number(term)))
+
+    def leader_known(self, node: str, leader: str, term: int) -> None:
+        """A node learned who leads."""
+        if node in self._group.contenders:
+            self._trace.milestone(LeaderKnown(self._trace.now, node, leader, self._number(term)))
+
+    def _number(self, term: int) -> int:
+        return term if self._numbering is None else self._numbering.of(term)
+
+    def led(self, node: str, term: int) -> None:
+        """Watch the leader with the highest term for stalls."""
+        if not hasattr(self._nodes[node].process, "log"):
+            # A lease holder serves from its first accepted write; without a store, as soon as it leads.
+            if not self._group.resources:
+                self._serve(node, term)
+        elif term > self._leader[1]:
+            old, old_term = self._leader
+            waits_since = self._unwatch()
+            if waits_since is not None:
+                self._replaced[old] = old_term, waits_since
+            self._leader = node, term
+            listeners = self._trace.of_node(node)
+            listeners["appended"].append(self.appended)
+            listeners["committed"].append(self.committed)
+
+    def followed(self, node: str, reason: str) -> None:
+        """Note a stall if an old leader leaves writes that it never committed, however short their wait was.
+
+        A crash ends the service by itself. It is no stall, unless the leader had been replaced before.
+        """
+        if node in self._replaced:
+            self._trace.milestone(Stalled(self._trace.now, node, *self._replaced.pop(node)))
+        if node == self._leader[0]:
+            waits_since = self._unwatch()
+            if waits_since is not None and reason != "crashed":
+                self._trace.milestone(Stalled(self._trace.now, node, self._leader[1], waits_since))
+
+    def _unwatch(self) -> int | None:
+        """Stop watching the newest leader, and return since when its oldest write waits."""
+        node, term = self._leader
+        if not node:
+            return None
+        self._leader = "", term
+        listeners = self._trace.of_node(node)
+        listeners["appended"].remove(self.appended)
+        listeners["committed"].remove(self.committed)
+        waits_since = self._pending[0][1] if self._pending else None
+        self._pending.clear()
+        return waits_since
+
+    def appended(self, node: str, prev_index: int, prev_term: int, entries: tuple[object, ...]) -> None:
+        """The leader took a command."""
+        self._pending.append((prev_index + len(entries), self._trace.kernel._now))
+
+    def committed(self, node: str, index: int, term: int) -> None:
+        """Note the first commit of a leader, and one that took longer than the bound."""
+        if (node, term) not in self._served and self._nodes[node].belief == term:
+            self._serve(node, term)
+        pending = self._pending
+        if pending and pending[0][0] <= index:
+            self._stalled_since(pending[0][1])
+            while pending and pending[0][0] <= index:
+                pending.popleft()
+
+    def effect(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
+        """Note the first write that a store accepts from a leader without a log.
+
+        Terms may repeat: a lock service that lost its table counts from 1 again.
+        """
+        if accepted and (node, term) not in self._served:
+            leader = self._nodes[node]
+            if leader.belief == term and not hasattr(leader.process, "log"):
+                self._serve(node, term)
+
+    def _serve(self, node: str, term: int) -> None:
+        if (node, term) not in self._served:
+            self._served.add((node, term))
+            self._trace.happened(Served(self._trace.now, node, term), term)
+
+    def _stalled_since(self, since_ns: int) -> None:
+        now = self._trace.kernel._now
+        if now - since_ns > self._bound_ns:
+            self._trace.milestone(Stalled(now, *self._leader, since_ns))
+
+    def is_stalled(self, node: str) -> bool:
+        """Return whether a write of that leader has waited for longer than the bound."""
+        waits_since = self._trace.now
+        if node == self._leader[0] and self._pending:
+            waits_since = self._pending[0][1]
+        elif node in self._replaced:
+            waits_since = self._replaced[node][1]
+        return self._trace.now - waits_since > self._bound_ns
+
+    def answered(self, client: str, node: str, term: int) -> None:
+        """A client saw a success from that term."""
+        if term > self.newest_answer:
+            self.newest_answer = term
+            self._trace.milestone(Answered(self._trace.now, client, node, term))
+
+    def finish(self) -> None:
+        """At the end of the run, note a command that waited longer than the bound, or that never commits."""
+        if self._pending:
+            self._stalled_since(self._pending[0][1])
+        for node, waited in self._replaced.items():
+            self._trace.milestone(Stalled(self._trace.now, node, *waited))
+
+
+Members = tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]]
+
+
+class MemberWatch:
+    """Writes MembersChanged: the first configuration of all, and each new one of the newest leader."""
+
+    __slots__ = ("_known", "_leader", "_trace", "_written")
+
+    def __init__(self, trace: Trace) -> None:
+        self._trace = trace
+        self._known: dict[str, Members] = {}  # what is in force at each node
+        self._written: Members | None = None
+        self._leader = ("", -1)
+        trace.listen("membership", self.membership)
+        trace.listen("led", self.led)
+
+    def membership(
+        self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
+    ) -> None:
+        """A node has taken a configuration from its log."""
+        self._known[node] = voters, outgoing, learners
+        if self._written is None or node == self._leader[0]:
+            self._write(node)
+
+    def led(self, node: str, term: int) -> None:
+        """What the newest leader has in its log is in force."""
+        if term > self._leader[1]:
+            self._leader = node, term
+            if node in self._known:
+                self._write(node)
+
+    def _write(self, node: str) -> None:
+        members = self._known[node]
+        if members != self._written:
+            self._written = members
+            self._trace.milestone(MembersChanged(self._trace.now, node, *members))

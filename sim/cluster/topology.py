@@ -1,0 +1,84 @@
+"""Who is in the world of a scenario, and how they are linked: worked out once, the same for every seed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from functools import cache
+from typing import TYPE_CHECKING
+
+from protocols.api import Group, ProtocolSpec, Role
+from sim.engine.network.latency import FirstDraws
+from sim.engine.network.spec import LinkSpec
+from sim.rng.distributions import Constant
+from sim.schema import selectors
+
+if TYPE_CHECKING:
+    from sim.scenario import Scenario
+
+
+class Topology:
+    """The nodes of a scenario with their roles, and what each link between them is like."""
+
+    def __init__(self, scenario: Scenario, protocol: ProtocolSpec | None = None) -> None:
+        """Lay out `scenario`; `protocol` takes the place of its own, with the same parameters."""
+        self.scenario = scenario
+        self.protocol: ProtocolSpec = protocol or scenario.protocol.spec
+        self.parameters = parameters = scenario.protocol.parameters
+        self.roles: dict[str, Role] = {  # of each node of the protocol, in order: n1, n2 ...
+            f"{role.prefix}{number}": role
+            for role in self.protocol.roles
+            for number in range(1, role.count(parameters) + 1)
+        }
+        clients: tuple[str, ...] = ()
+        resources: tuple[str, ...] = ()
+        self.workload = self.protocol.workload or scenario.workload
+        if self.workload is not None:
+            clients = self.workload.spec.clients(self.workload.parameters)
+            resources = self.workload.spec.resources(self.workload.parameters, self.protocol)
+        contenders = tuple(name for name, role in self.roles.items() if role.name == "contender")
+        servers = tuple(name for name, role in self.roles.items() if role.name == "server")
+        # Where the protocol has no servers of their own, the contenders decide among themselves.
+        self.group = Group(contenders, servers or contenders, clients, resources)
+        regions = scenario.network.regions
+        self.regions: dict[str, str] = dict(regions.place) if regions else {}  # node -> region
+        self.link: Callable[[str, str], LinkSpec] = cache(self._link)
+        self._first_draws: FirstDraws | None = None
+
+    def first_draws(self, nodes: Iterable[str]) -> FirstDraws:
+        """Return the source of the first draws of the links between `nodes`, always the same ones."""
+        if self._first_draws is None:
+            self._first_draws = FirstDraws(tuple(nodes), self.link)
+        return self._first_draws
+
+    def _link(self, source: str, target: str) -> LinkSpec:
+        """Return what the link from `source` to `target` is like when nothing is wrong with it."""
+        found = self._placed(source, target)
+        for override in self.scenario.network.links:
+            if source in self._nodes(override.source) and target in self._nodes(override.target):
+                found = replace(found, **override.changes())
+        return found
+
+    def _placed(self, source: str, target: str) -> LinkSpec:
+        """Return the usual link; between two regions with the latency that was measured there."""
+        network = self.scenario.network
+        usual = LinkSpec(**network.changes())
+        regions = network.regions
+        if regions is None or source not in self.regions or target not in self.regions:
+            return usual
+        one_way = regions.one_way_ns[self.regions[source], self.regions[target]]
+        jitter = None if regions.jitter == Constant(0) else regions.jitter
+        return replace(usual, latency=Constant(one_way), extra_latency=jitter)
+
+    def _nodes(self, selector: selectors.Selector) -> tuple[str, ...]:
+        """Return the nodes that a selector without words (but `all`) means."""
+        if isinstance(selector, selectors.Several):
+            return tuple(node for part in selector.parts for node in self._nodes(part))
+        if isinstance(selector, selectors.Node):
+            return (selector.name,)
+        if isinstance(selector, selectors.Role):
+            role: tuple[str, ...] = getattr(self.group, selector.name)
+            return role
+        if isinstance(selector, selectors.Region):
+            return tuple(node for node, region in self.regions.items() if region == selector.name)
+        return (*self.group.contenders, *self.group.servers)

@@ -1,0 +1,1 @@
+"""The discrete-event engine: virtual time, clocks, disks, nodes, the network, and the trace recorder."""

@@ -1,0 +1,160 @@
+"""Latency and loss of one link, drawn a block at a time.
+
+Each purpose has its own stream ("link n1>n2 latency", "... loss"), so that switching loss on moves
+no latency. A lost message is a latency of -1: one draw on the hot path decides both.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from itertools import permutations
+
+import numpy as np
+import numpy.typing as npt
+
+from sim.engine.network.spec import LinkSpec, Loss
+from sim.rng.sampling import Sampler, transform
+from sim.rng.streams import FIRST_BLOCK, Seed, Words, first_words, name_keys, words
+
+Rows = npt.NDArray[np.int64]
+Block = list[int]
+"""Draws, the next one last."""
+
+LOST = -1
+_TWO_64 = 2.0**64
+
+
+class LatencyDraws:
+    """The latencies of the messages of one link, in order of sending; LOST for lost ones.
+
+    `first` is the first block if somebody computed it already (see `sim.engine.network.latency`).
+    """
+
+    __slots__ = ("_name", "_seed", "_source", "_spec", "block", "fetched")
+
+    def __init__(self, spec: LinkSpec, seed: Seed, link: str, first: Block | None = None) -> None:
+        self._spec = spec
+        self._seed = seed
+        self._name = link
+        self._source: _Source | None = None  # made when first needed
+        self.block: Block = [] if first is None else first
+        self.fetched = len(self.block)
+
+    def refill(self) -> int:
+        """Fetch a block and return its first draw."""
+        if self._source is None:
+            self._source = _Source(self._spec, self._seed, self._name, self.fetched)
+        latencies = self._source.array()
+        self.fetched += len(latencies)
+        self.block.extend(latencies.tolist())
+        return self.block.pop()
+
+    def draw(self) -> int:
+        """Return the next draw; the hot path takes it from `block` by itself."""
+        return self.block.pop() if self.block else self.refill()
+
+    @property
+    def used(self) -> int:
+        """Number of draws taken, which is the number of messages sent."""
+        return self.fetched - len(self.block)
+
+
+class _Source:
+    """Where the draws of one link come from: its streams, begun after `drawn` draws."""
+
+    __slots__ = ("_extra", "_latency", "_loss")
+
+    def __init__(self, spec: LinkSpec, seed: Seed, link: str, drawn: int) -> None:
+        self._latency = Sampler(spec.latency, seed.key(f"link {link} latency"), drawn)
+        self._extra: Sampler | None = None
+        self._loss: _LossChain | None = None
+        if spec.extra_latency is not None:
+            self._extra = Sampler(spec.extra_latency, seed.key(f"link {link} jitter"), drawn)
+        if spec.loss.share > 0:
+            self._loss = _LossChain(spec.loss, seed.key(f"link {link} loss"), drawn)
+
+    def array(self) -> Rows:
+        """Return the next block, last first."""
+        latencies = self._latency.array()
+        if self._extra is not None:
+            latencies = latencies + self._extra.array()
+        if self._loss is not None:
+            latencies = np.where(self._loss.lost(len(latencies)), LOST, latencies)
+        return latencies
+
+
+class _LossChain:
+    """Which messages are lost, as arrays ordered last first like all blocks."""
+
+    __slots__ = ("_bad", "_drawn", "_enter", "_key", "_leave", "_share")
+
+    def __init__(self, loss: Loss, key: int, drawn: int) -> None:
+        self._key = key
+        self._drawn = drawn
+        self._bad = False
+        self._share = int(loss.share * _TWO_64)
+        self._leave = int(_TWO_64 / loss.burst)
+        stay = loss.share / (1 - loss.share) / loss.burst if loss.share < 1 else 1.0
+        self._enter = int(min(stay, 1.0) * _TWO_64)
+
+    def lost(self, size: int) -> npt.NDArray[np.bool_]:
+        drawn = words(self._key, self._drawn, size)
+        self._drawn += size
+        if self._leave >= _TWO_64 or self._share >= _TWO_64:
+            return drawn < np.uint64(min(self._share, (1 << 64) - 1))
+        return np.array([self._step(word) for word in drawn[::-1].tolist()], dtype=np.bool_)[::-1]
+
+    def _step(self, word: int) -> bool:
+        """Move Gilbert's chain by one message and return whether it is lost."""
+        self._bad = word >= self._leave if self._bad else word < self._enter
+        return self._bad
+
+
+# The first draws of all links -------------------------------------------------------------------
+# A short run takes a few draws from each of many links. One matrix for all of them costs as much as the
+# first block of one. The draws are those that each link would have fetched: same streams, same order.
+
+
+NODES_MAX = 16
+"""Beyond so many nodes most links are never used; then each fetches its own."""
+
+Pair = tuple[str, str]
+
+
+class FirstDraws:
+    """The first block of every link's latencies, for any seed."""
+
+    def __init__(self, nodes: Sequence[str], link: Callable[[str, str], LinkSpec]) -> None:
+        groups: dict[LinkSpec, list[Pair]] = {}
+        if len(nodes) <= NODES_MAX:
+            for source, target in permutations(nodes, 2):
+                spec = link(source, target)
+                if spec.loss.burst == 1 and spec.extra_latency is None:
+                    groups.setdefault(spec, []).append((source, target))
+        self._groups = [_Group(spec, pairs) for spec, pairs in groups.items()]
+
+    def draw(self, seed: Seed) -> dict[Pair, Block]:
+        """Return, for each link, its first FIRST_BLOCK draws, last first."""
+        found: dict[Pair, Block] = {}
+        for group in self._groups:
+            found.update(zip(group.pairs, group.draw(seed).tolist(), strict=True))
+        return found
+
+
+class _Group:
+    """The links that are alike."""
+
+    def __init__(self, spec: LinkSpec, pairs: list[Pair]) -> None:
+        self.pairs = pairs
+        self._transform = transform(spec.latency)
+        self._latency = name_keys(f"link {source}>{target} latency" for source, target in pairs)
+        self._loss: Words | None = None
+        if spec.loss.share > 0:
+            self._loss = name_keys(f"link {source}>{target} loss" for source, target in pairs)
+        self._limit = np.uint64(min(int(spec.loss.share * 2.0**64), (1 << 64) - 1))
+
+    def draw(self, seed: Seed) -> Rows:
+        drawn = self._transform(first_words(seed.keys(self._latency), FIRST_BLOCK))
+        if self._loss is not None:
+            drawn = np.where(first_words(seed.keys(self._loss), FIRST_BLOCK) < self._limit, LOST, drawn)
+        return drawn

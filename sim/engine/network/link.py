@@ -1,0 +1,314 @@
+"""One directed link: how a message gets from one node to another, or does not.
+
+The functions that move messages are closures chosen when the link is built, so that what a run does
+not use (tracing, bandwidth, faults) costs nothing. A cut swaps the route; nothing asks "is there a
+partition?" per message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from heapq import heappush
+from typing import TYPE_CHECKING, Any, Protocol
+
+from protocols.api import Handler, Process
+from sim.engine.network.latency import LOST, Block, LatencyDraws
+from sim.engine.network.spec import LinkSpec
+from sim.engine.recorder import Trace, code_of, codec_of, plain_fields
+from sim.rng.sampling import Chances, Draws, Sampler
+from sim.rng.streams import Seed
+from sim.trace.client_stats import Costs
+from sim.trace.records import Message
+
+if TYPE_CHECKING:
+    from sim.engine.kernel import Kernel
+
+
+class Machine(Protocol):
+    """What the network needs of a node."""
+
+    name: str
+    incarnation: int  # of its process
+    host_up: bool
+    handlers: dict[type, Handler]  # for each class of message, what the node does with it now
+
+    @property
+    def process(self) -> Process | None:
+        """The process that runs there."""
+
+    def receive(self, source: str, message: Any) -> None:
+        """Handle a message."""
+
+    def reception(self, cls: type) -> str:
+        """Return the outcome, for traces, of a message of that class that arrives now."""
+
+
+# The receiving end ------------------------------------------------------------------------------
+
+
+Deliver = Callable[[Any], None]
+
+
+class Arrival:
+    """What a link does with a message in the end: `deliver` it or `lose` it, and record that.
+
+    `stamped`: what travels is (message, time of sending), since a full trace wants to know it, or `took`,
+    which is called with the delay of each message that arrives. `flush`
+    is to be called now and then: it hashes what has gathered for the digest.
+    """
+
+    __slots__ = ("deliver", "flush", "kernel", "lose", "stamp", "stamped")
+
+    def __init__(
+        self,
+        trace: Trace,
+        source: str,
+        target: Machine,
+        costs: Costs,
+        took: Callable[[int], None] | None = None,
+    ) -> None:
+        self.kernel: Kernel = trace.kernel
+        full = trace.level == "full"
+        self.stamped = full or took is not None
+        self.stamp: Callable[[Any], Any] = self._stamp if self.stamped else _unstamped
+        self.flush: Callable[[], None] = _nothing if trace.digest is None else trace.digest.flush_if_large
+        self.deliver: Deliver
+        self.lose: Callable[[Any, str], None]
+        if trace.digest is None:
+            self.deliver, self.lose = _untraced(source, target)
+        elif full:
+            self.deliver, self.lose = _full(trace, source, target, costs)
+        else:
+            self.deliver, self.lose = _digested(trace, source, target, costs)
+        if trace.listeners.get("received"):
+            self.deliver = _announced(self.deliver, trace, target, full)
+        if took is not None:
+            self.deliver = _timed(self.deliver, took, self.kernel, full)
+
+    def _stamp(self, message: Any) -> Any:
+        return message, self.kernel._now
+
+
+def _timed(deliver: Deliver, took: Callable[[int], None], kernel: Kernel, stamped: bool) -> Deliver:
+    """Return what also tells how long each message took; `stamped`: `deliver` wants the stamp too."""
+
+    def timed(parcel: tuple[Any, int]) -> None:
+        took(kernel._now - parcel[1])
+        deliver(parcel if stamped else parcel[0])
+
+    return timed
+
+
+def _announced(deliver: Deliver, trace: Trace, target: Machine, stamped: bool) -> Deliver:
+    """Return what also tells listeners of each message that reaches a process."""
+
+    def announced(parcel: Any) -> None:
+        if target.process is not None:
+            trace.emit("received", target.name, content(parcel[0] if stamped else parcel))
+        deliver(parcel)
+
+    return announced
+
+
+def content(message: Any) -> Any:
+    """Return what a segment of a connection carries, or the message itself."""
+    return getattr(message, "carried", message)
+
+
+def _unstamped(message: Any) -> Any:
+    return message
+
+
+def _nothing() -> None:
+    """Without a digest there is nothing to hash."""
+
+
+def _untraced(source: str, target: Machine) -> tuple[Deliver, Callable[[Any, str], None]]:
+    def deliver(message: Any) -> None:
+        try:
+            handler = target.handlers[type(message)]
+        except KeyError:  # it is ignored there
+            return
+        handler(source, message)
+
+    def lose(message: Any, outcome: str) -> None:
+        pass
+
+    return deliver, lose
+
+
+def _digested(
+    trace: Trace, source: str, target: Machine, costs: Costs
+) -> tuple[Deliver, Callable[[Any, str], None]]:
+    kernel, codecs, digest = trace.kernel, trace.codecs, trace.digest
+    assert digest is not None
+    add = digest.add
+    link = code_of(f"{source}>{target.name}")
+
+    def deliver(message: Any) -> None:
+        cls: type = type(message)
+        try:
+            codec = codecs[cls]
+        except KeyError:
+            codec = codecs[cls] = codec_of(cls)
+        add(codec(kernel._now, link, message))
+        try:
+            handler = target.handlers[cls]
+        except KeyError:  # it is ignored there
+            return
+        handler(source, message)
+
+    def lose(message: Any, outcome: str) -> None:
+        add((kernel._now, link, code_of(outcome)))
+
+    if not costs.weigh:
+        return deliver, lose
+
+    def deliver_weighed(message: Any) -> None:
+        costs.bytes += size_of(message)
+        deliver(message)
+
+    def lose_weighed(message: Any, outcome: str) -> None:
+        costs.bytes += size_of(message)
+        lose(message, outcome)
+
+    return deliver_weighed, lose_weighed
+
+
+def _full(
+    trace: Trace, source: str, target: Machine, costs: Costs
+) -> tuple[Deliver, Callable[[Any, str], None]]:
+    digested, digested_lose = _digested(trace, source, target, costs)
+    kernel = trace.kernel
+
+    def keep(message: Any, sent_at: int, outcome: str) -> None:
+        shown = content(message)
+        name = type(shown).__name__
+        trace.detail(Message(kernel._now, sent_at, source, target.name, name, outcome, plain_fields(shown)))
+
+    def deliver(parcel: tuple[Any, int]) -> None:
+        message, sent_at = parcel
+        keep(message, sent_at, target.reception(message.__class__))
+        digested(message)
+
+    def lose(message: Any, outcome: str) -> None:
+        keep(message, kernel._now, outcome)
+        digested_lose(message, outcome)
+
+    return deliver, lose
+
+
+def size_of(message: Any) -> int:
+    """Return the bytes that a message weighs, by its own estimate."""
+    size: int = getattr(message, "size_bytes", DEFAULT_SIZE_BYTES)
+    return size
+
+
+Send = Callable[[Any], None]
+
+
+class Lane:
+    """A way to send over a link under one `LinkSpec`; a degraded link has a second one.
+
+    `discard` makes the draws of a message that a cut swallows, so that those after the cut see the same
+    network as without it.
+    """
+
+    __slots__ = ("discard", "draws", "only", "send")
+
+    def __init__(
+        self, spec: LinkSpec, seed: Seed, name: str, arrival: Arrival, line: Line, first: Block | None = None
+    ) -> None:
+        self.draws = LatencyDraws(spec, seed, name, first)
+        self.only = spec.only
+        self.send: Send
+        self.discard: Callable[[], object]
+        if spec.plain and not arrival.stamped:
+            self.send, self.discard = _plain_send(self.draws, arrival), self.draws.draw
+        else:
+            self.send, self.discard = _full_send(spec, seed, name, self.draws, arrival, line)
+
+
+def _plain_send(draws: LatencyDraws, arrival: Arrival) -> Send:
+    """Return the fast lane: latency and loss only."""
+    kernel = arrival.kernel
+    queue, next_key, push = kernel.queue, kernel.next_key, heappush
+    pop, refill = draws.block.pop, draws.refill
+    deliver, lose, flush = arrival.deliver, arrival.lose, arrival.flush
+
+    def send(message: Any) -> None:
+        try:
+            delay = pop()
+        except IndexError:
+            delay = refill()
+            flush()
+        if delay < 0:
+            lose(message, "lost")
+        else:
+            push(queue, (kernel._now + delay, next_key(), deliver, message))
+
+    return send
+
+
+def _full_send(
+    spec: LinkSpec, seed: Seed, name: str, draws: LatencyDraws, arrival: Arrival, line: Line
+) -> tuple[Send, Callable[[], object]]:
+    """Return the lane that knows everything; every message draws alike, lost or not."""
+    kernel, bytes_per_second, fifo = arrival.kernel, spec.bytes_per_second, spec.fifo
+    duplicates = Chances(spec.duplicate, seed.key(f"link {name} duplicate"))
+    alike = LinkSpec(latency=spec.latency, extra_latency=spec.extra_latency)
+    second = LatencyDraws(alike, seed, f"{name} copy")
+    held_back = Chances(spec.reorder, seed.key(f"link {name} reorder"))
+    hold = Draws(Sampler(spec.reorder_by, seed.key(f"link {name} reorder by")))
+
+    def draw() -> tuple[int, int, int]:
+        """Return the latency, what is added to hold the message back, and the latency of a copy."""
+        delay = draws.draw()
+        extra = hold.draw() if spec.reorder and held_back.draw() else 0
+        return delay, extra, second.draw() if spec.duplicate and duplicates.draw() else LOST
+
+    def send(message: Any) -> None:
+        now: int = kernel._now
+        if not draws.block:
+            arrival.flush()
+        delay, extra, copy_delay = draw()
+        queued = 0 if bytes_per_second is None else line.queueing(now, message, bytes_per_second)
+        if delay == LOST:
+            arrival.lose(message, "lost")
+            return
+        parcel = arrival.stamp(message)
+        arrive = line.in_order(now + queued + delay + extra, fifo)
+        heappush(kernel.queue, (arrive, kernel.next_key(), arrival.deliver, parcel))
+        if copy_delay != LOST:
+            arrive = line.in_order(now + queued + copy_delay, fifo)
+            heappush(kernel.queue, (arrive, kernel.next_key(), arrival.deliver, parcel))
+
+    return send, draw
+
+
+class Line:
+    """The sending end of a link: bandwidth and FIFO order, the same for all its lanes."""
+
+    __slots__ = ("_free_at", "_last_arrival")
+
+    def __init__(self) -> None:
+        self._free_at = 0
+        self._last_arrival = 0
+
+    def queueing(self, now: int, message: Any, bytes_per_second: int) -> int:
+        """Return how long the message takes to leave: what is before it, and its own bytes."""
+        start = max(now, self._free_at)
+        self._free_at = start + size_of(message) * 1_000_000_000 // bytes_per_second
+        return self._free_at - now
+
+    def in_order(self, arrive: int, fifo: bool) -> int:
+        """Return when it arrives if, for `fifo`, it must not overtake what was sent before."""
+        if arrive > self._last_arrival:
+            self._last_arrival = arrive
+        elif fifo:
+            self._last_arrival = arrive = self._last_arrival + 1
+        return arrive
+
+
+DEFAULT_SIZE_BYTES = 100
+"""What a message without a `size_bytes` of its own is taken to weigh."""

@@ -1,0 +1,232 @@
+"""All links of a cluster, and the cuts and degradations that faults put on them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from heapq import heappush
+from typing import Any, Literal
+
+from protocols.api import Refused
+from sim.engine.network.latency import Block
+from sim.engine.network.link import Arrival, Lane, Line, Machine, Send, content
+from sim.engine.network.spec import LinkSpec
+from sim.engine.recorder import Trace
+from sim.rng.streams import Seed
+from sim.trace.client_stats import Costs
+from sim.trace.records import LinksCut, LinksHealed, kind_of
+
+Mode = Literal["drop", "hold"]
+Pair = tuple[str, str]
+
+
+class Link:
+    """A directed link between two nodes; `route` is what sending over it does just now."""
+
+    __slots__ = ("_arrival", "_cuts", "_held", "_lanes", "_line", "_normal", "_seed", "name", "refusals")
+
+    def __init__(self, name: str, spec: LinkSpec, seed: Seed, arrival: Arrival, first: Block | None) -> None:
+        self.name = name
+        self._seed = seed
+        self._arrival = arrival
+        self._line = Line()
+        self._normal = Lane(spec, seed, name, arrival, self._line, first)
+        self._lanes: dict[object, Lane] = {}  # degradations by who asked for them, the newest last
+        self._cuts: dict[object, Mode] = {}
+        self._held: list[Any] = []
+        self.refusals: Lane | None = None
+
+    @property
+    def route(self) -> Send:
+        """The function that sends a message over this link as things are."""
+        if self._cuts:
+            return self._lose if "drop" in self._cuts.values() else self._held.append
+        return self._send if self._lanes else self._normal.send
+
+    def _lane_of(self, message: Any) -> Lane:
+        """Return the lane of the newest degradation that is about such messages, or else the usual one."""
+        for lane in reversed(self._lanes.values()):
+            if lane.only is None or lane.only == kind_of(type(content(message))):
+                return lane
+        return self._normal
+
+    def _send(self, message: Any) -> None:
+        self._lane_of(message).send(message)
+
+    def _lose(self, message: Any) -> None:
+        self._lane_of(message).discard()
+        self._arrival.lose(message, "cut")
+
+    @property
+    def is_cut(self) -> bool:
+        """True while at least one fault cuts the link."""
+        return bool(self._cuts)
+
+    def cut(self, token: object, mode: Mode) -> bool:
+        """Add a cut; return whether the link was open before."""
+        was_open = not self._cuts
+        self._cuts[token] = mode
+        return was_open
+
+    def heal(self, token: object) -> bool:
+        """Remove the cut of `token`; return whether that opened the link. What was held is sent."""
+        if self._cuts.pop(token, None) is None or self._cuts:
+            return False
+        held, self._held = self._held, []
+        for message in held:
+            self._send(message)
+        return True
+
+    def degrade(self, token: object, spec: LinkSpec, stream: str) -> None:
+        """Send under `spec` from now on, with draws of its own."""
+        self._lanes[token] = Lane(spec, self._seed, f"{self.name} {stream}", self._arrival, self._line)
+
+    def restore(self, token: object) -> int:
+        """Undo the degradation of `token`; return how many messages were sent under it."""
+        lane = self._lanes.pop(token, None)
+        return 0 if lane is None else lane.draws.used
+
+    @property
+    def sent(self) -> int:
+        """Number of messages sent over the link, lost ones included."""
+        return self._normal.draws.used + sum(lane.draws.used for lane in self._lanes.values())
+
+
+class Network:
+    """The links of one run, made when first used."""
+
+    def __init__(
+        self,
+        trace: Trace,
+        nodes: Mapping[str, Machine],
+        spec: Callable[[str, str], LinkSpec],
+        seed: Seed,
+        costs: Costs,
+        first: Mapping[Pair, Block],
+    ) -> None:
+        self._trace = trace
+        self._nodes = nodes
+        self._spec = spec
+        self._seed = seed
+        self._costs = costs
+        self._first = first
+        self._retired = 0  # messages over lanes that are gone
+        # Per process: who is connected to it, with its incarnation.
+        self._connected: dict[str, dict[str, int]] = {}
+        # What to call with the delay of each message over a link, if anything; links are made after this.
+        self.timed: Callable[[str, str], Callable[[int], None] | None] = lambda source, target: None
+        self.links: dict[Pair, Link] = {}
+        # How to send from each node to others. Plain tables: a look-up in a subclass takes twice as long.
+        self.routes: dict[str, dict[str, Send]] = {source: {} for source in nodes}
+
+    def route(self, source: str, target: str) -> Send:
+        """Return how to send, also if `routes` lacks it: most links of a large cluster are never used."""
+        routes = self.routes[source]
+        if target not in routes:
+            routes[target] = self.link(source, target).route
+        return routes[target]
+
+    def link(self, source: str, target: str) -> Link:
+        """Return the link from `source` to `target`."""
+        pair = source, target
+        found = self.links.get(pair)
+        if found is None:
+            took = self.timed(source, target)
+            arrival = Arrival(self._trace, source, self._nodes[target], self._costs, took)
+            spec, first = self._spec(source, target), self._first.get(pair)
+            found = Link(f"{source}>{target}", spec, self._seed, arrival, first)
+            self.links[pair] = found
+        return found
+
+    def cut(self, token: object, pairs: Iterable[Pair], mode: Mode) -> None:
+        """Let the links carry nothing until `heal(token)`; messages on their way still arrive."""
+        touched = tuple(pairs)
+        closed = tuple(pair for pair in touched if self.link(*pair).cut(token, mode))
+        self._reroute(touched)
+        if closed:
+            self._trace.milestone(LinksCut(self.now, closed))
+
+    def heal(self, token: object) -> None:
+        """Undo the cuts of `token`."""
+        opened = tuple(pair for pair, link in self.links.items() if link.heal(token))
+        self._reroute(self.links)  # those too that another cut keeps closed: it may hold, not drop
+        if opened:
+            self._trace.milestone(LinksHealed(self.now, opened))
+
+    def degrade(self, token: object, specs: dict[Pair, LinkSpec], stream: str) -> None:
+        """Let the links behave as in `specs` until `restore(token)`."""
+        for pair, spec in specs.items():
+            link = self.link(*pair)
+            self._retired += link.restore(token)
+            link.degrade(token, spec, stream)
+        self._reroute(specs)
+
+    def restore(self, token: object) -> None:
+        """Undo the degradation of `token`."""
+        self._retired += sum(link.restore(token) for link in self.links.values())
+        self._reroute(self.links)
+
+    def _reroute(self, pairs: Iterable[Pair]) -> None:
+        for source, target in pairs:
+            self.routes[source][target] = self.links[source, target].route
+
+    def is_cut(self, source: str, target: str) -> bool:
+        """Return whether a fault cuts the link now."""
+        found = self.links.get((source, target))
+        return found is not None and found.is_cut
+
+    def spec(self, source: str, target: str) -> LinkSpec:
+        """Return what the link is like when nothing is wrong with it."""
+        return self._spec(source, target)
+
+    def refuse(self, source: str, target: str) -> None:
+        """Tell `source` that nobody listens at `target`, as TCP does, if it wants to know."""
+        sender = self._nodes[source]
+        # Not `sender.handlers`: that of a node which is paused or busy only queues things up.
+        if sender.process is None or Refused not in sender.process.handlers or self.is_cut(target, source):
+            return
+        link = self.link(target, source)
+        if link.refusals is None:
+            # Streams of their own: a refusal must not move the draws of ordinary messages.
+            arrival = Arrival(self._trace, target, sender, self._costs)
+            spec = LinkSpec(latency=self._spec(target, source).latency)
+            link.refusals = Lane(spec, self._seed, f"{link.name} refusals", arrival, Line())
+        link.refusals.send(Refused(target))
+
+    def connect(self, source: Machine, target: str) -> None:
+        """Let the process at `source` be refused when the one that runs at `target` ends."""
+        if self._nodes[target].process is not None:
+            self._connected.setdefault(target, {})[source.name] = source.incarnation
+
+    def disconnect(self, target: Machine) -> None:
+        """Tell those who are connected to a process that it has ended, unless its machine is down too."""
+        for source, incarnation in self._connected.pop(target.name, {}).items():
+            if target.host_up and self._nodes[source].incarnation == incarnation:
+                self.refuse(source, target.name)
+
+    @property
+    def now(self) -> int:
+        """True time."""
+        return self._trace.kernel._now
+
+    @property
+    def messages(self) -> int:
+        """Number of messages sent so far."""
+        return self._retired + sum(link.sent for link in self.links.values())
+
+
+def loopback(node: Machine, kernel: Any) -> Send:
+    """Return how a process sends to itself: at this very instant, in order, but not re-entrantly."""
+    waiting: list[Any] = []
+    name = node.name
+    incarnation = node.incarnation
+
+    def deliver(_: Any) -> None:
+        message = waiting.pop(0)
+        if node.incarnation == incarnation:
+            node.receive(name, message)
+
+    def send(message: Any) -> None:
+        waiting.append(message)
+        heappush(kernel.queue, (kernel._now, kernel.next_key(), deliver, None))
+
+    return send

@@ -1,0 +1,520 @@
+"""A machine with one process: what it is doing, and what becomes of what arrives.
+
+What a node does with an arriving message depends on its state. The state is a table of handlers:
+links look up `node.handlers[type(message)]`, and a crash, a pause or a busy CPU swaps the table.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any
+
+from protocols.api import NOTES, Handler, Process, Storage
+from sim.engine.clock import Clock, NodeTimer
+from sim.engine.disk import Disk, DiskFull
+from sim.engine.kernel import Call
+from sim.engine.network.network import loopback
+from sim.rng.sampling import Draws
+from sim.trace.records import (
+    Crashed,
+    Followed,
+    Led,
+    Paused,
+    Resumed,
+    ServiceFollowed,
+    ServiceLed,
+    Started,
+    StartRefused,
+    TimerFired,
+)
+
+if TYPE_CHECKING:
+    from sim.engine.network.link import Send
+    from sim.engine.network.network import Network
+    from sim.engine.recorder import Listener, Trace
+    from sim.rng.streams import Stream
+
+
+class Alike(dict[type, Handler]):
+    """A table of handlers that treats all messages alike: of a node that is down, paused or busy."""
+
+    __slots__ = ("_handler",)
+
+    def __init__(self, handler: Handler) -> None:
+        super().__init__()
+        self._handler = handler
+
+    def __missing__(self, cls: type) -> Handler:
+        return self._handler
+
+
+def ignore(source: str, message: Any) -> None:
+    """Do nothing: the process handles no messages of this class."""
+
+
+Create = Callable[["NodeHost", Storage], Process]
+
+
+class AcquisitionOrder:
+    """Numbers the leaderships of a protocol whose own terms have no order, from 1.
+
+    A fencing token or a term says who came later. A random value (Redlock) or a record version (DynamoDB's
+    lock client) does not. Records and checkers then count in the order of events; a resource still sees the
+    protocol's own value.
+    """
+
+    __slots__ = ("_numbers",)
+
+    def __init__(self) -> None:
+        self._numbers: dict[int, int] = {}
+
+    def begin(self, value: int) -> int:
+        """Return the number of the acquisition that `value` stands for, the next one if it is new."""
+        return self._numbers.setdefault(value, len(self._numbers) + 1)
+
+    def of(self, value: int) -> int:
+        """Return its number, or the next one if it is none yet: that of a candidate."""
+        return self._numbers.get(value, len(self._numbers) + 1)
+
+
+class Node:
+    """A machine: its clock and disk stay, its process comes and goes."""
+
+    __slots__ = (
+        "_cpu", "_create", "_random", "_table", "belief", "clock", "contends", "disk", "down_table",
+        "handlers", "host", "host_up", "inbox", "incarnation", "kernel", "late", "name",
+        "network", "numbering", "paused", "process", "token", "trace",
+    )  # fmt: skip
+
+    def __init__(
+        self, name: str, trace: Trace, clock: Clock, disk: Disk, create: Create, random: Stream
+    ) -> None:
+        self.name = name
+        self.trace = trace
+        self.kernel = trace.kernel
+        self.clock = clock
+        self.disk = disk
+        self.network: Network
+        self._create = create
+        self._random = random
+        self._cpu: Cpu | None = None
+        self.process: Process | None = None
+        self.host: NodeHost | None = None
+        self.incarnation = -1
+        self.contends = True  # False: a server that may lead the members of its service
+        self.numbering: AcquisitionOrder | None = None
+        self.belief: int | None = None  # the term under which it leads
+        self.token: int | None = None  # what its protocol has for it; the same where terms are ordered
+        self.paused = False
+        self.host_up = True
+        self.inbox: deque[tuple[str, Any]] = deque()  # arrivals during a pause
+        self.late: list[NodeTimer] = []  # timers due during a pause
+        self.down_table = Alike(self._refuse)
+        self._table: dict[type, Handler] = {}  # what process and application do with messages
+        # For each class of message: what to do with it. Others are ignored.
+        self.handlers: dict[type, Handler] = self.down_table
+
+    # Life ---------------------------------------------------------------------------------------
+
+    @property
+    def up(self) -> bool:
+        """True while a process exists, paused or not."""
+        return self.process is not None
+
+    @property
+    def now(self) -> int:
+        """True time."""
+        return self.kernel._now
+
+    def start(self) -> None:
+        """Start a new incarnation from what is on the disk; refused if the disk is damaged or full."""
+        if self.process is not None:
+            return
+        damage = "checksum mismatch" if self.disk.corrupt else "disk full" if self.disk.full else ""
+        if damage:
+            self.trace.milestone(StartRefused(self.now, self.name, damage))
+            return
+        self.incarnation += 1
+        self.host_up = True
+        routes = self.network.routes[self.name]
+        routes[self.name] = loopback(self, self.kernel)
+        self.host = host = NodeHost(self, routes, self._random)
+        self.process = process = self._create(host, self.disk.image.copy())
+        self._table = dict(process.handlers)
+        self.handlers = self._running_table()
+        self.trace.happened(Started(self.now, self.name, self.incarnation), self.incarnation)
+        process.start()
+
+    def attach(self, handlers: Mapping[type, Handler]) -> None:
+        """Give messages that are for an application, and not for the protocol, to `handlers`."""
+        self._table |= handlers
+        self.handlers = self._running_table()
+
+    def crash(self, cause: str = "crash", host_up: bool = True, survivors: int = 0) -> int:
+        """End the process at once; return how many records a lying disk lost."""
+        if self.process is None:
+            return 0
+        self.disbelieve("crashed")
+        self.process = None
+        self.host = None
+        self.host_up = host_up
+        self.paused = False
+        self.handlers = self.down_table
+        for timer in self.clock.timers:
+            timer.cancel()
+        self.clock.timers.clear()
+        self.inbox.clear()
+        self.late.clear()
+        if self._cpu is not None:
+            self._cpu.clear()
+        lost = self.disk.crash(survivors)
+        self.trace.happened(Crashed(self.now, self.name, cause, host_up))
+        self.network.disconnect(self)
+        return lost
+
+    def dies(self, cause: str) -> None:
+        """Let the process crash by itself, as soon as its current step is over."""
+        process = self.process
+        self.handlers = self.down_table
+
+        def die(_: Any) -> None:
+            if self.process is process:
+                self.crash(cause)
+
+        self.kernel.call_at(self.now, die)
+
+    def pause(self) -> None:
+        """Run nothing until `resume`; arrivals queue up, timers fire late, the clock goes on."""
+        if self.process is None or self.paused:
+            return
+        self.paused = True
+        self.handlers = Alike(self._hold)
+        self._divert_timers()
+        self.trace.happened(Paused(self.now, self.name))
+
+    def resume(self, timers_first: bool) -> None:
+        """Run again, and handle what arrived and what came due meanwhile, in one order or the other."""
+        if not self.paused:
+            return
+        self.paused = False
+        self.trace.happened(Resumed(self.now, self.name))
+        self.handlers = self._running_table()
+        self._divert_timers()
+        arrivals, self.inbox = self.inbox, deque()
+        late, self.late = self.late, []
+        process = self.process
+        work = [lambda _, timer=timer: self._fire_late(process, timer) for timer in late]
+        reading = [lambda _, pair=pair: self._receive_late(process, *pair) for pair in arrivals]
+        # In this order also where ties are broken by the seed: a socket's buffer is a queue.
+        steps: deque[Call] = deque([*work, *reading] if timers_first else [*reading, *work])
+        for _ in range(len(steps)):
+            self.kernel.call_at(self.now, lambda _: steps.popleft()(None))
+        if self._cpu is not None:
+            self._cpu.resume()
+
+    def _fire_late(self, process: Process | None, timer: NodeTimer) -> None:
+        # A message read before may have set or cancelled the timer; then it is no longer due.
+        if self.process is process and timer.take_overdue():
+            (timer.divert or self._trace_timer)(timer)
+
+    def _receive_late(self, process: Process | None, source: str, message: Any) -> None:
+        if self.process is process:
+            self.receive(source, message)
+
+    # Arrivals and timers ------------------------------------------------------------------------
+
+    def receive(self, source: str, message: Any) -> None:
+        """Handle a message as the state of the node demands; links do the same without this call."""
+        try:
+            handler = self.handlers[type(message)]
+        except KeyError:
+            return
+        handler(source, message)
+
+    def _running_table(self) -> dict[type, Handler]:
+        assert self.process is not None
+        if self._cpu is not None:
+            return Alike(self._queue_up)
+        return dict(self._table)  # a plain one: those of subclasses take twice as long
+
+    def _hold(self, source: str, message: Any) -> None:
+        self.inbox.append((source, message))
+
+    def _queue_up(self, source: str, message: Any) -> None:
+        assert self._cpu is not None
+        self._cpu.add(lambda: self._handle(source, message))
+
+    def _handle(self, source: str, message: Any) -> None:
+        self._table.get(message.__class__, ignore)(source, message)
+
+    def _refuse(self, source: str, message: Any) -> None:
+        if self.host_up:
+            self.network.refuse(source, self.name)
+
+    def reception(self, cls: type) -> str:
+        """Return the outcome, for traces, of a message of that class that arrives now."""
+        if self.process is None:
+            return "down"
+        return "delivered" if cls in self._table else "ignored"
+
+    def timer(self, name: str, callback: Callable[[], None]) -> NodeTimer:
+        """Return a new timer of this process."""
+        timer = NodeTimer(name, self.kernel, self.clock, callback)
+        timer.divert = self._diversion()
+        return timer
+
+    def _diversion(self) -> Callable[[NodeTimer], None] | None:
+        """Return what a timer that comes due must call in the node's present state; None: its callback."""
+        if self.paused:
+            return self._fire_later
+        if self._cpu is not None:
+            return self._queue_timer
+        return self._trace_timer if self.trace.level == "full" else None
+
+    def _divert_timers(self) -> None:
+        diversion = self._diversion()
+        for timer in self.clock.timers:
+            timer.divert = diversion
+
+    def _fire_later(self, timer: NodeTimer) -> None:
+        timer.postpone()
+        self.late.append(timer)
+
+    def _queue_timer(self, timer: NodeTimer) -> None:
+        assert self._cpu is not None
+        timer.postpone()
+        self._cpu.add(lambda: self._trace_timer(timer) if timer.take_overdue() else None)
+
+    def _trace_timer(self, timer: NodeTimer) -> None:
+        if self.trace.level == "full":
+            self.trace.detail(TimerFired(self.now, self.name, timer.name))
+        timer.callback()
+
+    def set_service_time(self, service: Draws | None, factor: float = 1) -> None:
+        """Handle messages and timers one after the other, each taking a draw of `service` x factor."""
+        if self._cpu is not None:
+            self._cpu.set_speed(service, factor)  # what waits there is served in its turn
+        elif service is not None:
+            self._cpu = Cpu(self, service, factor)
+            if self.process is not None and not self.paused:
+                self.handlers = self._running_table()
+                self._divert_timers()
+
+    # Belief -------------------------------------------------------------------------------------
+
+    def leads(self) -> int | None:
+        """Return what the process says when it asks itself whether it leads: its token, or None."""
+        ask = getattr(self.process, "leads", None)
+        token: int | None = self.token if ask is None else ask()
+        return token
+
+    def believe(self, token: int) -> None:
+        """Record that the process thinks that it leads."""
+        self.token = token
+        self.belief = term = token if self.numbering is None else self.numbering.begin(token)
+        led = Led if self.contends else ServiceLed
+        self.trace.happened(led(self.now, self.name, term), term)
+
+    def term_of(self, token: int) -> int:
+        """Return the term in records for the protocol's own token."""
+        return token if self.numbering is None else self.numbering.of(token)
+
+    def disbelieve(self, reason: str) -> None:
+        """Record that the process no longer thinks that it leads, if it did."""
+        term, self.belief, self.token = self.belief, None, None
+        if term is not None:
+            followed = Followed if self.contends else ServiceFollowed
+            self.trace.happened(followed(self.now, self.name, term, reason), reason)
+
+
+# The host of a process --------------------------------------------------------------------------
+
+
+Outbox = list[tuple[str, Any]]
+"""Messages, each with the node that it is for."""
+
+
+class NodeHost:
+    """What one incarnation of a process can do; implements `protocols.api.Host`."""
+
+    __slots__ = (
+        "_disk", "_later", "_listeners", "_node", "_outbox", "_routes", "_saving", "_synced", "_timers",
+        "_waiting", "id", "now", "random", "wall",
+    )  # fmt: skip
+
+    def __init__(self, node: Node, routes: dict[str, Send], random: Stream) -> None:
+        self.id = node.name
+        self.random = random
+        self.now = node.clock.now
+        self.wall = node.clock.wall
+        self._node = node
+        self._routes = routes
+        self._disk = node.disk
+        # Asked for late: by now most listeners have subscribed, and no later copy is needed.
+        self._listeners = listeners = node.trace.of_node(node.name)
+        self._timers: dict[str, NodeTimer] = {}
+        self._saving = listeners["saving"]
+        self._synced = listeners["saved"]
+        # Messages that wait for the synchronisation under way, and for the next one; None: there is none.
+        self._waiting: Outbox | None = None
+        self._later: Outbox | None = None
+        self._outbox: Outbox | None = None  # the one of these that takes what is sent now
+        node.disk.durable = self._on_durable
+
+    def send(self, to: str, message: Any) -> None:
+        """Send once everything saved before is durable."""
+        if self._outbox is not None:
+            self._outbox.append((to, message))
+            return
+        try:
+            route = self._routes[to]
+        except KeyError:
+            route = self._node.network.route(self.id, to)
+        route(message)
+
+    def save(self, record: Any) -> None:
+        """Hand a record to the disk; what is sent from now on waits for it."""
+        if self._saving:
+            for listener in self._saving:
+                listener(self.id, record)
+        disk = self._disk
+        if disk.flawless:  # `Disk.save`, spelled out
+            disk.fsyncs += 1
+            disk.image.apply(record)
+            if self._synced:
+                for listener in self._synced:
+                    listener(self.id, 1)
+            return
+        if self._waiting is None:
+            self._outbox = self._waiting = []
+        elif self._later is None:
+            self._outbox = self._later = []
+        try:
+            disk.write(record)
+        except DiskFull:
+            self._node.dies("disk full")
+
+    def _on_durable(self, count: int) -> None:
+        letters, routes = self._waiting, self._routes
+        self._waiting, self._later = self._later, None
+        if self._waiting is None:
+            self._outbox = None
+        for listener in self._synced:
+            listener(self.id, count)
+        for to, message in letters or ():
+            route = routes.get(to) or self._node.network.route(self.id, to)
+            route(message)
+
+    def timer(self, name: str, callback: Callable[[], None]) -> NodeTimer:
+        """Return the timer of that name; the first callback given to a name stays."""
+        found = self._timers.get(name)
+        if found is None:
+            found = self._timers[name] = self._node.timer(name, callback)
+        return found
+
+    def connect(self, to: str) -> None:
+        """Ask for a `Refused` when the process at `to` ends while its machine stays up."""
+        self._node.network.connect(self._node, to)
+
+    def lead(self, term: int) -> None:
+        """Record that the process thinks that it leads."""
+        self._node.believe(term)
+
+    def follow(self, reason: str) -> None:
+        """Record that it no longer does."""
+        self._node.disbelieve(reason)
+
+    def note(self, kind: str, *values: Any) -> None:
+        """Tell those who listen to `kind`."""
+        for listener in self._listeners[kind]:
+            listener(self.id, *values)
+
+    def noter(self, kind: str) -> Callable[..., None]:
+        """Return a function that tells those who listen to `kind`, now or later."""
+        return _NOTERS[len(NOTES[kind])](self.id, self._listeners[kind])
+
+
+# One function for each number of values: packing them up would cost as much as the rest.
+
+
+def _note_one(node: str, listeners: list[Listener]) -> Callable[..., None]:
+    def note(value: Any) -> None:
+        for listener in listeners:
+            listener(node, value)
+
+    return note
+
+
+def _note_two(node: str, listeners: list[Listener]) -> Callable[..., None]:
+    def note(one: Any, two: Any) -> None:
+        for listener in listeners:
+            listener(node, one, two)
+
+    return note
+
+
+def _note_three(node: str, listeners: list[Listener]) -> Callable[..., None]:
+    def note(one: Any, two: Any, three: Any) -> None:
+        for listener in listeners:
+            listener(node, one, two, three)
+
+    return note
+
+
+_NOTERS = {1: _note_one, 2: _note_two, 3: _note_three}
+
+
+# A processor that takes time: one piece of work after the other.
+
+
+class Cpu:
+    """Serves a node's messages and timers one at a time, in order of arrival."""
+
+    __slots__ = ("_factor", "_generation", "_held", "_node", "_service", "_waiting")
+
+    def __init__(self, node: Node, service: Draws, factor: float) -> None:
+        self._node = node
+        self._service: Draws | None = service
+        self._factor = factor
+        self._held = False  # a piece of work ended during a pause
+        self._generation = 0
+        self._waiting: deque[Callable[[], None]] = deque()
+
+    def set_speed(self, service: Draws | None, factor: float) -> None:
+        """Serve what is begun from now on at this speed, in order with what waits; None: in no time."""
+        self._service = service
+        self._factor = factor
+
+    def clear(self) -> None:
+        """Forget everything: the process has crashed."""
+        self._waiting.clear()
+        self._held = False
+        self._generation += 1
+
+    def add(self, work: Callable[[], None]) -> None:
+        """Serve `work` after what waits already."""
+        self._waiting.append(work)
+        if len(self._waiting) == 1:
+            self._begin()
+
+    def resume(self) -> None:
+        """Go on after a pause."""
+        if self._held:
+            self._held = False
+            self._done(self._generation)
+
+    def _begin(self) -> None:
+        length = 0 if self._service is None else int(self._service.draw() * self._factor)
+        self._node.kernel.call_at(self._node.now + length, self._done, self._generation)
+
+    def _done(self, generation: int) -> None:
+        if generation != self._generation:
+            return
+        if self._node.paused:
+            self._held = True
+            return
+        work = self._waiting.popleft()
+        if self._waiting:
+            self._begin()
+        work()

@@ -1,0 +1,207 @@
+"""What happened in a run: who is told, what is kept, and the digest of it all.
+
+Every event has a kind: a note of `protocols.api.NOTES`, a milestone in the life of a node (led, followed,
+service_led, service_followed, started, crashed, paused, resumed), or saving, saved and effect. Invariants,
+triggers of faults and the trace itself subscribe before the run. An event without listeners costs a
+dictionary look-up.
+"""
+
+from __future__ import annotations
+
+import struct
+import zlib
+from collections import defaultdict
+from collections.abc import Callable
+from dataclasses import fields, is_dataclass
+from functools import lru_cache
+from hashlib import blake2b
+from operator import attrgetter
+from typing import Any, Literal
+
+from protocols.api import NOTES
+from sim.engine.kernel import Kernel
+from sim.trace.records import Noted, Record, Saved, Synced, kind_of
+
+Level = Literal["off", "digest", "summary", "full"]
+LEVELS: tuple[Level, ...] = ("off", "digest", "summary", "full")
+Listener = Callable[..., None]
+Listeners = defaultdict[str, list[Listener]]
+
+_FLUSH = 8192
+
+
+class Digest:
+    """A running BLAKE2b over 64-bit integers, the same on every machine.
+
+    `add` takes an iterable of integers. It gathers them; `flush` hashes what has
+    gathered and must be called now and then by its users (see `flush_if_large`).
+    """
+
+    __slots__ = ("_buffer", "_hash", "add")
+
+    def __init__(self) -> None:
+        self._hash = blake2b(digest_size=16)
+        self._buffer: list[int] = []
+        self.add = self._buffer.extend
+
+    def flush_if_large(self) -> None:
+        """Hash what has gathered once it is enough to be worth it."""
+        if len(self._buffer) > _FLUSH:
+            self.flush()
+
+    def flush(self) -> None:
+        """Hash what has gathered."""
+        buffer = self._buffer
+        pack = struct.Struct(f"<{len(buffer)}q").pack
+        try:
+            packed = pack(*buffer)
+        except struct.error:  # a seed may have 64 bits without a sign
+            packed = pack(*map(_in_64_bits, buffer))
+        self._hash.update(packed)
+        buffer.clear()
+
+    def hexdigest(self) -> str:
+        """Return the digest of all that was added, 32 hexadecimal digits."""
+        self.flush()
+        return self._hash.hexdigest()
+
+
+def _in_64_bits(value: int) -> int:
+    return value if -(1 << 63) <= value < 1 << 63 else code_of(repr(value))
+
+
+@lru_cache(maxsize=65536)
+def code_of(text: str) -> int:
+    """Return a fixed 32-bit number for a name, for digests."""
+    return zlib.crc32(text.encode())
+
+
+Codec = Callable[[int, int, Any], tuple[int, ...]]
+
+
+@lru_cache(maxsize=1024)
+def codec_of(cls: type) -> Codec:
+    """Return a function from time, link and message to integers: these two, its class, its integer fields.
+
+    Log entries and texts are left out. Their effect is digested when a node saves, applies or answers.
+    The function is compiled, as those of a dataclass are: with `attrgetter` it takes 1.7 times as long.
+    """
+    names = [f.name for f in fields(cls) if f.type in ("int", "bool", int, bool)] if is_dataclass(cls) else []
+    values = "".join(f", message.{name}" for name in names)
+    codec: Codec = eval(f"lambda at_ns, link, message: (at_ns, link, {code_of(cls.__name__)}{values})", {})
+    return codec
+
+
+class Trace:
+    """The records of one run, and who is told of its events."""
+
+    __slots__ = ("_by_node", "codecs", "details", "digest", "kernel", "level", "listeners", "milestones")
+
+    def __init__(self, kernel: Kernel, level: Level, digest: bool = True) -> None:
+        self.kernel = kernel
+        self.level = level
+        self.codecs: dict[type, Codec] = {}  # of the messages so far
+        self.digest = Digest() if digest and level != "off" else None
+        self.milestones: list[Record] = []
+        self.details: list[Record] | None = [] if level in ("summary", "full") else None
+        self.listeners: Listeners = defaultdict(list)
+        self._by_node: dict[str, Listeners] = {}
+
+    @property
+    def now(self) -> int:
+        """True time, in nanoseconds since the start of the run."""
+        return self.kernel._now
+
+    def listen(self, kind: str, listener: Listener) -> None:
+        """Call `listener(node, *values)` at every event of that kind, in order of subscription."""
+        self.listeners[kind].append(listener)
+        for listeners in self._by_node.values():
+            listeners[kind].append(listener)
+
+    def of_node(self, node: str) -> Listeners:
+        """Return the listeners to one node's events: those to all nodes' and, added there, its own."""
+        found = self._by_node.get(node)
+        if found is None:
+            copies = {kind: listeners.copy() for kind, listeners in self.listeners.items()}
+            found = self._by_node[node] = defaultdict(list, copies)
+        return found
+
+    def emit(self, kind: str, node: str, *values: Any) -> None:
+        """Tell those who listen to `kind`."""
+        for listener in (self._by_node.get(node) or self.of_node(node))[kind]:
+            listener(node, *values)
+
+    def happened(self, record: Record, *values: Any) -> None:
+        """Keep a milestone of a node, and tell those who listen to its kind, with `values`."""
+        self.milestone(record)
+        self.emit(kind_of(record.__class__), record.node, *values)
+
+    def milestone(self, record: Record) -> None:
+        """Keep a milestone, whatever the level, and digest it."""
+        self.milestones.append(record)
+        if self.digest is not None:
+            self.digest.add(_integers(record))
+            self.digest.flush_if_large()
+
+    def detail(self, record: Record) -> None:
+        """Keep a detail, at the levels that have them."""
+        if self.details is not None:
+            self.details.append(record)
+
+
+def _integers(record: Record) -> list[int]:
+    """Return a record as integers: its kind, then each field."""
+    code, values = _fields_of(record.__class__)
+    return [code, *[v if v.__class__ is int else _code_of_value(v) for v in values(record)]]
+
+
+@lru_cache(maxsize=256)
+def _fields_of(cls: type) -> tuple[int, Callable[[Record], tuple[Any, ...]]]:
+    """Return a record class's code, and a function to its fields (every class has two or more)."""
+    return code_of(cls.__name__), attrgetter(*[field.name for field in fields(cls)])
+
+
+def _code_of_value(value: Any) -> int:
+    return code_of(value) if value.__class__ is str else code_of(repr(value))
+
+
+# A full trace -----------------------------------------------------------------------------------
+
+
+def plain_fields(value: Any) -> dict[str, Any]:
+    """Return the fields of a message or record, fit for JSON."""
+    return {field.name: plain(getattr(value, field.name)) for field in fields(value)}
+
+
+def plain(value: Any) -> Any:
+    """Return `value` as numbers, texts, lists and dicts."""
+    if is_dataclass(value):
+        return plain_fields(value)
+    if isinstance(value, (list, tuple)):
+        return [plain(item) for item in value]
+    if isinstance(value, dict):
+        return {str(key): plain(item) for key, item in value.items()}
+    return value
+
+
+def record_details(trace: Trace) -> None:
+    """Record every save, synchronisation and note of a run from now on."""
+
+    def saving(node: str, record: Any) -> None:
+        trace.detail(Saved(trace.now, node, type(record).__name__, plain_fields(record)))
+
+    def saved(node: str, count: int) -> None:
+        trace.detail(Synced(trace.now, node, count))
+
+    trace.listen("saving", saving)
+    trace.listen("saved", saved)
+    for kind, names in NOTES.items():
+        trace.listen(kind, _noter(trace, kind, names))
+
+
+def _noter(trace: Trace, kind: str, names: tuple[str, ...]) -> Callable[..., None]:
+    def note(node: str, *values: Any) -> None:
+        named = {name: plain(value) for name, value in zip(names, values, strict=True)}
+        trace.detail(Noted(trace.now, node, kind, named))
+
+    return note

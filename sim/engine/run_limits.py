@@ -1,0 +1,162 @@
+"""Limits on the events, records and memory of a run.
+
+What a scenario asks for follows from all of its parts: heartbeats, clients, faults, clocks, disks. So it is
+measured while it runs. Events and records are extrapolated at instants each of which is twice as late as the
+one before, which refuses most hopeless runs within seconds. Records and memory are also checked every few
+thousand events, which catches a run that grows late, or in a way that no count shows.
+"""
+
+from __future__ import annotations
+
+import os
+from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
+from heapq import heappush
+from itertools import count, islice
+from math import inf
+from typing import Any, ClassVar
+
+from sim.engine.kernel import Kernel
+from sim.engine.recorder import Trace
+from sim.errors import UserError
+
+EVENTS_MAX = 10**10
+"""Some hours of work for any machine."""
+RECORDS_MAX = 1_500_000
+"""About a gigabyte of memory."""
+MEMORY_MAX_GB = 2.0
+"""By how much a run may enlarge its process, unless the environment variable `MEMORY_VARIABLE` is set."""
+MEMORY_VARIABLE = "LEADERSIM_MAX_MEMORY_GB"
+_TELLING_EVENTS, _TELLING_RECORDS = 300_000, 50_000
+"""From so many on it is clear where a run is going; all begin with a burst."""
+_FIRST_NS = 1000
+_BEFORE_ALL = -(1 << 70)
+EVENTS_PER_SECOND = 100_000
+"""About what a machine does; what it does to set up a run is that of some more events."""
+_SETTING_UP = 600
+
+
+def events() -> int:
+    """Return the events of all runs so far, also of those that another process did for this one."""
+    return RunLimits.before + (RunLimits.newest.events if RunLimits.newest else 0)
+
+
+def work_s() -> float:
+    """Return the seconds of work that were spent on runs, the same ones on every machine.
+
+    So what ends after so much work ends everywhere with the same result.
+    """
+    return events() / EVENTS_PER_SECOND
+
+
+def add(events: int, cpu_s: float) -> None:
+    """Count what another process did for this one."""
+    RunLimits.before += events
+    RunLimits.elsewhere_s += cpu_s
+
+
+class RunLimits:
+    """Counts the events of a run, by handing out their keys."""
+
+    newest: ClassVar[RunLimits | None] = None
+    before: ClassVar[int] = 0
+    """The events of all runs before the newest one."""
+    elsewhere_s: ClassVar[float] = 0.0
+    """CPU time that other processes have spent for this one."""
+
+    def __init__(self, first: int = 0) -> None:
+        RunLimits.before += _SETTING_UP + (RunLimits.newest.events if RunLimits.newest else 0)
+        RunLimits.newest = self
+        self._first = first
+        self._reserved = 0
+        self._counter = count(first)
+        self.count = self._counter.__next__
+
+    @property
+    def events(self) -> int:
+        """How many events there have been, or are queued."""
+        return int(repr(self._counter)[len("count(") : -1]) - self._first
+
+    def reserve(self, events: int) -> Callable[[], int]:
+        """Count events that will be queued later, and return what hands out their numbers."""
+        reserved = count(self._first + self.events)
+        deque(islice(self._counter, events), maxlen=0)  # skips them
+        self._reserved += events
+        return reserved.__next__
+
+    def limit_memory(self, kernel: Kernel, nodes: int) -> None:
+        """End the run with a UserError once it has enlarged the process by more than the limit.
+
+        This is the only limit that depends on the machine. It can refuse a run, but never changes a result.
+        """
+        limit_gb, first_gb = _memory_limit_gb(), inf
+
+        def check() -> None:
+            nonlocal first_gb
+            now_gb = _resident_gb()
+            first_gb = min(first_gb, now_gb)
+            if now_gb - first_gb > limit_gb:
+                raise UserError(
+                    f"this run needed more than {limit_gb:g} GB of memory by {kernel.now / 1e9:g} s; take a "
+                    f"shorter duration, let things happen less often, or raise the limit: {MEMORY_VARIABLE}"
+                )
+
+        kernel.checks.append(check)
+        kernel.check_every = max(10, min(5000, 10**7 // nodes**2))  # one event can touch every link
+
+    def watch(self, trace: Trace, duration_ns: int) -> None:
+        """Refuse the run with a UserError as soon as it is clear that it does or keeps too much."""
+
+        def kept() -> int:
+            return len(trace.milestones) + len(trace.details or ())
+
+        def check() -> None:
+            if kept() > RECORDS_MAX:
+                expected = max(kept(), kept() * duration_ns // max(1, trace.now))
+                _refuse("keep", expected, "records", duration_ns)
+            if self.events > EVENTS_MAX:
+                _refuse("do", self.events, "events", duration_ns)
+
+        def look(_: Any) -> None:
+            now_ns, events, records = trace.now, self.events - self._reserved, kept()
+            if events > _TELLING_EVENTS and events * duration_ns > EVENTS_MAX * now_ns:
+                _refuse("do", events * duration_ns // now_ns, "events", duration_ns)
+            if records > _TELLING_RECORDS and records * duration_ns > RECORDS_MAX * now_ns:
+                _refuse("keep", records * duration_ns // now_ns, "records", duration_ns)
+            at(2 * now_ns)
+
+        def at(time_ns: int) -> None:
+            if time_ns < duration_ns:  # with a key of its own: those of other events stay what they are
+                heappush(trace.kernel.queue, (time_ns, _BEFORE_ALL, look, None))
+
+        trace.kernel.checks.append(check)
+        at(_FIRST_NS)
+
+
+def _refuse(does: str, expected: int, what: str, duration_ns: int) -> None:
+    less, most = ("a smaller trace, ", RECORDS_MAX) if what == "records" else ("", EVENTS_MAX)
+    raise UserError(
+        f"this run of {duration_ns / 1e9:g} s would {does} about {expected:,} {what}, "
+        f"more than the limit of {most:,}; take {less}a shorter duration, or let things happen less often"
+    )
+
+
+def _memory_limit_gb() -> float:
+    written = os.environ.get(MEMORY_VARIABLE) or MEMORY_MAX_GB
+    with suppress(ValueError):
+        if float(written) > 0:
+            return float(written)
+    raise UserError(f"{MEMORY_VARIABLE}: found {written!r}, expected a number of gigabytes such as 8")
+
+
+def _resident_gb() -> float:
+    """Return the resident memory of this process, or 0 where it cannot be known, as in a browser."""
+    try:
+        import psutil  # imported late, because the shortest runs end before their first check
+    except ImportError:
+        return 0.0
+    try:
+        return psutil.Process().memory_info().rss / 1e9
+    except (psutil.Error, OSError):
+        return 0.0

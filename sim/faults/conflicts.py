@@ -1,0 +1,128 @@
+"""Faults that contradict each other: which of the two would win is not for a reader to guess.
+
+Only what is certain is refused: faults at fixed times, on nodes that do not depend on the run (`crash:
+leader` twice hits two leaders). What is periodic, random or triggered is left alone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import islice
+from typing import Any
+
+from sim.faults.base import NETWORK, Fault
+from sim.faults.disk_and_clock import DiskFault
+from sim.faults.process import Restart
+from sim.schema.base import Context, mistakes
+from sim.schema.quantities import written_duration
+from sim.schema.selectors import static_nodes
+
+_FOREVER = 1 << 62
+_OVERLAPS_SHOWN = 20  # n faults can overlap n² times
+Mistake = tuple[tuple[int | str, ...], str]
+
+
+def check(faults: tuple[Fault, ...], context: Context) -> None:
+    """Refuse faults that contradict each other, and restarts of what has not crashed.
+
+    Raises:
+        ValidationError: with the mistakes, in the order of the file.
+    """
+    if context.names is not None:
+        wrong = [*islice(_overlaps(faults, context), _OVERLAPS_SHOWN), *_restarts(faults, context)]
+        if wrong:
+            raise mistakes(sorted(wrong, key=lambda each: str(each[0])))
+
+
+@dataclass
+class _Span:
+    """A fault that is on from `start` until before `end`."""
+
+    index: int
+    fault: Fault
+    context: Context
+    start: int
+    end: int = _FOREVER
+
+    @cached_property
+    def things(self) -> frozenset[Any]:
+        """What it certainly acts on. That can be a million links, so it is computed only where it matters."""
+        return _things(self.fault, self.context) or frozenset()
+
+
+def _overlaps(faults: tuple[Fault, ...], context: Context) -> Iterator[Mistake]:
+    enders = tuple(fault for fault in faults if type(fault).ends is not Fault.ends)
+    starts = [(fault.fixed_at, index) for index, fault in enumerate(faults) if fault.lasts]
+    active: list[_Span] = []
+    for start, index in sorted((start, index) for start, index in starts if start is not None):
+        later = _Span(index, faults[index], context, start)
+        active = [earlier for earlier in active if start < earlier.end]
+        for earlier in active:
+            if both := earlier.things & later.things:
+                yield _overlap(earlier, later, min(both)[1], context)
+        later.end = _end(later, enders, context)
+        active.append(later)
+
+
+def _things(fault: Fault, context: Context) -> frozenset[Any] | None:
+    """Return what a fault acts on; None if that depends on the run."""
+    if fault.acts_on == NETWORK:
+        return frozenset({(NETWORK, "")})
+    assert context.names is not None
+    groups = [static_nodes(selector, context.names, context.place) for selector in fault.selectors]
+    known = tuple(group for group in groups if group is not None)
+    return fault.touches(known) if len(known) == len(groups) else None
+
+
+def _end(span: _Span, enders: tuple[Fault, ...], context: Context) -> int:
+    """Return when a fault is certainly over: by itself, by one of the faults that end others, or never."""
+    fault, start = span.fault, span.start
+    length = fault.length_ns
+    if not isinstance(length, int | None):
+        return start  # nobody knows how long it is on
+    ends = [_FOREVER if length is None else start + length]
+    for other in enders:
+        if other.ends(fault) and (other.fixed_at is None or other.fixed_at >= start):
+            ended = _things(other, context) if other.selectors else span.things
+            if other.fixed_at is None or ended is None:
+                return start  # nobody knows how long it is on
+            if ended & span.things:
+                ends.append(other.fixed_at)
+    return min(ends)
+
+
+def _overlap(earlier: _Span, later: _Span, thing: Any, context: Context) -> Mistake:
+    until = "" if earlier.end == _FOREVER else f" until {written_duration(earlier.end)}"
+    remedy = "; heal it first" if earlier.fault.heals else "; end it first"
+    on = f" on {' to '.join(thing) if isinstance(thing, tuple) else thing}" if thing else ""
+    line = context.document.line(("faults", earlier.index))
+    message = (
+        f"found {later.fault.name} at {written_duration(later.start)} while the {earlier.fault.name} of "
+        f"{f'line {line}' if line else f'faults.{earlier.index}'} is still on{on}{until}{remedy}"
+    )
+    return (later.index, later.fault.name), message
+
+
+def _restarts(faults: tuple[Fault, ...], context: Context) -> Iterator[Mistake]:
+    """Yield each restart before which nothing can have crashed."""
+    for index, fault in enumerate(faults):
+        if not isinstance(fault, Restart) or fault.fixed_at is None:
+            continue
+        if not any(_may_kill(other, fault, fault.fixed_at, context) for other in faults):
+            at = written_duration(fault.fixed_at)
+            yield (index, "restart"), f"found a restart at {at} of what has not crashed before"
+
+
+def _may_kill(fault: Fault, restart: Restart, at: int, context: Context) -> bool:
+    """Return whether `fault` may have ended a process that `restart` starts."""
+    full_disk = isinstance(fault, DiskFault) and fault.disk.full
+    if not (restart.ends(fault) or full_disk) or (fault.fixed_at is not None and fault.fixed_at > at):
+        return False
+    killed, started = _things(fault, context), _things(restart, context)
+    return (
+        killed is None
+        or started is None
+        or bool({node for _, node in killed} & {node for _, node in started})
+    )

@@ -1,0 +1,266 @@
+"""Faults of the network: cuts of every shape, links that come and go, and links that get worse."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from itertools import combinations, product
+from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
+
+from pydantic import Field, model_validator
+
+from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, Needed
+from sim.faults.triggers import ClassName
+from sim.schema.base import Model, PositiveDuration, mistakes
+from sim.schema.links import LinkChanges
+from sim.schema.selectors import Nodes, Targets
+
+if TYPE_CHECKING:
+    from sim.engine.kernel import Steps
+
+Pair = tuple[str, str]
+
+
+class Partition(Fault):
+    """Groups of nodes do not reach each other; nodes in no group keep all links."""
+
+    acts_on, heals = NETWORK, True
+    partition: Annotated[tuple[Targets, ...], Field(min_length=2)] = Field(
+        description="the groups, such as [[leader], [others]]"
+    )
+    mode: Mode = "drop"
+
+    def begin(self, on: ActiveFault) -> None:
+        """Cut the links between different groups."""
+        on.cut(between_groups(on.groups), self.mode)
+
+
+def between_groups(groups: Sequence[Sequence[str]]) -> list[Pair]:
+    """Return the links between different groups. A node in several groups is cut off from none of them."""
+    of: dict[str, set[int]] = {}  # node -> its groups
+    for number, group in enumerate(groups):
+        for node in group:
+            of.setdefault(node, set()).add(number)
+    apart = [(a, b) for a, b in combinations(of, 2) if not of[a] & of[b]]
+    apart.sort(key=lambda pair: (min(of[pair[0]]), min(of[pair[1]])))
+    return [pair for a, b in apart for pair in ((a, b), (b, a))]
+
+
+class _FromTo(Model):
+    """Directed links."""
+
+    from_: Targets = Field(alias="from", description="links from these nodes")
+    to: Targets = Field(description="links to these nodes")
+
+
+class Cut(Fault):
+    """Links carry nothing in one direction."""
+
+    acts_on, heals = "cut", True
+    cut: _FromTo = Field(description="the links that carry nothing")
+    mode: Mode = "drop"
+
+    def begin(self, on: ActiveFault) -> None:
+        """Cut the links; the other direction works."""
+        on.cut(between(*on.groups), self.mode)
+
+
+def between(sources: Sequence[str], targets: Sequence[str]) -> list[Pair]:
+    """Return the links from each source to each target.
+
+    >>> between(("a",), ("b", "c"))
+    [('a', 'b'), ('a', 'c')]
+    """
+    return [(a, b) for a, b in product(sources, targets) if a != b]
+
+
+class Isolate(Fault):
+    """Nodes are cut off from all others."""
+
+    acts_on, heals = "isolation", True
+    isolate: Targets = Field(description="nodes that are cut off")
+    direction: Literal["both", "in", "out"] = Field(
+        "both", description="in: they hear nothing; out: they are not heard"
+    )
+    silent_after: PositiveDuration | None = Field(
+        None,
+        description="so long after, the other direction is cut too: over TCP nothing new is sent while "
+        "nothing is acknowledged",
+    )
+    mode: Mode = "drop"
+
+    @model_validator(mode="after")
+    def _has_another_direction(self) -> Self:
+        if self.silent_after is not None and self.direction == "both":
+            text = "both directions are cut at once; expected direction in or out"
+            raise mistakes([(("silent_after",), text)])
+        return self
+
+    def begin(self, on: ActiveFault) -> None:
+        """Cut each node off from all others, the isolated ones too."""
+        nodes, everyone = on.groups[0], tuple(on.world.nodes)
+        on.cut(around(nodes, everyone, self.direction), self.mode)
+        if self.silent_after is not None:
+            other = around(nodes, everyone, "out" if self.direction == "in" else "in")
+            on.at_end(on.env.task(self._fall_silent(on, other, self.silent_after)).cancel)
+
+    def _fall_silent(self, on: ActiveFault, pairs: list[Pair], after_ns: int) -> Steps:
+        yield on.env.timeout(after_ns)
+        on.world.network.cut(on, pairs, self.mode)
+
+
+def around(nodes: Sequence[str], everyone: Sequence[str], direction: str) -> list[Pair]:
+    """Return the links between each of `nodes` and everyone else: "in" to it, "out" of it, or "both"."""
+    incoming = [pair for node in nodes for pair in between(everyone, (node,))]
+    outgoing = [pair for node in nodes for pair in between((node,), everyone)]
+    return list(dict.fromkeys({"both": incoming + outgoing, "in": incoming, "out": outgoing}[direction]))
+
+
+class Bridge(Fault):
+    """Two halves of the servers see each other through some nodes only."""
+
+    acts_on, heals = NETWORK, True
+    bridge: Targets = Field(description="nodes that see both halves")
+    mode: Mode = "drop"
+
+    def begin(self, on: ActiveFault) -> None:
+        """Cut the links between two halves of the other servers."""
+        on.cut(between_halves(on.groups[0], on.world.servers), self.mode)
+
+
+def between_halves(middle: Sequence[str], servers: Sequence[str]) -> list[Pair]:
+    """Return the links between two halves of the servers without `middle`.
+
+    >>> between_halves(("c",), ("a", "b", "c", "d", "e"))[0]
+    ('a', 'd')
+    """
+    rest = tuple(node for node in servers if node not in middle)
+    half = len(rest) // 2
+    return both_ways(rest[:half], rest[half:])
+
+
+def both_ways(ones: Sequence[str], others: Sequence[str]) -> list[Pair]:
+    """Return the links between two sides, in both directions."""
+    return between(ones, others) + between(others, ones)
+
+
+class Ring(Fault):
+    """Every server sees a majority, and no two see the same."""
+
+    acts_on, heals = NETWORK, True
+    ring: Literal[True] = Field(description="true")
+    mode: Mode = "drop"
+
+    def begin(self, on: ActiveFault) -> None:
+        """Leave each server its nearest neighbours in a ring."""
+        on.cut(majorities_ring(on.world.servers), self.mode)
+
+
+def majorities_ring(servers: Sequence[str]) -> list[Pair]:
+    """Return the links to cut so that every server sees a majority, and no two the same one.
+
+    Jepsen's majorities-ring: each sees as many neighbours on each side as a majority needs. With three
+    servers or fewer all are neighbours, and nothing is cut.
+    """
+    n = len(servers)
+    reach = (n // 2 + 1) // 2  # neighbours on each side; with itself at least a majority
+    return [
+        (servers[i], servers[j])
+        for i, j in product(range(n), range(n))
+        if i != j and min((i - j) % n, (j - i) % n) > reach
+    ]
+
+
+class _Flapping(Model):
+    """Links that come and go."""
+
+    between: tuple[Targets, Targets] = Field(description="the two sides")
+    up: PositiveDuration = Field(description="how long the links work each time")
+    down: PositiveDuration = Field(description="how long they do not")
+
+
+class Flap(Fault):
+    """Links come and go."""
+
+    acts_on, heals = "flapping", True
+    flap: _Flapping = Field(description="which links, and how")
+    mode: Mode = "drop"
+    for_: Needed
+
+    def begin(self, on: ActiveFault) -> Steps:
+        """Cut and heal the links between two sides in turns, cut first."""
+        network, pairs = on.world.network, both_ways(*on.groups)
+        on.at_end(lambda: network.heal(on))
+        while True:
+            network.cut(on, pairs, self.mode)
+            yield on.env.timeout(self.flap.down)
+            network.heal(on)
+            yield on.env.timeout(self.flap.up)
+
+    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
+        """It acts on the links in both directions."""
+        return super().touches(groups) | super().touches(groups[::-1])
+
+
+class _Degrading(LinkChanges):
+    """How links behave instead."""
+
+    from_: Targets = Field(
+        "all", alias="from", validate_default=True, description="links from these (default all)"
+    )
+    to: Targets = Field("all", validate_default=True, description="links to these (default all)")
+    message: ClassName | None = Field(None, description="this class of message only, such as request_vote")
+
+
+class Degrade(Fault):
+    """Links get worse."""
+
+    acts_on, heals = "degradation", True
+    degrade: _Degrading = Field(description="which links, and how")
+    for_: Needed
+
+    @model_validator(mode="after")
+    def _changes_something(self) -> Self:
+        if not self.degrade.changes():
+            keys = "latency, loss, duplicate, reorder, fifo, bandwidth"
+            raise mistakes([(("degrade",), f"nothing gets worse; expected one of {keys}")])
+        return self
+
+    def begin(self, on: ActiveFault) -> None:
+        """Let the links behave differently."""
+        network, changes = on.world.network, {**self.degrade.changes(), "only": self.degrade.message}
+        specs = {pair: replace(network.spec(*pair), **changes) for pair in between(*on.groups)}
+        network.degrade(on, specs, f"fault {on.stream_number} at {on.env.now}")
+        on.at_end(lambda: network.restore(on))
+
+    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
+        """Return its links; degradations of different classes of message do not contradict each other."""
+        only = f" of {self.degrade.message}" if self.degrade.message else ""
+        return frozenset((what + only, link) for what, link in super().touches(groups))
+
+    @property
+    def classes(self) -> dict[tuple[str, ...], str]:
+        """With that of the messages which it is about."""
+        return super().classes | (
+            {("degrade", "message"): self.degrade.message} if self.degrade.message else {}
+        )
+
+    @property
+    def duplicates(self) -> bool:
+        """Clients must know: a copy of a request may be taken while another one is refused."""
+        return bool(self.degrade.duplicate)
+
+
+class Heal(Fault):
+    """All partitions, cuts and degradations end."""
+
+    at_once = "happens"
+    heal: Literal[True] = Field(description="true")
+
+    def begin(self, on: ActiveFault) -> None:
+        """End them."""
+        on.end_all(self.ends)
+
+    def ends(self, other: Fault) -> bool:
+        """It ends every fault that says so."""
+        return other.heals

@@ -1,0 +1,192 @@
+"""Events at which a fault begins or the run ends: `when: {event: leader_elected, term: ">= 3"}`."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict, deque
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Annotated, Any, Self
+
+from pydantic import Field, GetCoreSchemaHandler, model_validator
+from pydantic_core import CoreSchema, core_schema
+
+from protocols.api import NOTES
+from sim.schema.base import Model, PositiveDuration, mistake, mistakes, nearest
+from sim.schema.quantities import found
+from sim.schema.selectors import Moment, Someone, resolve
+from sim.trace.expectation import OPERATORS
+from sim.trace.records import kind_of
+
+if TYPE_CHECKING:
+    from sim.engine.world import World
+    from sim.rng.streams import Stream
+
+EVENTS: dict[str, str] = {
+    "leader_elected": "led",  # a node begins to think that it leads
+    "leader_lost": "followed",  # it no longer thinks so, or crashed while it did
+    "leader_serves": "served",  # a new leader has committed, or written to a store, for the first time
+    "service_leader_elected": "service_led",  # a member of a coordination service leads the others
+    "service_leader_lost": "service_followed",
+    "crashed": "crashed",
+    "restarted": "started",
+    "paused": "paused",
+    "resumed": "resumed",
+    "saving": "saving",  # a record was handed to the disk, and is not durable yet
+    "saved": "saved",  # a record became durable
+    "received": "received",  # a message of another node reached the process
+    **{kind: kind for kind in NOTES},  # what protocols report
+}
+"""The events of scenarios, and what `sim.engine.recorder` calls them."""
+
+ClassName = Annotated[str, Field(pattern=r"^[a-z][a-z0-9_]*$")]
+"""How a scenario writes a class of record or message: RequestVote is request_vote."""
+
+_WITH_RECORD = ("saving", "saved")
+_MAY_LAST = ("leader_elected", "leader_serves")
+_WITHOUT_TERM = (
+    *("crashed", "restarted", "paused", "resumed", "received", *_WITH_RECORD),
+    *(kind for kind, values in NOTES.items() if "term" not in values),
+)
+_TERM = re.compile(r"(==|!=|<=|>=|<|>)?\s*(0|[1-9][0-9]{0,17})")
+
+
+@dataclass(frozen=True, slots=True)
+class TermCondition:
+    """What the term of an event must be, such as `>= 3`; `operator` is a key of `OPERATORS`."""
+
+    operator: str
+    value: int
+
+    def holds(self, term: int) -> bool:
+        """Return whether `term` satisfies it."""
+        return OPERATORS[self.operator](term, self.value)
+
+    @classmethod
+    def __get_pydantic_core_schema__(cls, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
+        """Return a schema that reads a number, or an operator and a number."""
+        return core_schema.no_info_plain_validator_function(cls._read)
+
+    @classmethod
+    def __get_pydantic_json_schema__(cls, schema: CoreSchema, handler: Any) -> dict[str, Any]:
+        """Return what editors know of it."""
+        return {
+            "anyOf": [{"type": "integer", "minimum": 0}, {"type": "string", "pattern": f"^{_TERM.pattern}$"}]
+        }
+
+    @classmethod
+    def _read(cls, value: Any) -> TermCondition:
+        text = str(value) if isinstance(value, int) and not isinstance(value, bool) else value
+        match = _TERM.fullmatch(text) if isinstance(text, str) else None
+        if match is None:
+            raise mistake(f'found {found(value)}, expected a term such as 3, or a condition such as ">= 3"')
+        return cls(match[1] or "==", int(match[2]))
+
+
+class Trigger(Model):
+    """Something that happens in the run. Only events that match every key count."""
+
+    event: str = Field(description="what happens", json_schema_extra={"enum": list(EVENTS)})
+    node: Someone | None = Field(None, description="at one of these nodes only")
+    term: TermCondition | None = Field(None, description="in such a term only")
+    nth: Annotated[int, Field(ge=1, le=10**9)] = Field(
+        1, description="every how many of these (1: every one)"
+    )
+    record: ClassName | None = Field(
+        None, description="with saving and saved: this class of record only, such as hard_state"
+    )
+    message: ClassName | None = Field(
+        None, description="with received: this class of message only, such as request_vote"
+    )
+    lasting: PositiveDuration | None = Field(
+        None,
+        description="with leader_elected and leader_serves: so much later, if that node has led all the time",
+    )
+
+    @model_validator(mode="after")
+    def _keys_fit_the_event(self) -> Self:
+        wrong: list[tuple[tuple[str, ...], str]] = []
+        if self.event not in EVENTS:
+            wrong.append((("event",), f"unknown event '{self.event}'{nearest(self.event, EVENTS)}"))
+        if self.record is not None and self.event not in _WITH_RECORD:
+            wrong.append((("record",), f"only {' and '.join(_WITH_RECORD)} have a record, not {self.event}"))
+        if self.message is not None and self.event != "received":
+            wrong.append((("message",), f"only received has a message, not {self.event}"))
+        if self.term is not None and self.event in _WITHOUT_TERM:
+            wrong.append((("term",), f"the event {self.event} has no term"))
+        if self.lasting is not None and self.event not in _MAY_LAST:
+            text = f"only {' and '.join(_MAY_LAST)} begin something that lasts, not {self.event}"
+            wrong.append((("lasting",), text))
+        if wrong:
+            raise mistakes(wrong)
+        return self
+
+    @property
+    def classes(self) -> dict[tuple[str, ...], str]:
+        """The class of message or record that it names, by its key."""
+        return {(key,): name for key in ("record", "message") if (name := getattr(self, key))}
+
+    # In the run ---------------------------------------------------------------------------------
+
+    def watch(self, world: World, stream: Stream, then: Callable[[str], None]) -> None:
+        """Call `then(node)` each time that it happens; `stream` is for selectors that draw."""
+        seen = 0
+
+        def count(node: str) -> None:
+            nonlocal seen
+            seen += 1
+            if seen % self.nth == 0:
+                then(node)
+
+        def happened(node: str, *values: Any) -> None:
+            if not self._matches(node, values, world, stream):
+                return
+            if self.lasting is None:
+                count(node)
+            else:
+                _if_it_lasts(world, node, values[0], self.lasting, count)
+
+        if self.event == "saved":
+            _each_record(world, happened)
+        else:
+            world.trace.listen(EVENTS[self.event], happened)
+
+    def _matches(self, node: str, values: tuple[Any, ...], world: World, stream: Stream) -> bool:
+        if self.event == "restarted" and values[0] == 0:
+            return False  # the first start of a process is no restart
+        if self.node is not None and node not in resolve(self.node, Moment(world, stream, node)):
+            return False
+        if self.term is not None and not self.term.holds(values[self._term_position]):
+            return False
+        named = self.record or self.message
+        return named is None or kind_of(type(values[0])) == named
+
+    @property
+    def _term_position(self) -> int:
+        return NOTES[self.event].index("term") if self.event in NOTES else 0
+
+
+def _if_it_lasts(world: World, node: str, term: int, length_ns: int, then: Callable[[str], None]) -> None:
+    """Call `then(node)` so much later, if the node has led in that term without a break."""
+    leader = world.nodes[node]
+    incarnation = leader.incarnation
+
+    def look(_: Any) -> None:
+        if leader.belief == term and leader.incarnation == incarnation:
+            then(node)
+
+    world.kernel.call_at(world.now + length_ns, look)
+
+
+def _each_record(world: World, happened: Callable[[str, Any], None]) -> None:
+    """Call `happened(node, record)` for every record that becomes durable; the disk only counts them."""
+    waiting: defaultdict[str, deque[Any]] = defaultdict(deque)
+
+    def saved(node: str, count: int) -> None:
+        for _ in range(count):
+            happened(node, waiting[node].popleft())
+
+    world.trace.listen("saving", lambda node, record: waiting[node].append(record))
+    world.trace.listen("saved", saved)
+    # A record that was not durable when the process ended never will be.
+    world.trace.listen("crashed", lambda node: waiting[node].clear())

@@ -1,0 +1,1 @@
+"""Seeded random streams, probability distributions, and sampling from them."""

@@ -1,0 +1,138 @@
+"""Probability distributions as plain data in integer units, and their quantiles.
+
+The fields are the keys that a scenario gives. Lengths are nanoseconds; the same classes serve for rate
+errors of clocks in parts per billion. `sim.rng.sampling` draws.
+
+Quantiles are computed with integers or with `decimal`, whose exp and ln are correctly rounded. The logarithms
+of the C library and of numpy differ in their last bit between versions and machines.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from decimal import Context, Decimal
+from functools import cache, lru_cache
+
+from sim.rng.normal_table import LOW, NODES, SCALE
+
+_TOP = (1 << 32) - 1
+GRID = (*NODES, *(_TOP - word for word in reversed(NODES)))
+"""The 32-bit words whose quantiles are computed; between them draws are interpolated."""
+
+_NORMAL = (*LOW, *(-z for z in reversed(LOW)))  # standard normal quantiles at the grid, times SCALE
+_Z99 = Decimal("2.32634787404084110088560778")  # the one of 0.99
+_EXACT = Context(prec=24)
+_CENTURY = Decimal(3 * 10**18)  # of nanoseconds; longer times are not told apart
+
+
+@dataclass(frozen=True, slots=True)
+class Constant:
+    """Always the same value."""
+
+    value: int
+
+
+@dataclass(frozen=True, slots=True)
+class Uniform:
+    """Every value in [low, high) alike."""
+
+    low: int
+    high: int
+
+
+@dataclass(frozen=True, slots=True)
+class Empirical:
+    """Measured values, sorted; drawn by linear interpolation between neighbours."""
+
+    values: tuple[int, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Normal:
+    """Bell curve; what lies below `minimum` becomes `minimum` (default 0 where nothing can be negative)."""
+
+    mean: int
+    sd: int
+    minimum: int = 0
+
+    def __post_init__(self) -> None:
+        if self.sd < 0:
+            raise ValueError("expected an sd that is not negative")
+
+    def quantiles(self) -> list[int]:
+        """Return the value at each word of the grid."""
+        return [max(self.minimum, self.mean + z * self.sd // SCALE) for z in _NORMAL]
+
+
+@dataclass(frozen=True, slots=True)
+class Lognormal:
+    """Given by its median and 99th percentile."""
+
+    median: int
+    p99: int
+
+    def __post_init__(self) -> None:
+        if not 0 < self.median <= self.p99:
+            raise ValueError("expected a median above zero, and a p99 that is not below it")
+
+    def quantiles(self) -> list[int]:
+        """Return the value at each word of the grid."""
+        median = Decimal(self.median)
+        factors = _lognormal(_EXACT.divide(Decimal(self.p99), median))
+        return [_rounded(_EXACT.multiply(median, factor)) for factor in factors]
+
+
+@dataclass(frozen=True, slots=True)
+class Exponential:
+    """Memoryless; `mean` includes `minimum` (default 0)."""
+
+    mean: int
+    minimum: int = 0
+
+    def __post_init__(self) -> None:
+        if self.mean <= self.minimum:
+            raise ValueError("expected a mean above the minimum, which it includes")
+
+    def quantiles(self) -> list[int]:
+        """Return the value at each word of the grid."""
+        scale, minimum = Decimal(self.mean - self.minimum), Decimal(self.minimum)
+        return [_rounded(_EXACT.subtract(minimum, _EXACT.multiply(scale, x))) for x in _log_survivals()]
+
+
+@dataclass(frozen=True, slots=True)
+class Pareto:
+    """P(X > x) = (minimum / x) ** alpha."""
+
+    minimum: int
+    alpha: float
+
+    def __post_init__(self) -> None:
+        if self.minimum <= 0 or not 0 < self.alpha <= 1000:
+            raise ValueError("expected a minimum above zero, and an alpha above 0 and at most 1000")
+
+    def quantiles(self) -> list[int]:
+        """Return the value at each word of the grid."""
+        power = _EXACT.divide(Decimal(-1), Decimal(self.alpha))
+        exponents = [_EXACT.multiply(power, x) for x in _log_survivals()]
+        return [_rounded(_EXACT.multiply(Decimal(self.minimum), x.exp(_EXACT))) for x in exponents]
+
+
+Distribution = Constant | Uniform | Empirical | Normal | Lognormal | Exponential | Pareto
+
+
+@lru_cache(maxsize=64)
+def _lognormal(ratio: Decimal) -> list[Decimal]:
+    """Return the values in medians at each word of the grid, where p99 is so many medians."""
+    sigma = _EXACT.divide(_EXACT.divide(ratio.ln(_EXACT), _Z99), Decimal(SCALE))
+    return [_EXACT.multiply(sigma, Decimal(z)).exp(_EXACT) for z in _NORMAL]
+
+
+@cache
+def _log_survivals() -> list[Decimal]:
+    """Return ln P(X > x) at each word of the grid: the probability of a larger word."""
+    halves = Decimal(1 << 33)
+    return [_EXACT.divide(Decimal(2 * (_TOP - word) + 1), halves).ln(_EXACT) for word in GRID]
+
+
+def _rounded(value: Decimal) -> int:
+    return int(min(value, _CENTURY).to_integral_value())

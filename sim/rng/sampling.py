@@ -1,0 +1,137 @@
+"""From a distribution to draws: tables of quantiles, looked up a block at a time.
+
+A draw is the quantile of a random word. After the tables, which are the same on every machine, there are
+only single floating-point operations, which IEEE 754 rounds correctly.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import lru_cache
+
+import numpy as np
+import numpy.typing as npt
+
+from sim.rng.distributions import GRID, Constant, Distribution, Empirical, Uniform
+from sim.rng.streams import BLOCK, block_after, words
+
+Words = npt.NDArray[np.uint64]
+Values = npt.NDArray[np.int64]
+Transform = Callable[[Words], Values]
+
+_SHIFT_32, _SHIFT_11 = np.uint64(32), np.uint64(11)
+_UNIT = 2.0**-53
+
+
+class Sampler:
+    """Draws of one distribution from one stream, in blocks.
+
+    >>> from sim.rng.streams import Seed
+    >>> Sampler(Constant(5), Seed(1).key("x")).block()[:3]
+    [5, 5, 5]
+    """
+
+    __slots__ = ("_key", "_transform", "drawn")
+
+    def __init__(self, distribution: Distribution, key: int, drawn: int = 0) -> None:
+        """Begin after the first `drawn` draws."""
+        self._transform = transform(distribution)
+        self._key = key
+        self.drawn = drawn
+
+    def block(self) -> list[int]:
+        """Return the next draws, the first one last, so that `pop()` takes them in order."""
+        drawn: list[int] = self.array().tolist()
+        return drawn
+
+    def array(self) -> Values:
+        """Return what `block` returns, as an array."""
+        size = block_after(self.drawn)
+        drawn = self._transform(words(self._key, self.drawn, size))
+        self.drawn += size
+        return drawn
+
+
+@lru_cache(maxsize=1024)
+def transform(distribution: Distribution) -> Transform:
+    """Return the function from random words to values of `distribution`."""
+    if isinstance(distribution, Constant):
+        value = distribution.value
+        return lambda block: np.full(block.shape, value, dtype=np.int64)
+    if isinstance(distribution, Uniform):
+        return _uniform(distribution.low, float(distribution.high - distribution.low))
+    if not isinstance(distribution, Empirical):
+        return _lookup(np.array(GRID, dtype=np.uint64), distribution.quantiles())
+    values = sorted(distribution.values)
+    if len(values) == 1:
+        return transform(Constant(values[0]))
+    return _lookup(np.linspace(0, GRID[-1], len(values)).astype(np.uint64), values)
+
+
+def quantiles(distribution: Distribution, shares: Sequence[float]) -> list[int]:
+    """Return for each share, 0 <= share < 1, the value that so many of the draws do not exceed."""
+    found: list[int] = transform(distribution)((np.array(shares) * 2.0**64).astype(np.uint64)).tolist()
+    return found
+
+
+def _uniform(low: int, width: float) -> Transform:
+    def draw(block: Words) -> Values:
+        scaled = (block >> _SHIFT_11) * _UNIT
+        scaled *= width
+        return scaled.astype(np.int64) + low
+
+    return draw
+
+
+def _lookup(nodes: Words, quantiles: list[int]) -> Transform:
+    """Return linear interpolation between the values at `nodes` (32-bit words, ascending)."""
+    values = np.array(quantiles, dtype=np.float64)
+    widths = np.diff(nodes.astype(np.float64))
+    widths[widths == 0] = 1.0
+    slopes = np.diff(values) / widths
+    last = len(nodes) - 2
+
+    def draw(block: Words) -> Values:
+        position = block >> _SHIFT_32
+        index = np.minimum(nodes.searchsorted(position, side="right") - 1, last)
+        offset = (position - nodes[index]).astype(np.float64)
+        offset *= slopes[index]
+        offset += values[index]
+        return offset.astype(np.int64)
+
+    return draw
+
+
+class Chances:
+    """Which messages are chosen, each with the same probability; one word each."""
+
+    __slots__ = ("_block", "_drawn", "_key", "_limit")
+
+    def __init__(self, probability: float, key: int) -> None:
+        self._key = key
+        self._limit = np.uint64(min(int(probability * 2.0**64), (1 << 64) - 1))
+        self._block: list[bool] = []
+        self._drawn = 0
+
+    def draw(self) -> bool:
+        """Return whether the next message is chosen."""
+        if not self._block:
+            self._block = (words(self._key, self._drawn, BLOCK) < self._limit).tolist()
+            self._drawn += BLOCK
+        return self._block.pop()
+
+
+class Draws:
+    """Draws of a distribution, one by one."""
+
+    __slots__ = ("_block", "_sampler")
+
+    def __init__(self, sampler: Sampler) -> None:
+        self._sampler = sampler
+        self._block: list[int] = []
+
+    def draw(self) -> int:
+        """Return the next value."""
+        if not self._block:
+            self._block = self._sampler.block()
+        return self._block.pop()

@@ -1,0 +1,197 @@
+"""CSV files that a scenario names: measured values, and round-trip times between regions.
+
+What is wrong with a file is a ValueError, whose message names the file and the line. It quotes no text before
+the file has turned out to be a table: a scenario can name any file, and others read its errors.
+"""
+
+from __future__ import annotations
+
+import csv
+import re
+from collections.abc import Callable, Mapping
+from decimal import Decimal, InvalidOperation
+from pathlib import Path
+from typing import NamedTuple
+
+from sim.files import read_file
+from sim.schema.quantities import DURATION_MAX_NS, DURATIONS
+
+FILE_MAX = 1 << 24
+LINES_MAX = 1_000_000
+_MISSING = ("", "-", "na", "n/a", "nan", "null", "none", "*", "inf")
+
+Rows = list[tuple[int, list[str]]]  # line number from 1, cells
+
+
+def rows(path: Path) -> Rows:
+    """Return the rows of a file separated by commas, semicolons, tabs or blanks.
+
+    Empty lines and lines that start with `#` are left out.
+    """
+    try:
+        data = read_file(path, FILE_MAX)
+    except OSError as error:
+        raise ValueError(f"cannot read {path}: {error.strerror}") from None
+    if len(data) > FILE_MAX:
+        raise ValueError(f"{path} is larger than the limit of {FILE_MAX} bytes")
+    if data.count(b"\n") > LINES_MAX:
+        raise ValueError(f"{path} has more lines than the limit of {LINES_MAX}")
+    try:
+        text = data.decode("utf-8-sig")
+    except UnicodeDecodeError:
+        raise ValueError(f"{path} is not UTF-8 text") from None
+    lines = [
+        (n, line) for n, line in enumerate(text.splitlines(), 1) if line.strip() and line.lstrip()[0] != "#"
+    ]
+    if not lines:
+        raise ValueError(f"{path} is empty")
+    separator = next((mark for mark in ",;\t" if mark in lines[0][1]), None)
+    if separator is None:
+        return [(n, line.split()) for n, line in lines]
+    return [(n, _cells(path, n, line, separator)) for n, line in lines]
+
+
+def _cells(path: Path, number: int, line: str, separator: str) -> list[str]:
+    try:
+        (cells,) = csv.reader([line], delimiter=separator, strict=True)
+    except csv.Error as error:
+        raise ValueError(f"{path}, line {number}: not CSV: {error}") from None
+    return [cell.strip() for cell in cells]
+
+
+def _numeric(text: str) -> bool:
+    try:
+        return Decimal(text).is_finite()
+    except InvalidOperation:
+        return False
+
+
+def _scaled(path: Path, line: int, text: str, scale: int) -> int:
+    """Return a cell in the base unit, rounded: measurements are not exact anyway."""
+    try:
+        value = Decimal(text)
+    except InvalidOperation:
+        raise ValueError(f"{path}, line {line}: found text, expected a number") from None
+    if not value.is_finite() or abs(value) * scale > DURATION_MAX_NS:
+        raise ValueError(f"{path}, line {line}: found {text[:40]}, more than the limit of 10 years")
+    return int((value * scale).to_integral_value())
+
+
+# Measured values --------------------------------------------------------------------------------
+
+
+def column(path: Path, units: Mapping[str, int], name: str | None, unit: str | None) -> tuple[int, ...]:
+    """Return one column of measured values, in the smallest of the units, sorted.
+
+    Without `name`: the one column whose header ends in a unit (`latency_ms`); with `unit`, the
+    first numeric column. A file without a header needs `unit`.
+    """
+    table = rows(path)
+    header = [] if _numeric(table[0][1][0]) else [cell.lower() for cell in table.pop(0)[1]]
+    sizes = {each.lower(): size for each, size in units.items()}
+    index = _column(path, table, header, sizes, name, unit)
+    suffix = unit or (header[index].rpartition("_")[2] if header else "")
+    if suffix.lower() not in sizes:
+        known = ", ".join(each for each in units if each.isascii())
+        raise ValueError(f"{path}: no unit known for the values; say `unit:`, one of {known}")
+    cells = ((line, row[index]) for line, row in table if index < len(row))
+    values = [
+        _scaled(path, line, text, sizes[suffix.lower()])
+        for line, text in cells
+        if text.lower() not in _MISSING
+    ]
+    if not values:
+        raise ValueError(f"{path} has no values")
+    return tuple(sorted(values))
+
+
+def _column(
+    path: Path, body: Rows, header: list[str], units: Mapping[str, int], name: str | None, unit: str | None
+) -> int:
+    """Return the index of the column with the values."""
+    if name is not None:
+        if name.lower() not in header:
+            raise ValueError(f"{path} has no column '{name}' in its first line")
+        return header.index(name.lower())
+    if unit is not None:
+        numeric = [i for i, cell in enumerate(body[0][1] if body else ()) if _numeric(cell)]
+        if not numeric:
+            raise ValueError(f"{path} has no numeric column")
+        return numeric[0]
+    with_unit = [i for i, cell in enumerate(header) if "_" in cell and cell.rpartition("_")[2] in units]
+    if len(with_unit) != 1:
+        raise ValueError(
+            f"{path}: expected one column such as latency_ms, found {len(with_unit)}; say `column:`"
+        )
+    return with_unit[0]
+
+
+# Round-trip times -------------------------------------------------------------------------------
+
+
+class RoundTrips(NamedTuple):
+    """Round-trip times between regions, read on demand: most files are far too large."""
+
+    regions: tuple[str, ...]
+    between: Callable[[str, str], int | None]
+    """Nanoseconds from one region to another and back; None where there is no value."""
+
+
+_SOURCES = ("from", "source", "src", "from_region", "a", "region_from")
+_TARGETS = ("to", "target", "destination", "dst", "to_region", "b", "region_to")
+_Cell = Callable[[tuple[str, str]], tuple[int, str]]  # two regions -> line and text, "" where there is none
+
+
+def round_trips(path: Path) -> RoundTrips:
+    """Return the matrix in a file: `from,to,rtt_ms` rows, or a square with names on top and left.
+
+    Values are milliseconds unless the third header (or the square's corner) ends in another unit;
+    a header of `latency`, `one_way` or `oneway` means one-way times, which are doubled.
+    """
+    table = rows(path)
+    header = [cell.lower() for cell in table[0][1]]
+    long_form = len(header) >= 3 and header[0] in _SOURCES and header[1] in _TARGETS
+    names, cell = _long(path, table[1:]) if long_form else _square(path, table)
+    about = header[2] if long_form else header[0] if len(header) > len(names) else ""
+    unit = re.split(r"[^a-z]+", about.strip(" )]"))[-1]
+    one_way = re.search("latency|one.?way|owd|delay", about) and "rtt" not in about
+    scale = DURATIONS.get(unit, DURATIONS["ms"]) * (2 if one_way else 1)
+
+    def between(source: str, target: str) -> int | None:
+        # The other direction serves where one is missing.
+        for line, text in (cell((source, target)), cell((target, source))):
+            if text.lower() not in _MISSING:
+                time_ns = _scaled(path, line, text, scale)
+                if time_ns >= 0:
+                    return time_ns
+                raise ValueError(f"{path}, line {line}: found {text}, expected a time that is not negative")
+        return None
+
+    return RoundTrips(names, between)
+
+
+def _long(path: Path, body: Rows) -> tuple[tuple[str, ...], _Cell]:
+    cells: dict[tuple[str, str], tuple[int, str]] = {}
+    for line, row in body:
+        if len(row) < 3:
+            raise ValueError(f"{path}, line {line}: found {len(row)} cells, expected from, to and a time")
+        if (row[0], row[1]) in cells:
+            raise ValueError(f"{path}, line {line}: found {row[0]} to {row[1]} a second time")
+        cells[row[0], row[1]] = (line, row[2])
+    names = dict.fromkeys(name for pair in cells for name in pair)
+    return tuple(names), lambda pair: cells.get(pair, (0, ""))
+
+
+def _square(path: Path, table: Rows) -> tuple[tuple[str, ...], _Cell]:
+    top = table[0][1]
+    by_name = {row[0]: (line, row[1:]) for line, row in table[1:]}
+    names = tuple(by_name)
+    if not names or tuple(top[-len(names) :]) != names or len(top) > len(names) + 1:
+        raise ValueError(f"{path}: expected from,to,rtt_ms, or a square with the same names on top and left")
+    at = {name: index for index, name in enumerate(names)}
+
+    def cell(pair: tuple[str, str]) -> tuple[int, str]:
+        line, row = by_name[pair[0]]
+        return line, row[at[pair[1]]] if at[pair[1]] < len(row) else ""
+
+    return names, cell

@@ -1,0 +1,139 @@
+"""How a scenario writes a distribution: `5ms`, `{uniform: [1ms, 5ms]}`, `{exponential: {mean: 5ms}}` ..."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from dataclasses import fields
+from typing import Annotated, Any
+
+from sim.rng.distributions import (
+    Constant,
+    Distribution,
+    Empirical,
+    Exponential,
+    Lognormal,
+    Normal,
+    Pareto,
+    Uniform,
+)
+from sim.schema import quantities
+from sim.schema.base import Context, nearest, needed, read_fields, together
+from sim.schema.csv_tables import column
+from sim.schema.quantities import Quantity, Written, found, mapping
+
+BY_FIELDS = {kind.__name__.lower(): kind for kind in (Normal, Lognormal, Exponential, Pareto)}
+"""Distributions that are written as a mapping, whose keys are their fields."""
+
+NAMES = ("uniform", *BY_FIELDS, "empirical")
+VALUES_MAX = 4_000_000
+"""Once a scenario has read this many values from CSV files, it may read no more."""
+
+
+def read(value: Any, unit: Quantity[int], context: Context) -> Distribution:
+    """Return the distribution that `value` describes, of quantities that are written as `unit`."""
+    if not isinstance(value, Mapping):
+        try:
+            return Constant(unit(value))
+        except ValueError as error:
+            raise ValueError(f"{error}; or a distribution such as {{uniform: [...]}}") from None
+    if len(value) != 1:
+        raise ValueError(f"found {len(value)} keys, expected one distribution: {', '.join(NAMES)}")
+    ((name, content),) = value.items()
+    with together() as at, at(name):
+        if name == "uniform":
+            return _uniform(content, unit)
+        if name == "empirical":
+            return _empirical(content, unit, context)
+        if name not in NAMES:
+            raise ValueError(f"unknown distribution '{name}'{nearest(name, NAMES)}")
+        return _by_fields(BY_FIELDS[name], content, unit)
+
+
+def _uniform(content: Any, unit: Quantity[int]) -> Distribution:
+    if not isinstance(content, tuple) or len(content) != 2:
+        raise ValueError(f"found {found(content)}, expected [low, high]")
+    ends = []
+    with together() as at:
+        for index, end in enumerate(content):
+            with at(index):
+                ends.append(unit(end))
+    low, high = ends
+    if low > high:
+        raise ValueError("found a lower end above the upper end, expected [low, high]")
+    return Uniform(low, high) if low < high else Constant(low)
+
+
+def _by_fields(kind: type[Distribution], content: Any, unit: Quantity[int]) -> Distribution:
+    if not isinstance(content, Mapping):
+        keys = ", ".join(each.name for each in fields(kind))
+        raise ValueError(f"found {found(content)}, expected a mapping with {keys}")
+
+    def one(field: Any, value: Any) -> int | float:
+        if field.type == "int":
+            return unit(value)
+        if isinstance(value, bool) or not isinstance(value, int | float):
+            raise ValueError(f"found {found(value)}, expected a plain number")
+        return float(value)
+
+    # What can be negative has no natural minimum.
+    given = {"minimum": unit.least} if kind is Normal else {}
+    read: Distribution = read_fields(kind, content, one, given)
+    return read
+
+
+def _empirical(content: Any, unit: Quantity[int], context: Context) -> Distribution:
+    options = {"file": content} if isinstance(content, str) else content
+    if not isinstance(options, Mapping) or "file" not in options:
+        raise ValueError(f"found {found(content)}, expected a file, or {{file: ..., column: ..., unit: ...}}")
+    with together() as at:
+        for key, text in options.items():
+            with at(key):
+                if key not in ("file", "column", "unit") or not isinstance(text, str):
+                    raise ValueError(f"found {found(text)}, expected text; the keys are file, column, unit")
+    path = context.trust.file(options["file"])
+    # A small scenario can name a large file thousands of times.
+    key = os.path.realpath(path), tuple(unit.units), options.get("column"), options.get("unit")
+    if key not in context.columns:
+        if sum(map(len, context.columns.values())) > VALUES_MAX:
+            raise ValueError(f"found more measured values than the limit of {VALUES_MAX:,} in one scenario")
+        context.columns[key] = column(path, unit.units, options.get("column"), options.get("unit"))
+    values = context.columns[key]
+    if values[0] < unit.least or values[-1] > unit.most:
+        limits = f"outside the limits {unit.least} to {unit.most}"
+        raise ValueError(f"found values from {values[0]} to {values[-1]}, {limits}")
+    return Empirical(values)
+
+
+def _lasting(value: Any, context: Context) -> int | Distribution:
+    """Return a length, or the distribution that each time draws one from."""
+    found = read(value, quantities.positive_duration, context)
+    return found.value if isinstance(found, Constant) else found
+
+
+def _of(unit: Quantity[int], name: str) -> Written:
+    return Written(lambda value, context: read(value, unit, context), lambda: schema(unit), name)
+
+
+DurationDistribution = Annotated[Distribution, _of(quantities.duration, "lengths")]
+Lasting = Annotated[
+    int | Distribution, Written(_lasting, lambda: schema(quantities.positive_duration), "lasting")
+]
+OffsetDistribution = Annotated[Distribution, _of(quantities.signed_duration, "offsets")]
+
+
+def schema(unit: Quantity[int]) -> dict[str, Any]:
+    """Return every way to write a distribution, for editors."""
+    value = {"type": "string", "pattern": unit.pattern}
+    number = {"type": "number", "exclusiveMinimum": 0}
+    text = {"type": "string", "minLength": 1}
+    pair = {"type": "array", "items": value, "minItems": 2, "maxItems": 2}
+    file = mapping({"file": text, "column": text, "unit": text}, ["file"])
+    measured = "Measured values: a CSV file, relative to the scenario, with the unit in the header."
+    kinds = {"uniform": {**pair, "description": Uniform.__doc__}}
+    for name, kind in BY_FIELDS.items():
+        keys = {each.name: value if each.type == "int" else number for each in fields(kind)}
+        kinds[name] = mapping(keys, needed(kind), kind.__doc__)
+    kinds["empirical"] = {"anyOf": [text, file], "description": measured}
+    constant = {**value, "description": f"always the same: {unit.expected}"}
+    return {"oneOf": [constant, *(mapping({name: kind}, [name]) for name, kind in kinds.items())]}

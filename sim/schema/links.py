@@ -1,0 +1,180 @@
+"""The `network:` block: what links are like, between which nodes they differ, and where nodes stand."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Annotated, Any, NamedTuple
+
+from pydantic import Field
+
+from sim.engine.network.spec import Loss
+from sim.rng.distributions import Distribution, Uniform
+from sim.schema import quantities
+from sim.schema.base import Bandwidth, Context, Model, Read, Share, either, mistakes, nearest, together
+from sim.schema.csv_tables import RoundTrips, round_trips
+from sim.schema.distributions import DurationDistribution
+from sim.schema.quantities import Written
+from sim.schema.selectors import FixedTargets, per_node
+
+
+class _Burst(Model):
+    """Losses that come in bursts."""
+
+    rate: Share = Field(description="average share of messages lost")
+    length: Annotated[float, Field(ge=1, le=1_000_000)] = Field(
+        description="mean length of a burst, in messages"
+    )
+
+
+class _BurstLoss(Model):
+    """Losses that come in bursts (Gilbert's model)."""
+
+    burst: _Burst = Field(description="average rate and mean length")
+
+
+def _loss(loss: _BurstLoss | float, context: Context) -> Loss:
+    if not isinstance(loss, _BurstLoss):
+        return Loss(loss)
+    share, length = loss.burst.rate, loss.burst.length
+    # The good state must last at least one message on average: share <= length / (length + 1).
+    if share * (length + 1) > length:
+        limit = f"{100 * length / (length + 1):.4g}%"
+        text = f"bursts of {length:g} messages lose at most {limit} on average"
+        raise mistakes([(("burst", "rate"), text)])
+    return Loss(share, float(length))
+
+
+LossField = Annotated[Loss, Read(either(Share, _BurstLoss), _loss)]
+
+
+class Reorder(Model):
+    """Messages that are held back."""
+
+    share: Share = Field(description="share of messages held back")
+    by: DurationDistribution = Field("10ms", validate_default=True, description="for how much longer")
+
+
+def _reorder(reorder: Reorder | float, context: Context) -> Reorder:
+    if isinstance(reorder, Reorder):
+        return reorder
+    return Reorder.model_construct(share=reorder, by=Uniform(0, 10_000_000))
+
+
+ReorderField = Annotated[Reorder, Read(either(Share, Reorder), _reorder)]
+
+
+class LinkChanges(Model):
+    """What links are like. What is left out stays as it was."""
+
+    latency: DurationDistribution | None = Field(
+        None, description="time on the way, one way (1ms where nothing is said)"
+    )
+    loss: LossField | None = Field(None, description="share of messages lost, or bursts of them")
+    duplicate: Share | None = Field(None, description="share of messages that arrive twice")
+    reorder: ReorderField | None = Field(None, description="share held back, by 0 to 10ms unless said")
+    fifo: bool | None = Field(None, description="true: nothing overtakes on a link")
+    bytes_per_second: Bandwidth | None = Field(
+        None, alias="bandwidth", description="of each link; without it there is no limit"
+    )
+
+    def changes(self) -> dict[str, Any]:
+        """Return the fields of a `LinkSpec` that it sets; they have the same names."""
+        found = {name: getattr(self, name) for name in LinkChanges.model_fields}
+        found = {name: value for name, value in found.items() if value is not None}
+        if self.reorder is not None:
+            found |= {"reorder": self.reorder.share, "reorder_by": self.reorder.by}
+        if self.latency is not None:  # it replaces the one between two regions, jitter and all
+            found["extra_latency"] = None
+        return found
+
+
+class LinkOverride(LinkChanges):
+    """Links that differ from the rest. Of several that apply, the last one that has a key wins."""
+
+    source: FixedTargets = Field(alias="from", description="links from these nodes")
+    target: FixedTargets = Field(alias="to", description="links to these nodes")
+
+
+# Regions ----------------------------------------------------------------------------------------
+
+
+class Regions(NamedTuple):
+    """Where nodes stand, and how long a message takes between two regions.
+
+    Links of nodes without a place keep `network.latency`.
+    """
+
+    place: Mapping[str, str]  # node -> region
+    one_way_ns: Mapping[tuple[str, str], int]  # half the round trip, for every pair of regions with nodes
+    jitter: Distribution  # on top
+
+
+def _matrix(written: Any, context: Context) -> RoundTrips:
+    if isinstance(written, str):
+        return round_trips(context.trust.file(written))
+    if not isinstance(written, Mapping):
+        raise ValueError("expected a CSV file, or a mapping such as {a: {b: 30ms}}")
+    cells: dict[tuple[str, str], int] = {}
+    with together() as at:
+        for source, row in written.items():
+            with at(source):
+                if not isinstance(row, Mapping):
+                    raise ValueError("expected a mapping such as {b: 30ms}")
+                for target, trip in row.items():
+                    with at(source, target):
+                        cells[source, target] = quantities.duration(trip)
+    names = tuple(dict.fromkeys(name for pair in cells for name in pair))
+    return RoundTrips(names, lambda a, b: cells.get((a, b), cells.get((b, a))))
+
+
+_MATRIX = {"anyOf": [{"type": "string"}, {"type": "object", "additionalProperties": {"type": "object"}}]}
+
+
+class _Regions(Model):
+    """Nodes in regions, with measured round-trip times between them."""
+
+    matrix: Annotated[RoundTrips, Written(_matrix, lambda: _MATRIX)] = Field(
+        description="round-trip times: a CSV file (from,to,rtt_ms, or a square), or {a: {b: 30ms}}"
+    )
+    place: dict[str, str] = Field(description="node, role, or `all` -> region")
+    jitter: DurationDistribution = Field(
+        "0s", validate_default=True, description="added to each one-way time"
+    )
+
+
+def _regions(written: _Regions, context: Context) -> Regions:
+    known = written.matrix.regions
+
+    def read(region: str) -> str:
+        if region not in known:
+            raise ValueError(f"unknown region '{region}'{nearest(region, known)}")
+        return region
+
+    with together() as at, at("place"):
+        place = per_node(written.place, context, read)
+    used = tuple(dict.fromkeys(place.values()))
+    with together() as at, at("matrix"):
+        one_way = {(a, b): _one_way(written.matrix, a, b) for a in used for b in used}
+    if context.names is not None:
+        context.names = context.names._replace(regions=used)
+        context.place = place
+    return Regions(place, one_way, written.jitter)
+
+
+def _one_way(trips: RoundTrips, source: str, target: str) -> int:
+    """Return half the round trip; within a region 0 where nothing was measured."""
+    trip = trips.between(source, target)
+    if trip is None and source != target:
+        raise ValueError(f"found no round-trip time between '{source}' and '{target}'")
+    return (trip or 0) // 2
+
+
+class Network(LinkChanges):
+    """What every link is like, unless `links` or `regions` say otherwise."""
+
+    regions: Annotated[Regions, Read(_Regions, _regions)] | None = Field(
+        None, description="nodes in regions, with round-trip times between them"
+    )
+    links: tuple[LinkOverride, ...] = Field(
+        (), description="links that differ; the last one that applies wins"
+    )

@@ -1,0 +1,251 @@
+"""Quantities as people write them, always with a unit, read exactly.
+
+All arithmetic is on integers: `0.1us` is 100 ns, and `0.5ns` is refused, since it is not a whole number.
+Each quantity is called with a value of a scenario file. It raises ValueError, which says what was found
+and what was expected.
+
+>>> duration("1.5s")
+1500000000
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Mapping
+from typing import Annotated, Any, Generic, NamedTuple, TypeVar
+
+from pydantic import GetCoreSchemaHandler
+from pydantic_core import CoreSchema, core_schema
+
+from protocols.api import SECOND
+
+NUMBER = r"(?:0|[1-9][0-9]{0,17})(?:\.[0-9]{1,18})?"
+"""A decimal number without leading zeros and without an exponent, as a regular expression."""
+
+DURATION_MAX_NS = 10 * 365 * 24 * 3600 * SECOND
+DURATIONS = {
+    "ns": 1,
+    "us": 1_000,
+    "\u00b5s": 1_000,  # micro sign
+    "\u03bcs": 1_000,  # Greek mu, which looks the same
+    "ms": 1_000_000,
+    "s": SECOND,
+    "min": 60 * SECOND,
+    "h": 3600 * SECOND,
+    "d": 86_400 * SECOND,
+}
+SIZES = {"B": 1, "kB": 1000, "MB": 10**6, "GB": 10**9, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
+BANDWIDTHS = {"bit/s": 1, "kbit/s": 1000, "Mbit/s": 10**6, "Gbit/s": 10**9}
+BANDWIDTHS |= {f"{unit}/s": 8 * size for unit, size in SIZES.items()}
+RATES = {  # in seventy years, of which all are whole numbers; a month is a twelfth of a year
+    "/s": 70 * 365 * 86400, "/min": 70 * 365 * 1440, "/h": 70 * 365 * 24,
+    "/day": 70 * 365, "/week": 10 * 365, "/month": 70 * 12, "/year": 70,
+}  # fmt: skip
+RATE_ERRORS = {"ppb": 1, "ppm": 1000, "%": 10**7}
+
+SHARED = "x-shared"
+"""A key of the JSON Schema under way, with the [name, schema] of a part that many places share."""
+
+_QUANTITY = re.compile(rf"([+-]?)({NUMBER})(\D*)")
+T = TypeVar("T")
+
+
+def found(value: object) -> str:
+    """Return how to name a value of a scenario file in a message, e.g. `a list of 3`."""
+    if value is None:
+        return "nothing"
+    if isinstance(value, bool):
+        return str(value).lower()
+    if isinstance(value, int | float):
+        return str(value)
+    if isinstance(value, str):
+        return repr(value if len(value) <= 60 else value[:57] + "...")
+    return "a mapping" if isinstance(value, Mapping) else f"a list of {len(value)}"  # type: ignore[arg-type]
+
+
+class Written:
+    """Metadata of an annotation: `read(value, context)` makes the value, `schema()` describes it to editors.
+
+    With a `name`, the JSON Schema has the description once, however many keys refer to it.
+    """
+
+    def __init__(
+        self, read: Callable[[Any, Any], Any], schema: Callable[[], dict[str, Any]], name: str = ""
+    ) -> None:
+        self._read = read
+        self._schema = schema
+        self._name = name
+
+    def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
+        """Return a schema that reads the value."""
+        read = self._read
+        return core_schema.with_info_plain_validator_function(lambda value, info: read(value, info.context))
+
+    def __get_pydantic_json_schema__(self, schema: CoreSchema, handler: Any) -> dict[str, Any]:
+        """Return the description."""
+        return {SHARED: [self._name, self._schema()]} if self._name else self._schema()
+
+
+_WHOLE, _FLOAT = int.__floordiv__, int.__truediv__
+
+
+def mapping(properties: Mapping[str, Any], required: Iterable[str], about: str | None = "") -> dict[str, Any]:
+    """Return the JSON Schema of a mapping that has no other keys."""
+    closed = {"required": list(required), "additionalProperties": False}
+    return {"type": "object", "properties": properties, **closed, **({"description": about} if about else {})}
+
+
+class Quantity(Written, Generic[T]):
+    """A number and a unit. `units` says how many of the smallest unit each one is.
+
+    The value is in the unit of which one is `per` of the smallest; `make` gets it as a fraction. `beyond`
+    is said of a value that is not from `least` to `most`.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        units: Mapping[str, int],
+        make: Callable[[int, int], T],
+        expected: str,
+        least: int,
+        most: int,
+        beyond: str,
+        per: int = 1,
+    ) -> None:
+        super().__init__(lambda value, context: self(value), self.schema, name)
+        self.units, self.expected, self._make, self._per = units, expected, make, per
+        self.least, self.most, self._beyond = least, most, beyond
+        # An editor refuses by this pattern what the loader refuses.
+        self.pattern = f"^{'[+-]?' if self.least < 0 else ''}{NUMBER}(?:{'|'.join(map(re.escape, units))})$"
+
+    def schema(self) -> dict[str, Any]:
+        """Return what editors know of it."""
+        return {"type": "string", "pattern": self.pattern, "description": self.expected}
+
+    def __call__(self, value: object) -> T:
+        """Read a value of a scenario file."""
+        numerator, denominator = self._fraction(value)
+        if self._make is _WHOLE and numerator % denominator:
+            unit = next(unit for unit, size in self.units.items() if size == self._per)
+            raise ValueError(f"found {found(value)}, which is not a whole number of {unit}")
+        if not self.least * denominator <= numerator <= self.most * denominator:
+            raise ValueError(f"found {found(value)}, {self._beyond}")
+        return self._make(numerator, denominator)
+
+    def _fraction(self, value: object) -> tuple[int, int]:
+        match = _QUANTITY.fullmatch(value) if isinstance(value, str) else None
+        if match is None or match[3] not in self.units:
+            raise ValueError(f"found {found(value)}{self._hint(value)}")
+        sign, number, unit = match.groups()
+        if sign and self.least >= 0:
+            raise ValueError(f"found {found(value)}, expected {self.expected}, without a sign")
+        whole, _, decimals = number.partition(".")
+        return int(sign + whole + decimals) * self.units[unit], 10 ** len(decimals) * self._per
+
+    def _hint(self, value: object) -> str:
+        """Say what was expected; name the units where a number has another one, or none."""
+        if isinstance(value, int | float) and not isinstance(value, bool):
+            return f" without a unit, expected {self.expected}"
+        known = [unit for unit in self.units if unit.isascii()]
+        numeric = isinstance(value, str) and re.match(r"[+-]?[0-9]", value) and len(known) > 1
+        return f", expected {self.expected}" + (f" (units: {', '.join(known)})" if numeric else "")
+
+
+class Rate(NamedTuple):
+    """Events per second, and the mean gap between two, to the nanosecond."""
+
+    per_second: float
+    period_ns: int
+
+
+def _rate(events: int, decades: int) -> Rate:
+    length_ns = DURATION_MAX_NS * decades
+    return Rate(events * SECOND / length_ns, (2 * length_ns + events) // (2 * events))
+
+
+# The name in the JSON Schema, the units, what is expected, the least, the most, and what is said beyond them.
+_LONGEST, _LARGEST = DURATION_MAX_NS, 1 << 40
+_TIME, _DECADE = "a duration such as 150ms or 5s", "more than the limit of 10 years (87600h)"
+duration = Quantity("duration", DURATIONS, _WHOLE, _TIME, 0, _LONGEST, _DECADE)
+positive_duration = Quantity(
+    "length", DURATIONS, _WHOLE, _TIME, 1, _LONGEST, "expected a duration above zero, up to 10 years"
+)
+signed_duration = Quantity(
+    "signed", DURATIONS, _WHOLE, "a duration such as -5s or 150ms", -_LONGEST, _LONGEST, _DECADE
+)
+size = Quantity("size", SIZES, _WHOLE, "a size such as 64KiB", 0, _LARGEST, "more than the limit of 1024GiB")
+bandwidth = Quantity(
+    "bandwidth", BANDWIDTHS, _WHOLE, "a bandwidth such as 10Mbit/s or 1MB/s", 1, _LARGEST,
+    "expected a bandwidth above zero, up to 1024GiB/s", per=8,
+)  # fmt: skip
+rate_error = Quantity(
+    "rateError", RATE_ERRORS, _WHOLE, "a rate error such as 100ppm or -5%", -99 * 10**7, 9 * 10**9,
+    "outside the limits of -99% and 900%",
+)  # fmt: skip
+positive_rate_error = Quantity(
+    "rateBound", RATE_ERRORS, _WHOLE, "a rate error such as 5%", 0, 9 * 10**9, "more than the limit of 900%"
+)
+rate = Quantity(
+    "rate", RATES, _rate, "a rate such as 100/s, 6/min or 24/year", 1, 10**6 * DURATION_MAX_NS // SECOND,
+    "expected a rate above zero, from once in 10 years to 1000000/s", per=7,
+)  # fmt: skip
+share = Quantity(
+    "share", {"%": 1}, _FLOAT, "a share such as 5%", 0, 1, "more than the limit of 100%", per=100
+)
+factor = Quantity(
+    "factor", {"x": 1}, _FLOAT, "a factor such as 10x", 1, 10**6, "expected a factor from 1x to 1000000x"
+)
+_percentage = Quantity(
+    "", {"%": 1}, _FLOAT, "a ratio such as 1.2 or 5%", 0, 10**12, "which is too large", per=100
+)
+
+
+class Seen(NamedTuple):
+    """Events that were counted, and in what time."""
+
+    events: int
+    within_ns: int
+
+    @property
+    def rate(self) -> Rate:
+        """How often they come, as far as that count tells."""
+        return Rate(self.events * SECOND / self.within_ns, max(1, self.within_ns // self.events))
+
+
+_PERIODS = {"hour": 3600, "day": 86_400, "week": 7 * 86_400, "month": 365 * 7200, "year": 365 * 86_400}
+_SEEN = rf"([0-9]{{1,9}}) in ({NUMBER}) ({'|'.join(_PERIODS)})s?"
+COUNTED = "a count such as 4 in 18 months"
+
+
+def _seen(value: Any, _: Any) -> Seen:
+    match = re.fullmatch(_SEEN, value) if isinstance(value, str) else None
+    if match is None:
+        raise ValueError(f"found {found(value)}, expected {COUNTED}")
+    events, number, period = match.groups()
+    within_ns = int(float(number) * _PERIODS[period] * SECOND)
+    if not int(events):
+        raise ValueError(f"found {found(value)}: what was never seen has no rate; write one, such as 1/year")
+    if not 0 < within_ns <= int(events) * DURATION_MAX_NS:
+        raise ValueError(f"found {found(value)}, expected at least one in 10 years")
+    return Seen(int(events), within_ns)
+
+
+Counted = Annotated[
+    Seen, Written(_seen, lambda: {"type": "string", "pattern": f"^{_SEEN}$", "description": COUNTED}, "seen")
+]
+
+
+def ratio(value: object) -> float:
+    """Return a non-negative number, plain or as a percentage: `1.2`, `5%` -> 0.05."""
+    if isinstance(value, int | float) and not isinstance(value, bool) and 0 <= value <= 10**12:
+        return float(value)
+    return _percentage(value)
+
+
+def written_duration(value_ns: int) -> str:
+    """Return a length as a scenario writes it: the largest unit in which it is a whole number."""
+    if not value_ns:
+        return "0s"
+    whole = [unit for unit, factor in DURATIONS.items() if unit.isascii() and value_ns % factor == 0]
+    return f"{value_ns // DURATIONS[whole[-1]]}{whole[-1]}"

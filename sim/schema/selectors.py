@@ -1,0 +1,307 @@
+"""Which nodes a fault acts on: how a scenario writes them, and which ones are meant at a moment of the run.
+
+Words such as `leader` depend on the run: they are resolved when the fault begins. Names, roles and regions
+are checked against the nodes of the scenario when it is read.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Annotated, Any, TypeVar
+
+from sim.schema.base import Context, Names, nearest, together
+from sim.schema.quantities import Written, found
+
+if TYPE_CHECKING:
+    from sim.engine.world import World
+    from sim.rng.streams import Stream
+
+Nodes = tuple[str, ...]
+
+ROLES = ("contenders", "servers", "clients", "resources")
+
+
+@dataclass(frozen=True, slots=True)
+class Word:
+    """One of `WORDS`."""
+
+    word: str
+
+    def __str__(self) -> str:
+        return self.word
+
+
+@dataclass(frozen=True, slots=True)
+class Node:
+    """One node, by name."""
+
+    name: str
+
+    def __str__(self) -> str:
+        return self.name
+
+
+@dataclass(frozen=True, slots=True)
+class Role:
+    """Every node of a role: "contenders", "servers", "clients" or "resources"."""
+
+    name: str
+
+    def __str__(self) -> str:
+        return self.name
+
+
+@dataclass(frozen=True, slots=True)
+class Region:
+    """Every node placed in a region."""
+
+    name: str
+
+    def __str__(self) -> str:
+        return f"region {self.name}"
+
+
+@dataclass(frozen=True, slots=True)
+class Several:
+    """Everything that any of the parts selects."""
+
+    parts: tuple[Single, ...]
+
+    def __str__(self) -> str:
+        return ", ".join(map(str, self.parts))
+
+
+Single = Word | Node | Role | Region
+Selector = Single | Several
+
+# Resolving --------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, slots=True)
+class Moment:
+    """What words are resolved against: the world as it is, and the fault that asks."""
+
+    world: World
+    stream: Stream  # for words that mean any one of several
+    event_node: str = ""  # the node of the event that triggered the fault
+    named: Nodes = ()  # what the other selectors of the fault mean
+
+    @property
+    def leader(self) -> Nodes:
+        """The leader, if there is one."""
+        leader = self.world.leader()
+        return () if leader is None else (leader,)
+
+    @property
+    def followers(self) -> Nodes:
+        """The contenders without the leader."""
+        return tuple(node for node in self.world.contenders if node not in self.leader)
+
+    @property
+    def members(self) -> Nodes:
+        """Every contender and server."""
+        return tuple(dict.fromkeys((*self.world.contenders, *self.world.servers)))
+
+    def one_of(self, nodes: Nodes) -> Nodes:
+        """Return one of `nodes`, drawn at random; none if there are none."""
+        return (self.stream.choice(nodes),) if nodes else ()
+
+    def majority(self, leader: bool | None = None) -> Nodes:
+        """Return the smallest majority of the servers, drawn at random; see `_part` for `leader`."""
+        return self._part(len(self.world.servers) // 2 + 1, leader)
+
+    def minority(self, leader: bool | None = None) -> Nodes:
+        """Return the largest minority of the servers; none of one or two servers."""
+        return self._part((len(self.world.servers) - 1) // 2, leader)
+
+    def _part(self, size: int, leader: bool | None) -> Nodes:
+        """Return `size` servers: with the leader (True), without it (False), or any (None)."""
+        if not size:
+            return ()
+        leading = self.world.service_leader()
+        fixed = () if leading is None or not leader else (leading,)
+        others = [node for node in self.world.servers if leader is None or node != leading]
+        return (*fixed, *self.stream.sample(others, min(len(others), size - len(fixed))))
+
+
+WORDS: dict[str, Callable[[Moment], Nodes]] = {
+    # The node that thinks it leads, under the highest term if there are several.
+    "leader": lambda m: m.leader,
+    # The leader of the coordination service's own members; in Raft the leader.
+    "service leader": lambda m: tuple(filter(None, (m.world.service_leader(),))),
+    "followers": lambda m: m.followers,
+    "a follower": lambda m: m.one_of(m.followers),
+    # A follower that nothing else in this fault names.
+    "another follower": lambda m: m.one_of(tuple(n for n in m.followers if n not in m.named)),
+    # The contenders and servers that nothing else in this fault names.
+    "others": lambda m: tuple(node for node in m.members if node not in m.named),
+    "all": lambda m: m.members,
+    "a contender": lambda m: m.one_of(m.world.contenders),
+    "a server": lambda m: m.one_of(m.world.servers),
+    "a client": lambda m: m.one_of(m.world.group.clients),
+    # With `rate` and `seen` only, which then say how often it happens to each of them.
+    "each contender": lambda m: m.one_of(m.world.contenders),
+    "each server": lambda m: m.one_of(m.world.servers),
+    "majority": lambda m: m.majority(),
+    "majority with the leader": lambda m: m.majority(leader=True),
+    "majority without the leader": lambda m: m.majority(leader=False),
+    "minority": lambda m: m.minority(),
+    "minority with the leader": lambda m: m.minority(leader=True),
+    "minority without the leader": lambda m: m.minority(leader=False),
+    # The node of the event that triggered the fault; with `when:` only.
+    "that node": lambda m: (m.event_node,) if m.event_node else (),
+}
+_REST = ("others", "another follower")
+EACH = {"each contender": "contenders", "each server": "servers"}
+"""Words for any one of a role, each of which has a rate of its own."""
+
+
+def resolve(selector: Selector, moment: Moment) -> Nodes:
+    """Return the nodes that a selector means now, in a fixed order; none if there is no such node."""
+    if isinstance(selector, Several):
+        return tuple(dict.fromkeys(node for part in selector.parts for node in resolve(part, moment)))
+    if isinstance(selector, Word):
+        return WORDS[selector.word](moment)
+    if isinstance(selector, Node):
+        return (selector.name,)
+    if isinstance(selector, Region):
+        return tuple(node for node, region in moment.world.regions.items() if region == selector.name)
+    nodes: Nodes = getattr(moment.world.group, selector.name)
+    return nodes
+
+
+def resolve_all(selectors: tuple[Selector, ...], moment: Moment) -> tuple[Nodes, ...]:
+    """Resolve the selectors of one fault together; those that mean the rest come last."""
+    first = {i: resolve(each, moment) for i, each in enumerate(selectors) if not words_of(each) & {*_REST}}
+    named = tuple(dict.fromkeys(node for nodes in first.values() for node in nodes))
+    later = replace(moment, named=named)
+    return tuple(first[i] if i in first else resolve(each, later) for i, each in enumerate(selectors))
+
+
+def words_of(selector: Selector) -> set[str]:
+    """Return the text of each part of a selector."""
+    return {str(part) for part in (selector.parts if isinstance(selector, Several) else (selector,))}
+
+
+# Reading ----------------------------------------------------------------------------------------
+
+T = TypeVar("T")
+_NODE = re.compile(r"[a-z]{1,8}[1-9][0-9]{0,3}")
+
+
+def parse(value: Any, names: Names | None, words: Iterable[str] = tuple(WORDS)) -> Selector:
+    """Return the selector that `value` describes; `names` None: any name may be right."""
+    if not isinstance(value, tuple):
+        return _single(value, names, tuple(words))
+    if not value:
+        raise ValueError("found an empty list, expected at least one node")
+    parts: list[Single] = []
+    with together() as at:
+        for index, item in enumerate(value):
+            with at(index):
+                parts.append(_single(item, names, tuple(words)))
+    return parts[0] if len(parts) == 1 else Several(tuple(parts))
+
+
+def _single(value: Any, names: Names | None, words: tuple[str, ...]) -> Single:
+    if not isinstance(value, str):
+        raise ValueError(f"found {found(value)}, expected nodes such as leader, a follower, or n1")
+    text = " ".join(value.split())
+    if text in words:
+        return Word(text)
+    if text in ROLES:
+        if names is not None and not names.roles[text]:
+            raise ValueError(f"found '{text}', but this scenario has none (clients come with a workload)")
+        return Role(text)
+    if text.startswith("region "):
+        return _region(text.removeprefix("region "), names)
+    return _node(text, names, words)
+
+
+def _region(name: str, names: Names | None) -> Region:
+    if names is not None and names.regions is not None and name not in names.regions:
+        hint = nearest(name, names.regions) or "; there is none (see network.regions)"
+        raise ValueError(f"found the region '{name}', in which no node is placed{hint}")
+    return Region(name)
+
+
+def _node(name: str, names: Names | None, words: tuple[str, ...]) -> Node:
+    nodes = names.nodes if names else ()
+    if _NODE.fullmatch(name):
+        if names is None or name in nodes:
+            return Node(name)
+        raise ValueError(f"found '{name}', expected one of the nodes {_ranges(names)}")
+    near = nearest(name, (*words, *ROLES, *nodes)) or "; expected a name such as n1, or words such as leader"
+    raise ValueError(f"found '{name}', which names no node{near}")
+
+
+def _ranges(names: Names) -> str:
+    """Return `n1..n5, c1`: the nodes in short."""
+    roles = [nodes for nodes in dict.fromkeys(names.roles.values()) if nodes]
+    return ", ".join(nodes[0] if len(nodes) == 1 else f"{nodes[0]}..{nodes[-1]}" for nodes in roles)
+
+
+def static_nodes(selector: Selector, names: Names, regions: dict[str, str]) -> tuple[str, ...] | None:
+    """Return the nodes that `selector` always means, in order; None if that depends on the run."""
+    if isinstance(selector, Several):
+        parts = [static_nodes(part, names, regions) for part in selector.parts]
+        known = [part for part in parts if part is not None]
+        return None if len(known) < len(parts) else tuple(dict.fromkeys(n for part in known for n in part))
+    if isinstance(selector, Node):
+        return (selector.name,)
+    if isinstance(selector, Role):
+        return names.roles[selector.name]
+    if isinstance(selector, Region):
+        return tuple(node for node, region in regions.items() if region == selector.name)
+    both = (*names.roles["contenders"], *names.roles["servers"])
+    return tuple(dict.fromkeys(both)) if selector.word == "all" else None
+
+
+def per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any], T]) -> dict[str, T]:
+    """Return node -> value, for a mapping whose keys are nodes, roles, regions or `all`.
+
+    A node's own name beats a role or region, and these beat `all`; of equals the later one wins.
+    """
+    chosen: dict[str, tuple[int, T]] = {}
+    with together() as at:
+        for key, part in written.items():
+            with at(key):
+                value, selector = read(part), parse(key, context.names, ("all",))
+                weight = 1 if isinstance(selector, Word) else 3 if isinstance(selector, Node) else 2
+                nodes = static_nodes(selector, context.names, context.place) if context.names else None
+                for node in nodes or ():
+                    if node not in chosen or chosen[node][0] <= weight:
+                        chosen[node] = (weight, value)
+    order = context.names.nodes if context.names else ()
+    return {node: chosen[node][1] for node in order if node in chosen}
+
+
+class Who(Written):
+    """Metadata of an annotation: a selector that may use `words`."""
+
+    def __init__(self, words: Iterable[str] = tuple(WORDS)) -> None:
+        words = tuple(words)
+        fixed = "leader" not in words
+        name = "fixedNodes" if fixed else "nodes" if "that node" in words else "triggerNodes"
+        super().__init__(
+            lambda value, context: parse(value, context.names, words), lambda: _schema(words), name
+        )
+
+
+Targets = Annotated[Selector, Who()]
+Someone = Annotated[Selector, Who(word for word in WORDS if word not in ("that node", *EACH))]
+"""Targets where no fault has begun: nothing triggered it, and it has no rate."""
+FixedTargets = Annotated[Selector, Who(("all",))]
+"""Targets that do not depend on the run: names, roles, regions."""
+
+
+def _schema(words: tuple[str, ...]) -> dict[str, Any]:
+    """Return the words and the shape of names, alone or in a list, for editors."""
+    one = [
+        {"enum": [*words, *ROLES]},
+        {"type": "string", "pattern": f"^(?:{_NODE.pattern}|region .+)$"},
+    ]
+    many = {"type": "array", "minItems": 1, "items": {"anyOf": one}}
+    return {"anyOf": [*one, many], "description": "a word, a name, a role, or a list"}

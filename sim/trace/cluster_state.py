@@ -1,0 +1,204 @@
+"""The true state of the world at an instant, as the milestones tell it: who runs, is connected, and leads."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from sim.trace.records import (
+    Crashed,
+    Followed,
+    Led,
+    LinksCut,
+    LinksHealed,
+    MembersChanged,
+    Paused,
+    Record,
+    Resumed,
+    RunStarted,
+    Served,
+    ServiceFollowed,
+    ServiceLed,
+    Started,
+)
+
+
+class State:
+    """The state after the records so far.
+
+    A node is *live* from its start to its crash, and *running* while it is live and not paused. A crash
+    ends a leadership, a pause does not. Two nodes are connected while the links in both directions are
+    whole. `contenders` are the servers unless others are named. `independent` servers form no group, so a
+    contender needs a majority of them; of a group it needs one server that has a majority.
+    """
+
+    __slots__ = (
+        "_peers", "_servers", "_voters", "beliefs", "contenders", "cut", "independent", "live", "resources",
+        "running", "served", "servers", "service_leaders",
+    )  # fmt: skip
+
+    def __init__(
+        self,
+        servers: Sequence[str],
+        contenders: Sequence[str] = (),
+        resources: Sequence[str] = (),
+        independent: bool = False,
+    ) -> None:
+        self.servers = tuple(servers)
+        self.contenders = tuple(contenders) if contenders and contenders != self.servers else self.servers
+        self.resources = tuple(resources)
+        self.independent = independent
+        self._peers = tuple(dict.fromkeys([*servers, *contenders]))
+        self._servers = frozenset(servers)
+        self._voters: tuple[frozenset[str], ...] = (self._servers,)  # a majority of each of these decides
+        self.live: set[str] = set()
+        self.running: set[str] = set()
+        self.cut: set[tuple[str, str]] = set()
+        self.beliefs: dict[str, int] = {}  # the nodes that think they lead, and in which term
+        self.served: set[tuple[str, int]] = set()  # the leaders that have served, and in which term
+        self.service_leaders: dict[str, int] = {}  # servers that lead the others, and are no contenders
+
+    @classmethod
+    def of(cls, start: RunStarted) -> State:
+        """Return the world of a run before anything has happened."""
+        return cls(start.servers, start.contenders, start.resources, start.independent_servers)
+
+    def apply(self, record: Record) -> bool:
+        """Take in one record; return whether it is of a kind that can change this state."""
+        change = _CHANGES.get(type(record))
+        if change is None:
+            return False
+        change(self, record)
+        return True
+
+    def has_quorum(self, node: str) -> bool:
+        """Return whether `node` runs and reaches a majority of the servers.
+
+        A server counts itself. A contender outside a group of servers reaches one that has a majority.
+        """
+        running = self.running
+        if node not in running:
+            return False
+        if not self.cut:
+            return self._decides(running) and self._may_lead(node)
+        reached = [s for s in self.servers if s in running and self._connected(node, s)]
+        if node in self._servers or self.independent:
+            return self._decides({*reached}) and self._may_lead(node)
+        return any(map(self.has_quorum, reached))
+
+    def any_quorum(self) -> bool:
+        """Return whether some contender reaches a majority, and so could lead."""
+        if not self.cut and self.contenders is self.servers:
+            return self._decides(self.running)
+        return any(map(self.has_quorum, self.contenders))
+
+    def _decides(self, nodes: set[str]) -> bool:
+        return all(len(nodes & voters) > len(voters) // 2 for voters in self._voters)
+
+    def _may_lead(self, node: str) -> bool:
+        return self._voters[0] is self._servers or any(node in voters for voters in self._voters)
+
+    def works(self, node: str) -> bool:
+        """Return whether `node` leads, has served in its term, and reaches what it needs.
+
+        A server needs a majority for each command. Any other leader needs one of the resources, if there are
+        any. Whether a write waits for too long is not known here.
+        """
+        if (node, self.beliefs.get(node, -1)) not in self.served:
+            return False
+        if node in self._servers:
+            return self.has_quorum(node)
+        return node in self.running and (not self.resources or self.reaches_resource(node))
+
+    def reaches_resource(self, node: str) -> bool:
+        """Return whether any resource runs and is connected to `node`."""
+        return any(r in self.running and self._connected(node, r) for r in self.resources)
+
+    def highest_believer(self) -> tuple[int, str] | None:
+        """Return (term, node) of the running node that thinks it leads in the highest term."""
+        running = self.running
+        believers = [(term, node) for node, term in self.beliefs.items() if node in running]
+        return max(believers) if believers else None
+
+    def ailment(self, node: str) -> str:
+        """Return what keeps `node` from leading; "" if nothing does.
+
+        "crash"; "pause"; "partition": cut links keep it from a majority; "quorum": so many servers are down
+        that there is no majority for it anyway.
+        """
+        if node not in self.live:
+            return "crash"
+        if node not in self.running:
+            return "pause"
+        if self.has_quorum(node):
+            return ""
+        if node not in self._servers and not self.independent:
+            return "partition" if any(map(self.has_quorum, self.servers)) else "quorum"
+        reached = {server for server in self.servers if self._connected(node, server)}
+        return "quorum" if self._decides(reached) else "partition"
+
+    def is_touched(self, node: str) -> bool:
+        """Return whether any link between `node` and a server or contender is cut."""
+        return bool(self.cut) and not all(self._connected(node, peer) for peer in self._peers)
+
+    def _connected(self, node: str, peer: str) -> bool:
+        return node == peer or ((node, peer) not in self.cut and (peer, node) not in self.cut)
+
+    # One method per kind of record --------------------------------------------------------------
+
+    def _started(self, record: Started) -> None:
+        self.live.add(record.node)
+        self.running.add(record.node)
+
+    def _members_changed(self, record: MembersChanged) -> None:
+        sets = (record.voters, record.outgoing) if record.outgoing else (record.voters,)
+        self._voters = tuple(map(frozenset, sets))
+
+    def _crashed(self, record: Crashed) -> None:
+        self.live.discard(record.node)
+        self.running.discard(record.node)
+        self.beliefs.pop(record.node, None)
+        self.service_leaders.pop(record.node, None)
+
+    def _paused(self, record: Paused) -> None:
+        self.running.discard(record.node)
+
+    def _resumed(self, record: Resumed) -> None:
+        if record.node in self.live:
+            self.running.add(record.node)
+
+    def _cut(self, record: LinksCut) -> None:
+        self.cut.update(record.links)
+
+    def _healed(self, record: LinksHealed) -> None:
+        self.cut.difference_update(record.links)
+
+    def _served_first(self, record: Served) -> None:
+        self.served.add((record.node, record.term))
+
+    def _led(self, record: Led) -> None:
+        self.beliefs[record.node] = record.term
+
+    def _followed(self, record: Followed) -> None:
+        self.beliefs.pop(record.node, None)
+
+    def _service_led(self, record: ServiceLed) -> None:
+        self.service_leaders[record.node] = record.term
+
+    def _service_followed(self, record: ServiceFollowed) -> None:
+        self.service_leaders.pop(record.node, None)
+
+
+_CHANGES: dict[type, Callable[[State, Record], None]] = {
+    Started: State._started,
+    MembersChanged: State._members_changed,
+    Crashed: State._crashed,
+    Paused: State._paused,
+    Resumed: State._resumed,
+    LinksCut: State._cut,
+    LinksHealed: State._healed,
+    Led: State._led,
+    Served: State._served_first,
+    Followed: State._followed,
+    ServiceLed: State._service_led,
+    ServiceFollowed: State._service_followed,
+}

@@ -1,0 +1,230 @@
+"""Traces as files: versioned JSON lines, and Parquet for tools that read tables.
+
+JSON lines: the first line says what the file is, then one record a line, as `sim.trace.records` documents
+them, with its `kind`; the last record is `run_ended`, so that a truncated file is noticed. Parquet:
+the same records in four columns, at_ns, kind, node ("" where there is none) and record (the JSON).
+"""
+
+from __future__ import annotations
+
+import gc
+import json
+import re
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import MISSING, fields
+from functools import lru_cache
+from pathlib import Path
+from types import UnionType
+from typing import Any, Literal, get_args, get_origin, get_type_hints
+
+from sim.errors import TraceError, in_a_line
+from sim.files import write_whole
+from sim.trace.records import BY_KIND, Record, as_dict
+
+FORMAT = "leadersim-trace"
+VERSION = 1
+_BATCH = 512
+_ROWS = 50_000
+_CONTROL = re.compile(rb"(?<!\\)(?:\\\\)*\\u00(?:[01]|7[fF]|[89])")  # as JSON writes it
+
+
+def in_order(records: Iterable[Record]) -> list[Record]:
+    """Return records of all kinds in order of time, `run_started` first and `run_ended` last."""
+    rank = {"RunStarted": 0, "RunEnded": 2}
+    return sorted(records, key=lambda record: (rank.get(type(record).__name__, 1), record.at_ns))
+
+
+_text = json.JSONEncoder(separators=(",", ":")).encode
+
+
+def write_jsonl(path: Path, records: Iterable[Record]) -> None:
+    """Write a trace as JSON lines; UserError if the file cannot be written."""
+
+    def write(temporary: Path) -> None:
+        with temporary.open("w", encoding="utf-8") as file:
+            file.write(json.dumps({"format": FORMAT, "version": VERSION}) + "\n")
+            file.writelines(f"{_text(as_dict(record))}\n" for record in in_order(records))
+
+    write_whole(path, write)
+
+
+def write_parquet(path: Path, records: Iterable[Record]) -> None:
+    """Write a trace as one Parquet table; UserError if the file cannot be written."""
+    import pyarrow as pa
+    import pyarrow.parquet as pq
+
+    word = pa.dictionary(pa.int32(), pa.string())
+    layout = pa.schema(
+        [("at_ns", pa.int64()), ("kind", word), ("node", word), ("record", pa.string())],
+        metadata={"format": FORMAT, "version": str(VERSION)},
+    )
+
+    def write(temporary: Path) -> None:
+        ordered = in_order(records)
+        with pq.ParquetWriter(temporary, layout, compression="zstd") as file:
+            for start in range(0, len(ordered), _ROWS):  # all at once would take twice the memory of the run
+                rows = [as_dict(record) for record in ordered[start : start + _ROWS]]
+                columns = [
+                    pa.array([row["at_ns"] for row in rows], pa.int64()),
+                    pa.array([row["kind"] for row in rows], pa.string()).dictionary_encode(),
+                    pa.array([row.get("node", "") for row in rows], pa.string()).dictionary_encode(),
+                    pa.array([_text(row) for row in rows], pa.string()),
+                ]
+                file.write_table(pa.table(columns, schema=layout))
+
+    write_whole(path, write)
+
+
+def read(path: Path, leave_out: Collection[str] = ()) -> list[Record]:
+    """Return the records of a trace file, JSON lines or Parquet (by its ending).
+
+    `leave_out` names kinds that are not wanted ("noted"): they are not even parsed.
+
+    Raises TraceError, naming file and line, if it is not a trace, damaged, truncated or newer.
+    """
+    rows_of = _parquet_rows if path.suffix == ".parquet" else _json_rows
+    try:
+        with without_collector():
+            rows = list(rows_of(path, leave_out))
+            records = [_record(path, number, row) for number, row in rows]
+    except OSError as error:
+        raise TraceError(f"cannot read {path}: {error.strerror or error}") from error
+    if not records or type(records[-1]).__name__ != "RunEnded":
+        raise TraceError(f"{path}: truncated: the last record is not run_ended")
+    return records
+
+
+@contextmanager
+def without_collector() -> Iterator[None]:
+    """Nothing that is read is garbage: to look for it again and again takes half of the time."""
+    was_on = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_on:
+            gc.enable()
+
+
+def _json_rows(path: Path, leave_out: Collection[str]) -> Iterator[tuple[int, Any]]:
+    begins = tuple(f'{{"kind":"{kind}",'.encode() for kind in leave_out)
+    # As bytes: a damaged byte shall be an error of its line, and not of the file or, replaced, of nobody.
+    with path.open("rb") as lines:
+        _check_header(path, _parse(path, 1, lines.readline()))
+        batch: list[tuple[int, bytes]] = []
+        for number, line in enumerate(lines, start=2):
+            if not line.startswith(begins):
+                batch.append((number, line))
+                if len(batch) == _BATCH:
+                    yield from _parsed(path, batch)
+                    batch = []
+        yield from _parsed(path, batch)
+
+
+def _parsed(path: Path, batch: list[tuple[int, bytes]]) -> Iterator[tuple[int, Any]]:
+    """Parse many lines at once; one by one if something is wrong, so that the line is named."""
+    together = b"[" + b",".join(line for _, line in batch) + b"]"
+    try:
+        rows = [] if b"\\u00" in together else json.loads(together)
+    except (ValueError, RecursionError):
+        rows = []
+    if len(rows) != len(batch):
+        rows = [_parse(path, number, line) for number, line in batch]
+    yield from zip((number for number, _ in batch), rows, strict=True)
+
+
+def _parquet_rows(path: Path, leave_out: Collection[str]) -> Iterator[tuple[int, Any]]:
+    import pyarrow as pa
+    import pyarrow.parquet as pq
+
+    try:
+        with path.open("rb") as file:  # Python's errors say why a file cannot be opened
+            table = pq.read_table(file)
+    except pa.ArrowException as error:
+        raise TraceError(f"{path}: not a Parquet file: {in_a_line(error)}") from error
+    metadata = {
+        k.decode(errors="replace"): v.decode(errors="replace")
+        for k, v in (table.schema.metadata or {}).items()
+    }
+    _check_header(path, {"format": metadata.get("format"), "version": metadata.get("version")})
+    for name in ("record", "kind") if leave_out else ("record",):
+        if name not in table.column_names:
+            raise TraceError(f"{path}:1: no column `{name}`")
+    kinds = table.column("kind").to_pylist() if leave_out else [""] * len(table)
+    texts = table.column("record").to_pylist()
+    for number, (kind, text) in enumerate(zip(kinds, texts, strict=True), start=1):
+        if not leave_out or kind not in leave_out:
+            yield number, _parse(path, number, text)
+
+
+def _parse(path: Path, number: int, text: str | bytes) -> Any:
+    """Return one record; control characters, which a trace never has, would reach terminals and pictures."""
+    try:
+        if _CONTROL.search(text if isinstance(text, bytes) else text.encode()):
+            raise ValueError("found a control character")
+        return json.loads(text)
+    except (ValueError, TypeError, AttributeError, RecursionError) as error:
+        raise TraceError(f"{path}:{number}: not a record: {in_a_line(error)}") from error
+
+
+def _check_header(path: Path, header: Any) -> None:
+    if not isinstance(header, dict) or header.get("format") != FORMAT:
+        raise TraceError(f"{path}:1: not a leadersim trace")
+    if str(header.get("version")) != str(VERSION):
+        raise TraceError(f"{path}:1: trace version {header.get('version')}; this reader knows {VERSION}")
+
+
+def _record(path: Path, number: int, row: Any) -> Record:
+    kind = str(row.pop("kind", "")) if isinstance(row, dict) else ""
+    if kind not in BY_KIND:
+        raise TraceError(f"{path}:{number}: unknown kind of record")
+    cls, required, known, tuples = _shape(kind)
+    if not required <= row.keys() <= known:
+        raise TraceError(f"{path}:{number}: {cls.__name__} has fields {sorted(known)}, found {sorted(row)}")
+    try:
+        for name, hint in tuples.items():
+            row[name] = _tuples(hint, row[name])
+        _check_types(cls, tuple(row), tuple(map(type, row.values())))
+    except TypeError as error:
+        raise TraceError(f"{path}:{number}: {cls.__name__}: {error}") from None
+    return cls(**row)
+
+
+@lru_cache(maxsize=4096)  # a trace has few combinations, and millions of records
+def _check_types(cls: type, names: tuple[str, ...], types: tuple[type, ...]) -> None:
+    """Refuse with TypeError a field of another type than the record has."""
+    hints = get_type_hints(cls)
+    for name, found in zip(names, types, strict=True):
+        allowed = {get_origin(each) or each for each in _alternatives(hints[name])}
+        if not allowed & {found, Any} and not (found is int and float in allowed):
+            raise TypeError(f"{name} is {found.__name__}")
+
+
+def _alternatives(hint: Any) -> tuple[Any, ...]:
+    if get_origin(hint) is Literal:
+        return tuple(map(type, get_args(hint)))
+    return get_args(hint) if isinstance(hint, UnionType) else (hint,)
+
+
+@lru_cache(maxsize=256)
+def _shape(kind: str) -> tuple[type, frozenset[str], frozenset[str], dict[str, Any]]:
+    """Return a kind's class, the fields it must have and may have, and the types of those with tuples."""
+    cls = BY_KIND[kind]
+    hints = get_type_hints(cls)
+    return (
+        cls,
+        frozenset(field.name for field in fields(cls) if field.default is MISSING),
+        frozenset(field.name for field in fields(cls)),
+        {name: hint for name, hint in hints.items() if get_origin(hint) is tuple},
+    )
+
+
+def _tuples(hint: Any, value: Any) -> Any:
+    """JSON has lists only: where the record has a tuple, make one."""
+    if get_origin(hint) is tuple and isinstance(value, list):
+        inner: Sequence[Any] = get_args(hint)
+        return tuple(_tuples(inner[0], item) for item in value)
+    if hint is str and type(value) is not str:
+        raise TypeError(f"found {type(value).__name__} in a list of texts")
+    return value

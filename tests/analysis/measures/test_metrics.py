@@ -1,0 +1,228 @@
+"""Every metric of the catalogue, on one run small enough to work out by hand (1 unit = 1 ns)."""
+
+from __future__ import annotations
+
+import pytest
+
+from analysis.measures.metrics import Metrics
+from sim.metrics import METRICS
+from sim.trace.client_stats import Costs, OperationTally
+from sim.trace.records import (
+    Answered,
+    Campaigned,
+    EffectJudged,
+    Followed,
+    LeaderKnown,
+    Led,
+    LinksCut,
+    Record,
+    Served,
+    Started,
+    Violated,
+)
+from tests.support.handmade_runs import BOUND, crash, isolation, recorded, run
+
+EVENTS: list[Record] = [
+    Campaigned(4, "a", 1), Led(6, "a", 1), LeaderKnown(8, "b", "a", 1), Served(10, "a", 1),
+    Answered(12, "k", "a", 1),
+    # Cut off, a believes on until 70; b wins term 3 after c failed in term 2.
+    LinksCut(40, isolation("a")), Campaigned(44, "c", 2), Campaigned(50, "b", 3), Led(53, "b", 3),
+    LeaderKnown(54, "c", "b", 3), Served(57, "b", 3), Answered(60, "k", "b", 3),
+    EffectJudged(61, "r", "a", 1, True, 3), EffectJudged(62, "r", "a", 1, False, 3),
+    Followed(70, "a", 1, "higher term"),
+    Violated(71, "log_matching", ("a", "b"), "entry 3", ""),
+    Violated(72, "log_matching", ("a", "c"), "entry 3", "lying fsync"),
+    Violated(73, "convergence", ("a",), "no leader", ""),
+    # The only quorum that is left is b and c; without b there is none.
+    *crash(90, "b", 3),
+]  # fmt: skip
+
+SECONDS = {
+    "failover_time": 17, "election_time": 13, "recovery_time": 17, "startup_time": 10, "downtime": 27,
+    "two_leaders": 0,
+    "detail.election.detection": 4, "detail.election.candidacy": 3, "detail.election.votes": 2.5,
+    "detail.election.first_service": 4,
+    "detail.overlaps.total": 17, "detail.overlaps.longest": 17,
+    "detail.outages.system.longest": 17, "detail.outages.system.total": 37,
+    "detail.outages.leadership.longest": 10, "detail.outages.leadership.total": 16,
+    "detail.outages.client.longest": 30, "detail.outages.client.total": 30,
+    "detail.outages.with_majority": 27, "detail.outages.no_majority": 10,
+    "detail.latency.p50": 1, "detail.latency.p99": 9, "detail.latency.longest": 9,
+}  # fmt: skip
+"""In units of the run. The system is out 0-10, 40-57 and 90-100, in the last without a quorum."""
+NUMBERS = {
+    "availability": 0.7, "split_brain_incidents": 0, "lost_writes": 2, "same_term": 0, "failed_writes": 0.6,
+    "messages_per_second": 5e8,
+    "detail.elections": 3, "detail.elections.unfinished": 1, "detail.split_votes": 1,
+    "leader_changes": 1, "detail.unforced_changes": 0, "detail.leaderships": 2, "detail.highest_term": 3,
+    "detail.overlaps": 1, "detail.writes.accepted": 7, "detail.writes.refused": 1,
+    "detail.outages.system": 3, "detail.outages.leadership": 2, "detail.outages.client": 1,
+    "detail.operations": 5, "detail.operations.ok": 3, "detail.operations.fail": 1,
+    "detail.operations.info": 1, "detail.operations.attempts": 8,
+    "detail.messages": 50, "detail.bytes": 900, "detail.disk_syncs": 7,
+    "detail.violations": 1, "detail.violations.assumptions_broken": 1,
+    "detail.violations.convergence": 1, "detail.violations.log_matching": 2,
+}  # fmt: skip
+
+
+def tally() -> OperationTally:
+    """Return five operations: good ones at 20 and 70, a late, a failed and an unknown one in between."""
+    found = OperationTally(BOUND)
+    for at, completed, outcome in [
+        (20, 21, "ok"),
+        (40, 49, "ok"),
+        (45, 46, "fail"),
+        (50, 60, "info"),
+        (70, 71, "ok"),
+    ]:
+        found.completed(found.invoked(at), completed, outcome)
+    found.finish(100)
+    found.attempts = 8
+    return found
+
+
+def measured() -> Metrics:
+    """Return the metrics of the run."""
+    costs = Costs(weigh=True, messages=50, bytes=900, fsyncs=7)
+    return Metrics(run(recorded(*EVENTS), tally=tally(), costs=costs, effects_accepted=7))
+
+
+@pytest.mark.parametrize("name", sorted(NUMBERS))
+def test_counts_shares_and_rates(name: str) -> None:
+    """Each as the catalogue documents it."""
+    assert measured()[name] == pytest.approx(NUMBERS[name])
+
+
+@pytest.mark.parametrize("name", sorted(SECONDS))
+def test_lengths_in_seconds(name: str) -> None:
+    """Each in seconds, as the catalogue documents it."""
+    assert measured()[name] == pytest.approx(SECONDS[name] / 1e9)
+
+
+@pytest.mark.parametrize(
+    ("end", "shortest", "longest"),
+    [("elected", 6, 13), ("announced", 8, 14), ("served", 10, 17), ("answered", 12, 20)],
+)
+def test_election_times_by_their_end(end: str, shortest: int, longest: int) -> None:
+    """From 0 to the event of term 1, and from 40 to that of term 3; the one from 90 on lasted 10 at least."""
+    found = measured()
+
+    assert found[f"detail.election.{end}.shortest"] == shortest / 1e9
+    assert found[f"detail.election.{end}.longest"] == longest / 1e9
+
+
+def test_all_names_of_the_catalogue_and_the_violated_properties_are_there() -> None:
+    """In the order of the catalogue; each can be computed."""
+    found = dict(measured())
+
+    assert list(found) == [*METRICS, "detail.violations.convergence", "detail.violations.log_matching"]
+    assert len(measured()) == len(found)
+
+
+def test_a_metric_has_the_type_of_its_unit() -> None:
+    """Counts and bytes are int, never None (but damage is, without a store); others float or None."""
+    for name, value in measured().items():
+        if name.startswith("detail.damage") or name == "stale_writes":
+            assert value is None
+            continue
+        unit = METRICS[name].unit if name in METRICS else "count"
+        assert type(value) in ((int,) if unit in ("count", "bytes") else (float, type(None))), name
+
+
+def test_a_run_in_which_nothing_happened() -> None:
+    """One unfinished election, one outage; nothing else to measure is None, counts are 0."""
+    found = dict(Metrics(run(recorded())))
+    nothing = {name for name, value in found.items() if value is None}
+
+    assert nothing == {
+        *(name for name in METRICS if name.startswith(("detail.election.", "detail.latency."))),
+        "detail.outages.client.longest",
+        "detail.outages.client.total",
+        "detail.bytes",  # nobody asked the messages for their sizes
+        *(name for name in METRICS if name.startswith("detail.damage")),  # no workload
+        *("failover_time", "election_time", "recovery_time", "handover_time", "startup_time"),
+        *("stale_writes", "lost_writes", "failed_writes"),
+    }
+    assert (found["downtime"], found["availability"]) == (1e-7, 0)
+    assert (
+        found["detail.elections"],
+        found["detail.elections.unfinished"],
+        found["detail.highest_term"],
+    ) == (
+        1,
+        1,
+        0,
+    )
+    assert (found["detail.outages.system"], found["detail.outages.with_majority"]) == (1, 1e-7)
+    assert (found["detail.overlaps.longest"], found["detail.overlaps.total"]) == (0, 0)
+
+
+def test_a_run_of_no_length_has_no_shares_and_rates() -> None:
+    """There is no time to have a share of."""
+    found = Metrics(run(recorded(end=0)))
+
+    assert (found["availability"], found["messages_per_second"]) == (None, None)
+
+
+def test_an_unforced_change_is_one_without_a_fault_on_the_incumbent() -> None:
+    """b takes over from the crashed a, c from the sound b; c leads on under a new term: no change."""
+    events = [
+        Led(6, "a", 1), Served(7, "a", 1), *crash(15, "a", 1), Led(20, "b", 2), Served(21, "b", 2),
+        Led(35, "c", 3), Served(36, "c", 3), Followed(40, "c", 3, "x"), Led(45, "c", 4), Served(46, "c", 4),
+    ]  # fmt: skip
+    found = Metrics(run(recorded(*events)))
+
+    assert (found["leader_changes"], found["detail.unforced_changes"]) == (2, 1)
+    assert found["detail.elections"] == 4
+
+
+def test_an_outage_of_clients_needs_operations() -> None:
+    """With operations and no outage it is 0, not nothing."""
+    good = OperationTally(BOUND)
+    good.completed(good.invoked(1), 2, "ok")
+
+    assert Metrics(run(recorded(), tally=good))["detail.outages.client.longest"] == 0
+
+
+def test_unknown_names_are_refused() -> None:
+    """A property that was not violated is 0, whatever its name; anything else must be in the catalogue."""
+    found = measured()
+
+    assert found["detail.violations.fencing"] == 0
+    with pytest.raises(KeyError):
+        found["detail.election.elected.p42"]
+
+
+def test_metrics_are_computed_only_when_asked_for() -> None:
+    """What an unfinished tally cannot give does not matter to who does not ask for it."""
+    found = Metrics(run(recorded(*EVENTS), tally=None))
+
+    assert found["detail.elections"] == 3
+    with pytest.raises(AttributeError):
+        found["detail.operations"]
+
+
+def test_at_least_bounds_what_is_censored() -> None:
+    """Nobody ever led for 100 units; what is measured, or no election time, has no bound."""
+    found = Metrics(run(recorded()))
+
+    assert found.at_least("detail.election.elected.longest") == 1e-7
+    assert found.at_least("detail.latency.p99") is None
+    assert measured().at_least("detail.election.elected.longest") is None
+
+
+def test_a_time_that_the_end_of_the_run_cut_off_has_a_lower_limit() -> None:
+    """It may still decide an expectation. The longest is known if a longer one was over."""
+    short, long = crash(98, "a", 1), crash(40, "a", 1)
+    served = [Led(6, "a", 1), Served(7, "a", 1)]
+    back = [Started(70, "a", 1), Led(72, "a", 2), Served(73, "a", 2), *crash(90, "a", 2)]
+    names = ("failover_time", "election_time", "recovery_time")
+    cut_off, known = (Metrics(run(recorded(*served, *events))) for events in (short, [*long, *back]))
+
+    assert [(cut_off[name], cut_off.at_least(name)) for name in names] == [(None, 2e-9)] * 3
+    assert [(known[name], known.at_least(name)) for name in names] == [
+        (33e-9, None),
+        (32e-9, None),
+        (33e-9, None),
+    ]
+    assert Metrics(run(recorded())).at_least("startup_time") == 1e-7

@@ -1,0 +1,196 @@
+"""Pass, fail or inconclusive, rule by rule."""
+
+from __future__ import annotations
+
+import pytest
+
+from analysis.measures.verdict import Outcome, Verdict, judge
+from sim.scenario import from_dict
+from sim.trace.expectation import Condition
+from sim.trace.records import Followed, Led, Record, Served, Violated
+from tests.support.handmade_runs import recorded, run
+
+SERVICE: list[Record] = [Led(6, "a", 1), Served(10, "a", 1)]
+
+
+def line(text: str) -> Condition:
+    """Return the condition written as "metric operator value"."""
+    metric, operator, value = text.split()
+    return Condition(metric, operator, float(value), f"{operator} {value}")
+
+
+def verdict(*events: Record, reach: str = "", expect: str = "") -> Verdict:
+    """Return the verdict on a run in which a serves; conditions are separated by commas."""
+    reached, expected = ([line(text) for text in lines.split(",") if text] for lines in (reach, expect))
+    return judge(run(recorded(*SERVICE, *events)), reached, expected)
+
+
+def violated(name: str, outside: str = "") -> Violated:
+    """Return a violation."""
+    return Violated(50, name, ("a", "b"), "term 3", outside)
+
+
+def test_all_that_was_asked_for_holds() -> None:
+    """Pass, with what was measured."""
+    found = verdict(reach="detail.leaderships >= 1", expect="detail.elections == 1")
+
+    assert found == Verdict(
+        "pass",
+        (Outcome(line("detail.elections == 1"), 1, True),),
+        (Outcome(line("detail.leaderships >= 1"), 1, True),),
+        (),
+        (),
+    )
+
+
+def test_an_expectation_that_does_not_hold_fails() -> None:
+    """And says what was expected and measured."""
+    found = verdict(expect="detail.elections == 2")
+
+    assert (found.status, found.reasons) == ("fail", ("expected detail.elections == 2: measured 1",))
+    assert found.expectations == (Outcome(line("detail.elections == 2"), 1, False),)
+
+
+def test_what_was_never_reached_is_inconclusive() -> None:
+    """Unless the run failed already."""
+    missed = verdict(reach="leader_changes >= 1", expect="detail.elections == 1")
+
+    assert (missed.status, missed.reasons) == (
+        "inconclusive",
+        ("never reached leader_changes >= 1: measured 0",),
+    )
+    assert verdict(reach="leader_changes >= 1", expect="detail.elections == 2").status == "fail"
+    assert verdict(reach="detail.latency.p50 < 1").status == "inconclusive"
+
+
+def test_an_expectation_that_compared_nothing_is_inconclusive() -> None:
+    """No client, no latency."""
+    found = verdict(expect="detail.latency.p99 < 1,detail.elections == 1")
+
+    assert found.status == "inconclusive"
+    assert found.reasons == ("compared nothing: detail.latency.p99 < 1: nothing was measured",)
+    assert found.expectations[0] == Outcome(line("detail.latency.p99 < 1"), None, None)
+
+
+def test_a_violation_fails_the_run() -> None:
+    """Of safety or of liveness; with its evidence."""
+    found = verdict(violated("election_safety"))
+
+    assert found.status == "fail"
+    assert found.reasons == ("election_safety violated at 0.000000 s (a, b): term 3",)
+    assert found.violations == (violated("election_safety"),)
+    assert verdict(violated("convergence")).status == "fail"
+
+
+def test_a_violation_outside_the_envelope_is_reported_only() -> None:
+    """The protocol had not promised to hold it."""
+    found = verdict(violated("election_safety", "lying fsync"))
+
+    assert (found.status, found.violations) == ("pass", (violated("election_safety", "lying fsync"),))
+
+
+@pytest.mark.parametrize(
+    ("name", "metric"),
+    [
+        ("election_safety", "detail.violations.election_safety"),
+        ("election_safety", "detail.violations"),
+        ("leader_completeness", "detail.violations.leader_completeness"),
+        ("convergence", "detail.violations.convergence"),
+    ],
+)
+def test_a_violation_that_is_demanded_does_not_fail(name: str, metric: str) -> None:
+    """A scenario that demonstrates a flaw passes when the flaw shows; `< 9` is no such demand."""
+    assert verdict(violated(name), expect=f"{metric} >= 1").status == "pass"
+    assert verdict(violated(name), expect=f"{metric} < 9").status == "fail"
+
+
+@pytest.mark.parametrize(
+    ("broken", "status"), [("stale_write", "pass"), ("fencing", "fail"), ("election_safety", "fail")]
+)
+def test_safety_forgives_only_what_nobody_can_promise(broken: str, status: str) -> None:
+    """A store without a fence takes late writes from every protocol; the run need not measure anything."""
+    protocol = {"name": "raft", "nodes": 3}
+    scenario = {"schema": 1, "name": "x", "duration": "1s", "protocol": protocol, "expect": "safety"}
+    events = recorded(*SERVICE, violated(broken))
+
+    assert judge(run(events), [], from_dict(scenario).expect).status == status
+
+
+def test_one_demanded_violation_does_not_excuse_another() -> None:
+    """Each property is demanded by its own name, unless any violation will do."""
+    both = [violated("election_safety"), violated("monotone_term")]
+
+    assert verdict(*both, expect="detail.violations.election_safety >= 1").status == "fail"
+    assert (
+        verdict(
+            *both, expect="detail.violations.election_safety >= 1,detail.violations.monotone_term >= 1"
+        ).status
+        == "pass"
+    )
+
+
+def test_a_demanded_level_of_split_brain_covers_its_properties() -> None:
+    """Two leaders of one term: what the checker calls election_safety."""
+    twin = [Led(20, "b", 1), Followed(30, "b", 1, "x")]
+    later = [Led(20, "b", 2), Followed(30, "b", 2, "x")]
+
+    assert verdict(*twin, violated("election_safety"), expect="same_term >= 1").status == "pass"
+    assert verdict(*twin, violated("log_matching"), expect="same_term >= 1").status == "fail"
+    assert verdict(violated("log_matching"), expect="lost_writes >= 1").status == "pass"
+    assert (
+        verdict(*later, violated("exclusive_leadership"), expect="detail.overlaps.total > 0").status == "pass"
+    )
+
+
+def test_a_demanded_flaw_that_did_not_show_fails() -> None:
+    """The demonstration demonstrated nothing."""
+    assert verdict(expect="detail.violations.election_safety >= 1").status == "fail"
+
+
+@pytest.mark.parametrize(
+    ("text", "ok"),
+    [
+        ("< 5e-8", False), ("<= 5e-8", False), ("== 5e-8", False), ("!= 5e-8", True), ("> 5e-8", True),
+        (">= 1e-7", True), ("< 1e-7", False), ("<= 1e-7", None), ("< 2e-7", None), ("> 1e-7", None),
+        ("== 2e-7", None), ("!= 2e-7", None),
+    ],
+)  # fmt: skip
+def test_a_censored_election_time_is_compared_with_what_it_must_exceed(text: str, ok: bool | None) -> None:
+    """Nobody led for the 1e-7 s of the run; if that does not decide the comparison, nothing does."""
+    condition = line(f"detail.election.elected.longest {text}")
+    found = judge(run(recorded()), [], [condition])
+
+    assert found.expectations == (Outcome(condition, None, ok, 1e-7),)
+    assert found.status == {True: "pass", False: "fail", None: "inconclusive"}[ok]
+
+
+def test_the_reason_of_a_censored_expectation() -> None:
+    """Says how long was waited in vain."""
+    found = judge(run(recorded()), [], [line("detail.election.elected.longest < 5e-8")])
+
+    assert found.reasons == (
+        "expected detail.election.elected.longest < 5e-8: not reached by the end of the run, at least 1e-07",
+    )
+
+
+def test_a_condition_on_no_metric_is_refused() -> None:
+    """A typing error must not pass as an expectation."""
+    with pytest.raises(KeyError):
+        verdict(expect="elektions == 1")
+
+
+@pytest.mark.parametrize(
+    ("demand", "status"),
+    [
+        ("", "fail"),
+        ("detail.leaderships >= 1", "fail"),
+        ("same_term > 0", "pass"),
+        ("detail.violations.election_safety >= 1", "fail"),  # this run has no such record
+    ],
+)
+def test_damage_fails_a_run_unless_it_is_to_be_shown(demand: str, status: str) -> None:
+    """Two leaders in one term; no checker has reported a violation."""
+    found = verdict(Led(20, "b", 1), Followed(30, "b", 1, "x"), expect=demand)
+
+    assert found.status == status
+    assert demand or "same_term is 1, expected 0" in found.reasons[0]

@@ -1,0 +1,82 @@
+"""The lanes of hand-made runs: who belongs to whom, what ails a node, and what a fault hit."""
+
+from __future__ import annotations
+
+import re
+
+from analysis.examples import three_elections, two_leaders
+from analysis.summary.lanes import drawing, parts, strikes
+from analysis.summary.lanes.messages import SAID, UNTOLD, messages
+from protocols.api import MS
+from sim.trace.records import Message, Saved, Synced, TimerFired
+from tests.support.paths import ROOT
+
+
+def test_a_lane_has_the_colour_of_the_leader_that_a_node_knows() -> None:
+    """n1 leads, and leads on while it is cut off; then it follows n2, of which it has heard by then."""
+    found = [
+        (part.node, part.role, part.condition, part.reign, part.from_ns // MS)
+        for part in parts(two_leaders().records)
+    ]
+
+    assert [each[1:] for each in found if each[0] == "n1"] == [
+        ("follows", "", -1, 0),
+        ("campaigns", "", -1, 100),
+        ("leads", "", 0, 150),
+        ("leads", "cut off", 0, 5000),
+        ("leads", "", 0, 8000),
+        ("follows", "", 1, 8010),
+    ]
+
+
+def test_a_cut_strikes_the_side_that_lost_the_most() -> None:
+    """A partition names every node; only n1 lost its links to all others."""
+    (cut,) = strikes(two_leaders().records)
+
+    assert (cut.what, cut.nodes, cut.from_ns, cut.to_ns) == ("cut off", ("n1",), 5000 * MS, 8000 * MS)
+
+
+def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:
+    """Losses, two leaders and damage are those of the analysis; each election can be magnified."""
+    found = drawing(two_leaders().metrics)
+
+    assert found["reigns"] == [[0, 150_000, 8_010_000], [1, 5_250_000, 10_000_000]]
+    assert found["stale"] == [[0, 7_000_000]]
+    assert [title for *_, title, _ in found["moments"]] == [
+        "How n1 was elected",
+        "How n2 was elected",
+        "The first stale write",
+    ]
+    crashes = drawing(three_elections().metrics)
+    assert [part for part in crashes["parts"] if part[2] == "crashed"] == [
+        [0, "none", "crashed", -1, 10_000_000, 30_000_000],
+        [1, "none", "crashed", -1, 25_000_000, 30_000_000],
+    ]
+    assert len(crashes["losses"]) == 2
+
+
+def test_a_message_has_the_cause_that_its_sender_had() -> None:
+    """A timer makes n1 ask; n2 saves its vote, and answers when that is durable."""
+    ask = Message(3 * MS, 1 * MS, "n1", "n2", "RequestVote", "delivered", {"term": 1})
+    answer = Message(9 * MS, 7 * MS, "n2", "n1", "RequestVoteReply", "delivered", {"vote_granted": True})
+    request = Message(9 * MS, 9 * MS, "n1", "client", "Reply", "cut", {})
+    details = [
+        TimerFired(1 * MS, "n1", "election"), ask, Saved(3 * MS, "n2", "hard_state", {}),
+        Synced(7 * MS, "n2", 1), answer, request,
+    ]  # fmt: skip
+    found = messages(details, {"n1", "n2"})
+
+    assert [(each[0], each[3], each[8]) for each in found] == [
+        ("n1", "vote for me?", "election"),
+        ("n2", "yes", 0),
+    ]
+
+
+def test_words_are_of_messages_that_there_are() -> None:
+    """Who renames a message finds it here."""
+    root = ROOT
+    texts = (file.read_text("utf-8") for part in ("protocols", "sim") for file in (root / part).rglob("*.py"))
+    classes = {name for text in texts for name in re.findall(r"^class (\w+)", text, re.MULTILINE)}
+
+    assert {*SAID, *UNTOLD} - classes == set()
+    assert all(re.fullmatch("[a-zA-Z ]+[?]?", words) for words in SAID.values())

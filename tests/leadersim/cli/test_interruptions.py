@@ -1,0 +1,128 @@
+"""Commands that are interrupted, or cannot write, keep what they have found."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import textwrap
+from collections.abc import Callable
+from concurrent.futures import BrokenExecutor
+from pathlib import Path
+from typing import Any, NoReturn
+
+import pytest
+
+from analysis.result import Result
+from leadersim import fuzzing
+from leadersim.annual import Year
+from leadersim.diagnosis import ablation
+from leadersim.fuzzing import search
+from protocols import registry
+from sim.errors import UserError
+from tests.leadersim.fuzzing.test_fuzzing import NOT_FINISHED
+from tests.support.program import leadersim
+
+TOY = "schema: 1\nname: toy\nduration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n"
+
+
+@pytest.fixture(autouse=True)
+def _prepared(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(registry._registered, NOT_FINISHED.name, NOT_FINISHED)
+    (tmp_path / "toy.yaml").write_text(TOY)
+
+
+def raising(error: BaseException) -> Callable[..., NoReturn]:
+    """Return a function that raises an error, whatever its arguments are."""
+
+    def function(*_: Any) -> NoReturn:
+        raise error
+
+    return function
+
+
+@pytest.mark.parametrize(("error", "code"), [(KeyboardInterrupt(), 130), (BrokenExecutor(), 4)])
+def test_a_stopped_hunt_says_how_to_continue(
+    error: BaseException, code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Two blocks of three worlds from 100 on are finished, so 106 is next. Also with --quiet."""
+    finish = search.search
+    monkeypatch.setattr(search, "BLOCK", 3)
+    monkeypatch.setattr(
+        search, "search", lambda block: (finish if block.first < 106 else raising(error))(block)
+    )
+    arguments = ("hunt", "bully", "--from", "100", "--keep", "nodes", "--jobs", "1")
+    done, as_json = (leadersim(*arguments, flag, folder=tmp_path) for flag in ("--quiet", "--json"))
+
+    assert done.returncode == code
+    assert done.stdout.endswith("Go on: leadersim hunt bully --keep nodes --from 106\n")
+    assert json.loads(as_json.stdout)["continue"] == "leadersim hunt bully --keep nodes --from 106"
+
+
+def test_an_interruption_while_shrinking_keeps_the_counterexample(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The file fails as it is, and the printed command finds the same world again."""
+    with monkeypatch.context() as patch:
+        patch.setattr(fuzzing, "shortened", raising(KeyboardInterrupt()))
+        done = leadersim("hunt", NOT_FINISHED.name, "--jobs", "1", "-o", "found.yaml", folder=tmp_path)
+    again = shlex.split(done.stdout.partition("Shrink: leadersim")[2])
+
+    assert (done.returncode, "while shrinking" in done.stderr) == (130, True)
+    assert "not written yet" in leadersim("run", "found.yaml", folder=tmp_path).stderr
+    assert leadersim(*again, "--jobs", "1", folder=tmp_path).returncode == 1
+
+
+@pytest.mark.parametrize("out", ["toy.yaml/found.yaml", "."])
+def test_a_counterexample_that_cannot_be_written_is_printed_whole(out: str, tmp_path: Path) -> None:
+    """What is copied from the screen is a scenario that fails."""
+    done = leadersim("hunt", NOT_FINISHED.name, "--jobs", "1", "-o", out, folder=tmp_path)
+    (tmp_path / "copied.yaml").write_text(textwrap.dedent(done.stdout.split("\n\n")[1]))
+
+    assert (done.returncode, f"cannot write {out}" in done.stderr) == (1, True)
+    assert "not written yet" in leadersim("run", "copied.yaml", folder=tmp_path).stderr
+
+
+def test_a_run_shows_its_answer_although_the_disk_is_full(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """And it does not claim to have written its files."""
+    monkeypatch.setattr(Result, "write", raising(UserError("cannot write out: No space left on device")))
+    done = leadersim("run", "toy.yaml", "-o", "out", folder=tmp_path)
+
+    assert (done.returncode, "PASSED" in done.stdout) == (2, True)
+    assert done.stderr == "leadersim: cannot write out: No space left on device\n"
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "explain toy.yaml --set expect.leader_changes=9 -o toy.yaml/small.yaml",
+        "explain toy.yaml --set expect.leader_changes=9 -o small.txt",
+        "year frozen-vms --show worst -o toy.yaml/worst.yaml",
+        "run toy.yaml --save-baseline toy.yaml/baseline.json",
+    ],
+)
+def test_a_useless_output_path_is_refused_before_the_work(
+    command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The work may take minutes."""
+    too_late = raising(AssertionError("the work has begun"))
+    monkeypatch.setattr(ablation, "explain", too_late)
+    monkeypatch.setattr(Year, "simulate", too_late)
+    monkeypatch.setattr("leadersim.cli.commands.compare.Sweep.run", too_late)
+    done = leadersim(*command.split(), folder=tmp_path)
+
+    assert (done.returncode, len(done.stderr.splitlines())) == (2, 1), done.stderr
+
+
+@pytest.mark.slow
+def test_an_interrupted_year_shows_its_figures_so_far(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """They are those of a year that stops after its first round of incidents."""
+    first_round = leadersim("year", "frozen-vms", "--most", "1", "--jobs", "1", folder=tmp_path)
+    monkeypatch.setattr("leadersim.annual.needed", raising(KeyboardInterrupt()))
+    done = leadersim("year", "frozen-vms", "--jobs", "1", folder=tmp_path)
+
+    assert (done.returncode, done.stdout) == (130, first_round.stdout)
+    assert "incidents so far" in done.stderr

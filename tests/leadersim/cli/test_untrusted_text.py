@@ -1,0 +1,163 @@
+"""What comes from files is data, to terminals, CI logs and tables; damage is said in a line."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from leadersim import run
+from leadersim.cli import status
+from leadersim.cli.output.console import harmless
+from sim.errors import ScenarioError
+from sim.scenario import from_dict, loads
+from tests.support.paths import ROOT
+
+TOY = {
+    "schema": 1,
+    "name": "toy",
+    "about": "x",
+    "duration": "1s",
+    "protocol": {"name": "raft", "nodes": 3},
+    "workload": {"name": "database-primary"},
+}
+
+
+@pytest.mark.parametrize(
+    ("text", "shown"),
+    [
+        ("a\tb\n", "a\tb\n"),
+        ("\x1b[1;31mred\x1b[0m", "\x1b[1;31mred\x1b[0m"),
+        ("\x1b[2J\x07\x9b2J", "\ufffd[2J\ufffd\ufffd2J"),
+        ("\u202eyas", "\ufffdyas"),
+        ("x ::error:: y", "x ::error:: y"),
+        ("x\n  ::error file=a::no", "x\n  : :error file=a::no"),
+        ("x ##vso[task.setvariable]y ## [1]", "x # #vso[task.setvariable]y ## [1]"),
+    ],
+)
+def test_nothing_controls_a_terminal_or_a_log(text: str, shown: str) -> None:
+    """Colours are ours; GitHub takes a line that begins with `::` for a command, Azure `##name[`."""
+    assert harmless(text) == shown
+
+
+@pytest.mark.parametrize("about", ["\x1b[31mred", "\x00", "\x9b1m", "\u202eabc", "a\u2066b"])
+def test_texts_of_scenarios_are_printable(about: str) -> None:
+    """Also those that YAML writes as an escape, and those of a mapping."""
+    text = json.dumps(TOY | {"about": about})
+
+    with pytest.raises(
+        ScenarioError, match=(found := r"about: found the character U\+\w{4}, expected printable")
+    ):
+        loads(text)
+    with pytest.raises(ScenarioError, match=found):
+        from_dict(TOY | {"about": about})
+
+
+def test_the_command_guards_its_output(tmp_path: Path) -> None:
+    """The whole program, in a folder with a file whose name is a command."""
+    (tmp_path / "x\n::error::no\x1b[2J.yaml").write_text("schema: 1\n", encoding="utf-8")
+    (tmp_path / "good.yaml").write_text(json.dumps(TOY | {"about": "::error::no"}), encoding="utf-8")
+    environment = os.environ | {"PYTHONPATH": str(ROOT)}
+
+    for arguments in (["."], ["good.yaml", "-v"], ["::error::no"], ["good.yaml", "--set", "\n::error::no=1"]):
+        command = [sys.executable, "-m", "leadersim", "run", *arguments]
+        done = subprocess.run(
+            command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False
+        )
+        lines = (done.stdout + done.stderr).splitlines()
+        assert done.returncode == (0 if arguments[-1] == "-v" else 2)
+        assert not [line for line in lines if line.lstrip().startswith("::") or "\x1b" in line]
+
+
+def test_a_full_disk_is_no_bug_of_ours(tmp_path: Path) -> None:
+    """`leadersim run x > file` where the disk is full."""
+    command = [sys.executable, "-m", "leadersim", "show", "metrics"]
+    with Path("/dev/full").open("w") as full:
+        done = subprocess.run(command, cwd=ROOT, stdout=full, stderr=subprocess.PIPE, text=True, check=False)
+
+    assert done.returncode == 2
+    assert done.stderr == "leadersim: cannot write the output: No space left on device\n"
+
+
+def test_cells_of_tables_are_no_formulas(tmp_path: Path) -> None:
+    """A spreadsheet would execute them; numbers with a sign stay what they are."""
+    result = run(TOY)
+    result.write(tmp_path / "a")
+    trace, told = tmp_path / "a" / "trace.jsonl", tmp_path / "a" / "result.json"
+    (tmp_path / "a" / "trace.parquet").unlink(missing_ok=True)
+    for file in (trace, told):
+        file.write_text(file.read_text("utf-8").replace('"raft"', '"=cmd()"'), encoding="utf-8")
+
+    assert status(["report", str(tmp_path / "a"), "-o", str(tmp_path / "x.csv")]) == 0
+    assert ",'=cmd()," in (tmp_path / "x.csv").read_text("utf-8")
+
+
+# Damage -------------------------------------------------------------------------------------------
+
+
+def _of_type(text: str) -> str:
+    return text.replace('"at_ns":0', '"at_ns":"0"', 1)
+
+
+def _control(text: str) -> str:
+    return text.replace('"toy"', '"toy\\u001b[2J"', 1)
+
+
+def _deep(text: str) -> str:
+    return text.splitlines()[0] + "\n" + "[" * 100_000
+
+
+@pytest.mark.parametrize("damage", [_of_type, _control, _deep])
+def test_damaged_results_are_told_in_a_line(
+    damage: Callable[[str], str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Wrong types, control characters, nesting: the file and the line, exit code 2, and no traceback."""
+    run(TOY, trace="summary").write(tmp_path)
+    trace = tmp_path / "trace.jsonl"
+    trace.write_text(damage(trace.read_text("utf-8")), encoding="utf-8")
+    capsys.readouterr()
+
+    assert status(["report", str(trace), "-o", str(tmp_path / "x.html")]) == 2
+    told = capsys.readouterr().err
+    assert told.startswith(f"leadersim: {trace}:")
+    assert told.count("\n") == 1
+
+
+def test_records_that_contradict_each_other_are_damage(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """What no check of one record finds fails in the middle of a picture."""
+    run(TOY, trace="summary").write(tmp_path)
+    monkeypatch.setattr("leadersim.cli.commands.report._draw", lambda *_: [][0])
+    capsys.readouterr()
+
+    assert status(["report", str(tmp_path / "trace.jsonl"), "-o", str(tmp_path / "x.png")]) == 2
+    assert ": its records contradict each other (IndexError: " in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("was", "now", "told"),
+    [
+        ('"digests": {', '"digests": [], "x": {', "damaged: cells.0.digests: Input should be an object"),
+        ('"downtime"', '"100%"', "there is no metric '100%'"),
+        ('"seeds": 1', '"seeds": "1"', "damaged: cells.0.seeds: Input should be a valid integer"),
+        ('"cells": [', '"cells": [[], ', "damaged: cells.0: "),
+    ],
+)
+def test_damaged_baselines_are_told_in_a_line(
+    was: str, now: str, told: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The first two ended in a traceback."""
+    scenario, baseline = tmp_path / "x.yaml", tmp_path / "b.json"
+    scenario.write_text(json.dumps(TOY), encoding="utf-8")
+    assert status(["run", str(scenario), "--save-baseline", str(baseline), "--seeds", "1", "-q"]) == 0
+    baseline.write_text(baseline.read_text("utf-8").replace(was, now, 1), encoding="utf-8")
+    capsys.readouterr()
+
+    assert status(["run", "--baseline", str(baseline)]) == 2
+    assert capsys.readouterr().err.startswith(f"leadersim: {baseline}: {told}")

@@ -1,0 +1,282 @@
+"""`leadersim explain`: which fault was necessary, which was not, and a setting that prevents it."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from leadersim import run
+from leadersim.cli import status
+from leadersim.cli.output.wording import phrase
+from leadersim.diagnosis.ablation import explain
+from leadersim.diagnosis.failure import Symptom
+from leadersim.diagnosis.mitigations import Mitigation
+from protocols import registry
+from protocols.api import ProtocolSpec
+from protocols.classic.bully import Bully
+from protocols.raft import make_spec
+from protocols.raft.server import Raft
+from tests.mutants.leases import RenewTimeCompared
+
+INCIDENT = """
+schema: 1
+name: frozen
+about: A pause of 40 s, then a cut of 12 s.
+duration: 160s
+protocol: {name: kubernetes}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: external-store, rate: 5/s}
+faults:
+  - {at: 60s, pause: leader, for: 40s}
+  - {at: 130s, isolate: leader, for: 12s}
+"""
+
+
+@pytest.fixture
+def incident(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
+    """Return the name of that scenario in the working directory."""
+    monkeypatch.chdir(tmp_path)
+    Path("frozen.yaml").write_text(INCIDENT)
+    return "frozen.yaml"
+
+
+def test_the_pause_was_necessary_and_the_cut_was_not(
+    incident: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The fence that it names is tried by the reader, and works."""
+    assert status(["explain", incident, "--json"]) == 0
+    told = json.loads(capsys.readouterr().out)
+
+    assert [(part["necessary"], part["irrelevant"]) for part in told["faults"]] == [
+        (True, False),
+        (False, True),
+    ]
+    assert len(told["smallest"]["faults"]) == 1
+    setting = told["remedies"][0]["set"]
+    assert status(["run", incident, "--set", setting]) == 0
+
+
+def test_leaving_a_fault_out_ends_no_other_one(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """A partition from the start keeps all from leading; a pause after it in the list has no part in that."""
+    faults = "faults=[{at: 0s, isolate: servers}, {at: 5s, pause: n1, for: 1s}]"
+    expect = "expect={detail.leaderships: '>= 1'}"
+
+    assert status(["explain", incident, "--set", faults, "--set", expect, "--json"]) == 0
+    assert [part["necessary"] for part in json.loads(capsys.readouterr().out)["faults"]] == [True, False]
+
+
+SPLIT_VOTE = """
+schema: 1
+name: split-vote
+about: One fail-over in ten takes more than one election. The cut is over long before.
+duration: 5s
+protocol: {name: raft, nodes: 3}
+network: {latency: {uniform: [5ms, 20ms]}}
+faults:
+  - {at: 1s, isolate: a follower, for: 500ms}
+  - {at: 3s, crash: leader}
+expect: {failover_time: "< 450ms"}
+"""
+
+
+def explained(text: str, capsys: pytest.CaptureFixture[str]) -> dict[str, Any]:
+    """Return what `explain --json` says of the first seed under which a scenario fails."""
+    Path("it.yaml").write_text(text)
+    seed = next(seed for seed in range(100) if run("it.yaml", seed=seed).verdict.status == "fail")
+    assert status(["explain", "it.yaml", "--seed", str(seed), "--json"]) == 0
+    told: dict[str, Any] = json.loads(capsys.readouterr().out)
+    return told
+
+
+@pytest.mark.usefixtures("incident")
+def test_a_fault_that_only_moves_a_rare_failure_to_other_seeds_is_irrelevant(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    told = explained(SPLIT_VOTE, capsys)
+
+    assert told["wrong"] < told["runs"] / 4
+    assert told["sure"]
+    assert [(part["necessary"], part["irrelevant"]) for part in told["faults"]] == [
+        (False, True),
+        (True, False),
+    ]
+
+
+@pytest.mark.usefixtures("incident")
+def test_too_few_failures_prove_nothing(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("leadersim.diagnosis.ablation.ENOUGH", 2)
+    told = explained(SPLIT_VOTE, capsys)
+
+    assert not told["sure"]
+    assert "too few to rule chance out" in told["paragraph"]
+
+
+class ForgetsItsRound(Bully):
+    def __init__(self, *given: Any) -> None:
+        super().__init__(*given)
+        self.round = 0
+
+
+def with_contender(protocol: str, process: Any) -> ProtocolSpec:
+    """Return a shipped protocol with other contenders."""
+    spec = registry.get(protocol)
+    return replace(spec, name="slip", roles=(replace(spec.roles[0], create=process), *spec.roles[1:]))
+
+
+@pytest.mark.parametrize(
+    ("spec", "world", "needs"),
+    [
+        # A restart forgets the term. Nodes that are cut off instead keep it in memory.
+        (
+            with_contender("bully", ForgetsItsRound),
+            "faults: [{at: 1s, crash: n3, restart_after: 1s}, {at: 4s, crash: servers, restart_after: 5ms}]",
+            "restarts",
+        ),
+        # It compares the holder's clock with its own, which may be ahead by more than a lease.
+        (
+            with_contender("kubernetes", RenewTimeCompared),
+            "clocks: {offset: {uniform: [-60s, 60s]}}",
+            "clocks",
+        ),
+    ],
+)
+@pytest.mark.usefixtures("incident")
+def test_a_bug_is_told_with_what_it_needs(
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
+    spec: ProtocolSpec,
+    world: str,
+    needs: str,
+) -> None:
+    monkeypatch.setitem(registry._registered, "slip", spec)
+    head = "schema: 1\nname: slip\nabout: A slip.\nduration: 5s\nprotocol: {name: slip, nodes: 3}\n"
+    idle = "network: {duplicate: 10%}\n"
+
+    assert [each["name"] for each in explained(head + idle + world, capsys)["needs"]] == [needs]
+
+
+def test_a_fault_of_a_hunt_is_told_in_words() -> None:
+    when = {"event": "received", "nth": 3, "message": "renew_reply"}
+    fault = {"when": when, "pause": "leader", "for": {"uniform": ["1s", "2s"]}, "stream": 4}
+
+    assert phrase(fault) == "pause of the leader (for 1s to 2s, on receiving renew reply, 1 in 3)"
+    late = {"at": "0s", "degrade": {"message": "vote_reply", "latency": "1s"}, "for": "2s"}
+    assert phrase(late) == "bad network with latency 1s for each vote reply (for 2s, at 0s)"
+    apart = {"at": "0s", "partition": [["n1", "n2"], ["others"]]}
+    assert phrase(apart) == "partition between n1, n2 and others (at 0s)"
+
+
+def test_either_of_two_faults_is_enough(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """No single one is necessary, but both together are."""
+    text = INCIDENT.replace("isolate: leader, for: 12s", "pause: leader, for: 40s").replace("160s", "200s")
+    Path(incident).write_text(text)
+
+    assert status(["explain", incident]) == 0
+    screen = capsys.readouterr().out
+    assert screen.startswith("The pause of the leader (for 40s, at 60s) or the pause of the leader")
+    assert max(map(len, screen.splitlines())) <= 80
+    assert "irrelevant" not in screen
+    assert "made no difference" not in " ".join(screen.split())
+
+
+def test_without_a_budget_each_fault_is_left_out_once_and_no_pair() -> None:
+    """Runs may take long. What one run shows is called uncertain."""
+    text = INCIDENT.replace("isolate: leader, for: 12s", "pause: leader, for: 40s").replace("160s", "200s")
+    found = explain({**yaml.safe_load(text), "seed": 1}, Symptom("stale_write", excused=True), budget_s=0)
+
+    assert (found.runs, found.sure) == (1, False)
+    assert [part.faults for part in found.parts] == [(0,), (1,)]
+
+
+def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """It takes two crashes of the leader to have three leaders."""
+    faults = "faults=[{at: 20s, crash: leader}, {at: 80s, crash: leader}]"
+
+    assert status(["explain", incident, "--set", faults, "--set", "expect={detail.leaderships: '<= 2'}"]) == 0
+    assert capsys.readouterr().out.startswith("The crash of the leader (at 20s) and the crash of the leader")
+
+
+class Raises(Raft):
+    """A server that goes wrong after two seconds."""
+
+    def start(self) -> None:
+        super().start()
+        self.slip = self.host.timer("slip", self.go_wrong)
+        self.slip.set(2_000_000_000)
+
+    def go_wrong(self) -> None:
+        raise KeyError("not written yet")
+
+
+class CannotRestart(Raft):
+    def start(self) -> None:
+        super().start()
+        if self.current_term:
+            raise KeyError("no way back")
+
+
+class Loops(Raises):
+    def go_wrong(self) -> None:
+        self.slip.set(0)
+
+
+@pytest.mark.parametrize(
+    ("process", "told"),
+    [(Raises, "not written yet"), (CannotRestart, "no way back"), (Loops, "time stands still")],
+)
+def test_a_run_that_cannot_end_fails_and_is_explained(
+    incident: str,
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
+    process: type[Raft],
+    told: str,
+) -> None:
+    """Like any other find of a hunt: exit code 1, the command that explains it, and a page."""
+    monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", 1000)
+    monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=process))
+    Path(incident).write_text(
+        INCIDENT.replace("kubernetes", "slip")
+        .replace("60s, pause: leader, for: 40s", "3s, crash: n1, restart_after: 1s")
+        .replace("130s", "5s")
+        .replace("160s", "20s")
+    )
+
+    assert status(["run", incident, "--seeds", "2", "--jobs", "1"]) == 1
+    assert status(["run", incident, "--seed", "4"]) == 1
+    assert capsys.readouterr().err.splitlines()[-1] == "why:    leadersim explain frozen.yaml --seed 4"
+    assert status(["explain", incident, "-o", "page.html"]) == 0
+    assert told in capsys.readouterr().out
+    assert told in Path("page.html").read_text("utf-8")
+
+
+def test_a_setting_that_ends_in_an_exception_is_no_remedy(
+    incident: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The fence is still named."""
+    monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=Raises))
+    offered = [Mitigation("protocol.name=slip", "none"), Mitigation("workload.fenced=true", "a check")]
+    monkeypatch.setattr("leadersim.diagnosis.ablation.remedies", lambda scenario: offered)
+
+    assert status(["explain", incident, "--json"]) == 0
+    assert [each["set"] for each in json.loads(capsys.readouterr().out)["remedies"]] == [offered[1].setting]
+
+
+def test_a_run_that_went_well_has_nothing_to_explain(
+    incident: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Exit code 3: nothing was tested."""
+    assert status(["explain", "leader-crash"]) == 3
+    assert "nothing to explain" in capsys.readouterr().err
+
+
+def test_a_failing_run_names_the_command(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """As its last line, with what changes the run."""
+    assert status(["run", incident, "--seed", "4"]) == 1
+    assert capsys.readouterr().out.splitlines()[-1] == "why:    leadersim explain frozen.yaml --seed 4"

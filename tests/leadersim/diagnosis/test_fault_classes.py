@@ -1,0 +1,76 @@
+"""A world without a hardship has none of it, and keeps all others."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Any
+
+import pytest
+
+from leadersim.diagnosis.fault_classes import HARDSHIPS, Hardship
+from protocols.api import MS
+from sim.run import simulate
+from sim.scenario import from_dict
+from sim.trace.records import ClockChanged, Crashed, Message, Paused, Saved, Synced
+
+ROUGH: dict[str, Any] = {
+    "schema": 1,
+    "name": "rough",
+    "about": "Every hardship, as a block and as a fault.",
+    "duration": "4s",
+    "protocol": {"name": "raft", "nodes": 3},
+    "network": {
+        "latency": "10ms",
+        "loss": "5%",
+        "duplicate": "20%",
+        "reorder": {"share": "20%", "by": "30ms"},
+    },
+    "clocks": {"drift": {"uniform": ["-900ppm", "900ppm"]}},
+    "disk": {"fsync": "2ms"},
+    "faults": [
+        {"at": "0s", "disk": {"of": "n1", "fsync": "3ms"}, "for": "1s"},
+        {"at": "500ms", "degrade": {"latency": "8ms", "loss": "30%", "duplicate": "50%"}, "for": "500ms"},
+        {"at": "1s", "crash": "n1", "restart_after": "200ms", "host": "down"},
+        {"at": "1500ms", "stop": "n2", "restart_after": "200ms"},
+        {"at": "2s", "pause": "n3", "for": "20ms"},
+        {"at": "2500ms", "clock": {"of": "n1", "step": "1s"}},
+        {"at": "3s", "partition": [["n1"], ["others"]], "for": "500ms"},
+    ],
+}
+
+
+def seen(world: dict[str, Any]) -> set[str]:
+    """Return the hardships that the records of a run show."""
+    run = simulate(from_dict(world), 1, "full")
+    kinds = {type(record) for record in run.records}
+    messages = [record for record in run.details if type(record) is Message]
+    arrived = [each for each in messages if each.outcome == "delivered" and each.target != "n3"]  # n3 pauses
+    ages = [each.at_ns - each.sent_at_ns for each in arrived if each.source != each.target]
+    # Answers to two copies are alike too, but what a timer sends is sent once.
+    asked = [each for each in arrived if each.type == "AppendEntries"]
+    copies = Counter((each.sent_at_ns, each.source, each.target, repr(each.fields)) for each in asked)
+    saves = {(record.at_ns, record.node) for record in run.details if type(record) is Saved}
+    shown = {
+        "restarts": Crashed in kinds,
+        "clocks": ClockChanged in kinds,
+        "disks": any(type(each) is Synced and (each.at_ns, each.node) not in saves for each in run.details),
+        "pauses": Paused in kinds,
+        "duplicates": max(copies.values()) > 1,
+        "reordering": max(ages) >= 30 * MS,
+        "loss": any(each.outcome in ("lost", "cut") for each in messages),
+        "latency": min(ages) >= 8 * MS,
+    }
+    return {name for name, is_shown in shown.items() if is_shown}
+
+
+@pytest.mark.parametrize("hardship", HARDSHIPS, ids=lambda hardship: hardship.name)
+def test_only_that_hardship_is_taken_away(hardship: Hardship) -> None:
+    assert seen(hardship.eased(ROUGH)) == {each.name for each in HARDSHIPS} - {hardship.name}
+
+
+@pytest.mark.parametrize("hardship", HARDSHIPS, ids=lambda hardship: hardship.name)
+def test_a_world_without_it_stays_as_it_is(hardship: Hardship) -> None:
+    """Then nothing has to be tried. A crash for good is no restart."""
+    calm = {"protocol": {"name": "raft"}, "clocks": {}, "faults": ({"at": "1s", "crash": "leader"},)}
+
+    assert hardship.eased(calm) == calm

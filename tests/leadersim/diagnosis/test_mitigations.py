@@ -1,0 +1,115 @@
+"""Remedies: what is offered can be typed, changes one thing, is accepted, and is no less safe."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass, replace
+from typing import Any
+
+import pytest
+
+from leadersim.diagnosis.mitigations import Mitigation, remedies
+from protocols import registry
+from protocols.api import parameter
+from protocols.lease.lock_server import SPEC as LOCK_SERVER
+from protocols.registry import BUILT_IN
+from sim.scenario import Scenario, from_dict
+
+PRESETS = [
+    (name, preset)
+    for name in BUILT_IN
+    for preset in ("", *(each.name for each in registry.get(name).presets))
+]
+
+
+@dataclass(frozen=True, slots=True)
+class OwnParameters:
+    """Settings whose names leadersim does not know."""
+
+    nodes: int = parameter(3, "count", "Number of nodes.")
+    patience: int = parameter(1_000_000_000, "duration", "How long to wait.")
+
+
+OWN = replace(
+    LOCK_SERVER, name="own", parameters=OwnParameters, check=lambda parameters: (), assume=None, presets=()
+)
+
+
+def scenario(overrides: tuple[str, ...] = (), workload: bool = True, **protocol: Any) -> Scenario:
+    """Return a scenario with a pause of 12 s, and a store that does not fence."""
+    written: dict[str, Any] = {
+        "schema": 1, "name": "x", "about": "x", "duration": "1h", "protocol": protocol,
+        "faults": [{"at": "1min", "pause": "leader", "for": "12s"}],
+    }  # fmt: skip
+    if workload:
+        written["workload"] = {"name": "external-store"}
+    return from_dict(written, overrides=overrides)
+
+
+def values(of: Scenario) -> dict[str, Any]:
+    """Return every setting of protocol and workload, by its path."""
+    blocks = {"protocol": of.protocol, "workload": of.workload}
+    return {
+        f"{block}.{name}": value
+        for block, choice in blocks.items()
+        if choice is not None
+        for name, value in asdict(choice.parameters).items()
+    }
+
+
+def settings(found: list[Mitigation]) -> list[str]:
+    return [remedy.setting for remedy in found]
+
+
+@pytest.mark.parametrize(("name", "preset"), PRESETS)
+def test_each_can_be_typed_and_changes_one_value(name: str, preset: str) -> None:
+    protocol: dict[str, Any] = {"name": name} | ({"preset": preset} if preset else {})
+    before = scenario(workload=name != "raft", **protocol)
+    found = remedies(before)
+    assert len(set(settings(found))) == len(found)
+    for remedy in found:
+        after = scenario((remedy.setting,), workload=name != "raft", **protocol)  # it raises what is refused
+        old, new = map(values, (before, after))
+        assert [key for key in old if old[key] != new[key]] == [remedy.setting.partition("=")[0]]
+        assert remedy.cost
+
+
+def test_a_fence_is_the_dearest_and_only_offered_where_there_is_none() -> None:
+    assert settings(remedies(scenario(name="kubernetes")))[-1] == "workload.fenced=true"
+    assert "workload.fenced=true" not in settings(
+        remedies(scenario(("workload.fenced=true",), name="kubernetes"))
+    )
+    assert "workload.fenced=true" not in settings(remedies(scenario(workload=False, name="kubernetes")))
+
+
+def test_nothing_is_offered_that_the_product_refuses_or_that_tolerates_less() -> None:
+    found = settings(remedies(scenario(name="kubernetes")))
+    # 7.5 s is no whole number of seconds, and shorter than the renew deadline of 10 s.
+    assert not [each for each in found if each.startswith("protocol.lease_duration=7")]
+    # With 4 s between tries a leader would act for 14 s of its 15: slower clocks make two leaders.
+    assert "protocol.retry_period=4s" not in found
+    assert "protocol.retry_period=1s" in found
+
+
+def test_a_pause_is_tolerated_as_far_as_the_lease_has_room() -> None:
+    assert "protocol.pause_bound=12s" in settings(remedies(scenario(name="lock-server")))
+    # A lease of 15 s that is renewed after 5 s has room for less than 10 s.
+    assert "protocol.pause_bound=6s" in settings(remedies(scenario(name="lock-server", ttl="15s")))
+
+
+def test_a_setting_without_effect_is_not_offered() -> None:
+    continuous = settings(remedies(scenario(workload=False, name="raft")))
+    ticking = settings(remedies(scenario(workload=False, name="raft", preset="etcd-3.5")))
+    assert not [each for each in continuous if "ticks" in each]
+    assert "protocol.election_ticks=5" in ticking
+    assert not [each for each in ticking if "election_timeout" in each]
+
+
+def test_what_breaks_a_rule_is_put_right_first() -> None:
+    found = remedies(scenario(name="lock-server", validity_from="reply", restart_wait=False, unsafe=True))
+    assert settings(found)[:2] == ["protocol.validity_from=send", "protocol.restart_wait=true"]
+
+
+def test_times_of_a_protocol_of_ones_own_are_halved_and_doubled() -> None:
+    found = remedies(scenario(name="tests.leadersim.diagnosis.test_mitigations:OWN"))
+    assert Mitigation("protocol.patience=500ms", "not known") in found
+    assert Mitigation("protocol.patience=2s", "not known") in found

@@ -1,0 +1,272 @@
+"""Rows of a sweep: what a run leaves, and what the part files give back."""
+
+from __future__ import annotations
+
+import math
+import os
+import re
+from pathlib import Path
+from typing import Any
+
+import pyarrow.parquet as pq
+import pytest
+
+import leadersim
+from leadersim import run
+from leadersim.sweeps import conduct, plan, sweep
+from leadersim.sweeps.grid import Span
+from leadersim.sweeps.store import COLUMNS, OUTCOME, TABLES, Row, Store, gaps, part
+from leadersim.sweeps.worker import Work, fingerprint, run_chunk, run_one
+from sim.errors import TraceError, UserError
+from sim.metrics import METRICS
+from sim.scenario import from_dict
+
+TOY: dict[str, Any] = {
+    "schema": 1,
+    "name": "toy",
+    "about": "The leader is cut off and comes back.",
+    "duration": "3s",
+    "protocol": {"name": "raft", "nodes": 3},
+    "workload": {"name": "database-primary", "rate": "50/s"},
+    "faults": [{"at": "1s", "partition": [["leader"], ["others"]], "for": "1s"}],
+    "expect": {"same_term": "0"},
+}
+
+
+@pytest.fixture(autouse=True)
+def _patient(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Leave the first runs in one part, however slow the machine is."""
+    monkeypatch.setattr("leadersim.sweeps.PROBE_S", 60.0)
+
+
+def same(one: Any, other: Any) -> bool:
+    """Return whether two cells are equal, where missing is missing."""
+    return one == other or all(each is None or each != each for each in (one, other))
+
+
+def rows_of_one() -> dict[str, list[Row]]:
+    """Return the rows that one run leaves in a sweep with files."""
+    return run_one(from_dict(TOY), 3, Work(b"", (3,), tables=True))
+
+
+@pytest.mark.parametrize("table", ["elections", "incidents", "losses", "outages"])
+def test_rows_are_those_of_the_result(table: str) -> None:
+    """The columns and values of `Result.elections` and so on, computed by pandas there and not here."""
+    expected = getattr(run(from_dict(TOY), seed=3), table)
+    found = rows_of_one()[table]
+
+    assert len(expected) > 0
+    assert list(COLUMNS[table]) == ["seed", *expected.columns]
+    assert len(found) == len(expected)
+    for mine, theirs in zip(found, expected.astype(object).to_dict("records"), strict=True):
+        assert list(mine) == ["seed", *theirs]
+        assert all(same(mine[name], None if theirs[name] is _na() else theirs[name]) for name in theirs)
+
+
+def _na() -> Any:
+    import pandas as pd
+
+    return pd.NA
+
+
+def test_run_row_has_verdict_digest_and_every_metric() -> None:
+    """What `Result` says of the same run."""
+    (row,) = rows_of_one()["runs"]
+    result = run(from_dict(TOY), seed=3)
+
+    assert list(row) == list(COLUMNS["runs"])
+    assert (row["seed"], row["digest"], row["verdict"]) == (3, result.digest, result.verdict.status)
+    assert {name: row[name] for name in METRICS} == {name: result.metrics[name] for name in METRICS}
+
+
+def test_crash_of_ours_is_a_row_with_its_traceback(monkeypatch: pytest.MonkeyPatch) -> None:
+    """And leaves no half rows in the other tables."""
+    monkeypatch.setattr("leadersim.runner.user_traceback.OURS", ("leadersim", "analysis", "tests"))
+
+    def broken(*_: Any) -> None:
+        raise ZeroDivisionError("a bug")
+
+    monkeypatch.setattr("analysis.measures.metrics.outages", broken)
+    rows = rows_of_one()
+    (row,) = rows["runs"]
+
+    assert (row["seed"], row["verdict"], row["digest"]) == (3, "crashed", "")
+    assert row["error"].splitlines()[-1] == "ZeroDivisionError: a bug"
+    assert list(rows) == ["runs"]
+
+
+def test_row_has_only_the_metrics_that_are_asked_for() -> None:
+    """The verdict is the same; elections, incidents, leaderships and outages are for files only."""
+    rows = run_one(from_dict(TOY), 3, Work(b"", (3,), ("availability",)))
+    ((row,), (whole,)) = rows["runs"], rows_of_one()["runs"]
+
+    assert list(rows) == ["runs", "losses"]
+    assert whole["digest"]
+    assert row == {name: whole[name] for name in ("seed", *OUTCOME, "length_s", "availability")} | {
+        "digest": ""
+    }
+
+
+def test_chunk_ends_when_its_budget_is_spent() -> None:
+    """But does one run at least, and says how many it did."""
+    made = plan(TOY, seeds=range(50))
+    done = run_chunk(Work(made.cells[0].payload, range(50), budget_s=0))
+
+    assert (done.ran, [row["seed"] for row in done.rows["runs"]]) == (1, [0])
+
+
+def test_worker_of_other_code_refuses() -> None:
+    """Its rows would not be the client's."""
+    made = plan(TOY, seeds=range(1))
+    with pytest.raises(UserError, match=r"the client 0\.0\.1\+old: install the same"):
+        run_chunk(Work(made.cells[0].payload, range(1), code="0.0.1+old"))
+
+
+def test_fingerprint_changes_with_any_module(tmp_path: Path) -> None:
+    """With a text, a name, and in every folder."""
+    folders = [tmp_path / "one", tmp_path / "other"]
+    for folder in folders:
+        folder.mkdir()
+    seen = [fingerprint(folders)]
+    for folder in folders:
+        (folder / "a.py").write_text("x = 1\n")
+        seen.append(fingerprint(folders))
+    (folders[0] / "a.py").write_text("x = 2\n")
+    seen.append(fingerprint(folders))
+    (folders[0] / "a.py").rename(folders[0] / "b.py")
+    seen.append(fingerprint(folders))
+
+    assert len(set(seen)) == len(seen)
+
+
+# Parts ----------------------------------------------------------------------------------------------
+
+
+def test_parts_give_back_what_was_written(tmp_path: Path) -> None:
+    """Bit for bit: a resumed summary is made of them."""
+    made = plan(TOY, seeds=range(4))
+    store = made.store(tmp_path / "out", resume=False)
+    fresh = [batch.rows for batch in conduct(made, store, jobs=1)]
+    again = [batch.rows for batch in conduct(made, made.store(tmp_path / "out", resume=True), jobs=1)]
+
+    assert [{table: rows[table] for table in ("losses", "runs")} for rows in fresh] == again
+    assert sum(len(rows["runs"]) for rows in fresh) == 4
+
+
+def test_frame_is_the_dataset(tmp_path: Path) -> None:
+    """`sweep` returns the rows that it leaves, in the same order and types."""
+    frame = sweep(TOY, seeds=[3, 1], vary={"network.loss": ["0%", "1%"]}, out=tmp_path, jobs=1)
+    stored = pq.read_table(tmp_path / "runs").to_pandas()
+
+    assert list(frame["seed"]) == [3, 1, 3, 1]
+    assert list(frame["vary.network.loss"]) == ["0%", "0%", "1%", "1%"]
+    assert frame.equals(stored)
+    assert pq.read_schema(next((tmp_path / "runs").iterdir())).field("detail.latency.p50").metadata == {
+        b"unit": b"seconds"
+    }
+
+
+def test_chunk_counts_as_finished_only_with_its_runs(tmp_path: Path) -> None:
+    """`runs` is written last: a chunk of which only elections are there is done again."""
+    made = plan(TOY, seeds=range(3))
+    store = made.store(tmp_path, resume=False)
+    list(conduct(made, store, jobs=1))
+    (span,) = store.spans()
+    (tmp_path / "runs" / part(span)).unlink()
+
+    assert store.spans() == []
+    assert [batch.fresh for batch in conduct(made, store, jobs=1)] == [True]
+    assert store.spans() == [span]
+
+
+def test_left_overs_of_a_killed_client_are_removed(tmp_path: Path) -> None:
+    """Half-written files are no parts, nor is a part of a chunk whose runs are not there."""
+    made = plan(TOY, seeds=range(1))
+    list(conduct(made, made.store(tmp_path, resume=False), jobs=1))
+    half = tmp_path / "runs" / ".0000-000000001-000000002.parquet.99.part"
+    orphan = tmp_path / "elections" / part(Span(0, 1, 3))
+    for left in (half, orphan):
+        left.write_text("left")
+    made.store(tmp_path, resume=True)
+
+    assert [half.exists(), orphan.exists()] == [False, False]
+    assert [path.name for path in tmp_path.glob("*/*")] == [part(Span(0, 0, 1))] * len(TABLES)
+
+
+def test_directory_of_a_sweep_is_not_overwritten(tmp_path: Path) -> None:
+    """Only --resume touches it."""
+    Store(tmp_path, {"leadersim": "1"}).open(False)
+    with pytest.raises(UserError, match="go on with --resume"):
+        Store(tmp_path, {"leadersim": "1"}).open(False)
+
+
+@pytest.mark.parametrize(
+    ("finished", "expected"),
+    [
+        ([], [Span(0, 0, 9), Span(1, 0, 9)]),
+        ([Span(0, 0, 9), Span(1, 0, 9)], []),
+        ([Span(0, 2, 4), Span(0, 4, 5), Span(1, 8, 9)], [Span(0, 0, 2), Span(0, 5, 9), Span(1, 0, 8)]),
+    ],
+)
+def test_gaps_are_what_no_part_covers(finished: list[Span], expected: list[Span]) -> None:
+    """Of two cells with nine seeds."""
+    assert list(gaps(finished, 2, 9)) == expected
+
+
+def test_empty_tables_have_their_columns(tmp_path: Path) -> None:
+    """A sweep without incidents leaves a readable table of incidents."""
+    calm = {key: value for key, value in TOY.items() if key not in ("faults", "expect")}
+    sweep(calm, seeds=range(2), out=tmp_path, jobs=1)
+    found = pq.read_table(tmp_path / "incidents")
+
+    assert (found.num_rows, found.column_names) == (0, ["scenario", "protocol", *COLUMNS["incidents"]])
+
+
+def test_nothing_is_nan() -> None:
+    """Missing values are null, so that they are missing in every reader."""
+    values = [value for rows in rows_of_one().values() for row in rows for value in row.values()]
+
+    assert not [value for value in values if isinstance(value, float) and math.isnan(value)]
+
+
+def test_a_second_writer_is_refused_by_name(tmp_path: Path) -> None:
+    """Two writers would do everything twice; when the first is over, the second may go on."""
+    made = plan(TOY, seeds=range(2))
+    first = conduct(made, made.store(tmp_path, resume=False), jobs=1)
+    next(first)
+
+    with pytest.raises(UserError, match=f"is being written by process {os.getpid()} on "):
+        made.store(tmp_path, resume=True)
+    first.close()
+    assert [batch.fresh for batch in conduct(made, made.store(tmp_path, resume=True), jobs=1)] == [False]
+
+
+def test_runs_are_never_counted_twice(tmp_path: Path) -> None:
+    """Parts with runs in common, as two writers left them before there was a lock: refused, and mended."""
+    made = plan(TOY, seeds=range(4))
+    store = made.store(tmp_path, resume=False)
+    (batch,) = conduct(made, store, jobs=1)
+    store.write(made.cells[0], Span(0, 1, 3), {table: rows[1:3] for table, rows in batch.rows.items()})
+
+    with pytest.raises(TraceError, match=r"have runs in common; .* --resume puts that right"):
+        leadersim.runs(tmp_path)
+    batches = list(conduct(made, made.store(tmp_path, resume=True), jobs=1))
+    assert [row["seed"] for batch in batches for row in batch.rows["runs"]] == [0, 1, 2, 3]
+    assert list(leadersim.runs(tmp_path)["seed"]) == [0, 1, 2, 3]
+
+
+def test_damaged_parts_are_named(tmp_path: Path) -> None:
+    """Cut off, of another type, or without a column: one line that names the file."""
+    sweep(TOY, seeds=range(2), out=tmp_path, jobs=1)
+    file = tmp_path / "runs" / part(Span(0, 0, 2))
+    whole, table = file.read_bytes(), pq.read_table(file)
+    names = [name if name != "digest" else "other" for name in table.column_names]
+    as_text = table.set_column(table.column_names.index("seed"), "seed", [["0", "1"]])
+
+    for damaged in (table.rename_columns(names), as_text, None):
+        if damaged is None:
+            file.write_bytes(whole[: len(whole) // 2])
+        else:
+            pq.write_table(damaged, file)
+        with pytest.raises(TraceError, match=f"^{re.escape(str(file))}: damaged: [^\n]+$"):
+            leadersim.runs(tmp_path)

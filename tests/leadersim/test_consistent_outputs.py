@@ -1,0 +1,40 @@
+"""The terminal, notebooks, the report and a baseline say the same of the same runs."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+import leadersim
+from analysis.formatting import spoken
+from analysis.measures.metrics import duration
+from leadersim.cli import status
+from protocols.api import SECOND
+
+RUN = ("run", "leader-crash", "--seeds", "8", "--set", "workload.rate=10/s")
+
+
+def test_everybody_says_the_same_of_the_same_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """Two faults, eight runs: median, interval and worst of each, and the mean time without a leader."""
+    runs, baseline = tmp_path / "runs", tmp_path / "baseline.json"
+    assert status([*RUN, "--jobs", "1", "--out", str(runs)]) == 0
+    terminal = capsys.readouterr().out
+    assert status([*RUN, "--jobs", "1", "--json"]) == 0
+    (cell,) = json.loads(capsys.readouterr().out)["cells"]
+    assert status([*RUN, "--save-baseline", str(baseline)]) == 0
+    notebook = leadersim.failover_times(runs)
+    page = leadersim.report([], [runs])
+
+    assert notebook["cause"].tolist() == ["crash", "partition"]
+    for row, told in zip(notebook.to_dict("records"), cell["losses"], strict=True):
+        numbers = [row[f"{name}_s"] for name in ("median", "low", "high", "worst")]
+        assert numbers == [told["median"]["value"], *told["median"]["interval"], told["worst"]]
+        (line,) = [each for each in terminal.splitlines() if each.split()[:1] == [row["cause"]]]
+        assert [spoken(number * SECOND) in line for number in numbers] == [True] * 4
+        assert [duration(number) in page for number in numbers] == [True] * 4
+    downtime_s = leadersim.availability(runs)["downtime_s"].item()
+    (kept,) = json.loads(baseline.read_text())["cells"]
+    assert cell["means"]["downtime"]["value"] == pytest.approx(downtime_s)
+    assert kept["metrics"]["downtime"][0] == pytest.approx(downtime_s)

@@ -1,0 +1,100 @@
+"""Faults and workloads of a user's own: the page that explains them, executed as it is printed."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+from leadersim import run
+from sim.errors import ScenarioError, UserError
+from sim.trace.records import Crashed, FaultEnded, FaultStarted, RunEnded, Started
+from tests.support.paths import ROOT
+
+PAGE = ROOT / "docs" / "extend.md"
+S = 1_000_000_000
+
+
+@pytest.fixture
+def scenario(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
+    """Return the path of the page's scenario, beside the page's other files."""
+    for name, text in re.findall(r"`([\w.]+)`:\n\n```\w+\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL):
+        (tmp_path / name).write_text(text, encoding="utf-8")
+    monkeypatch.syspath_prepend(tmp_path)
+    return str(tmp_path / "update.yaml")
+
+
+def test_the_page_does_what_it_says(scenario: str) -> None:
+    """Every server restarts in its turn, clients count on, and a second run is the same."""
+    result = run(scenario, trace="summary")
+    crashes = [(r.at_ns // S, r.node, r.cause) for r in result.records if type(r) is Crashed]
+    starts = [(r.at_ns // S, r.node) for r in result.records if type(r) is Started and r.at_ns]
+    begun, ended = (
+        [(r.at_ns // S, r.action) for r in result.records if type(r) is kind]
+        for kind in (FaultStarted, FaultEnded)
+    )
+
+    assert result.verdict.status == "pass"
+    assert crashes == [(5, "n1", "update"), (10, "n2", "update"), (15, "n3", "update")]
+    assert starts == [(6, "n1"), (11, "n2"), (16, "n3")]
+    assert (begun, ended) == ([(5, "rolling_restart")], [(20, "rolling_restart")])
+    assert (result.metrics["detail.operations.ok"] or 0) > 1000
+    assert run(scenario).digest == result.digest
+
+
+def test_a_fault_that_ends_before_its_process_cleans_up(scenario: str) -> None:
+    """When its time is over, and also at the end of the run: never later, when Python collects it."""
+    shorter = run(scenario, overrides=["faults.0.for=500ms", "reach=[]"])
+    cut_off = run(scenario, overrides=["duration=5500ms", "reach=[]"])
+
+    assert [(r.at_ns, r.node) for r in shorter.records if type(r) is Started and r.at_ns] == [
+        (5 * S + S // 2, "n1")
+    ]
+    assert [type(record) for record in cut_off.records[-2:]] == [Started, RunEnded]
+
+
+def test_a_fault_may_be_over_at_once(scenario: str) -> None:
+    """The records say so; those of ours that are over at once are known by name."""
+    Path(scenario).with_name("quick_faults.py").write_text(
+        "from leadersim import Fault, Targets\n\n"
+        "class Jump(Fault):\n    at_once = 'happens'\n    nodes: Targets\n\n"
+        "    def begin(self, on):\n        for node in on.nodes:\n            node.clock.step(1000)\n"
+    )
+    result = run(scenario, overrides=["faults.0={at: 5s, name: quick_faults:Jump, nodes: n1}", "reach=[]"])
+
+    assert [r.at_ns for r in result.records if type(r) in (FaultStarted, FaultEnded)] == [5 * S, 5 * S]
+
+
+@pytest.mark.parametrize(
+    ("changed", "complaint"),
+    [
+        ("faults.0.gap=5", "faults.0.gap: found 5 without a unit"),
+        ("faults.0.gpa=5s", "faults.0.gpa: unknown key 'gpa'; did you mean 'gap'?"),
+        ("faults.0.nodes=n9", "faults.0.nodes: found 'n9', expected one of the nodes n1..n3, c1..c3"),
+        ("faults.0.name=my_faults", "faults.0.name: found 'my_faults', expected the class of a fault"),
+        ("faults.0.name=my_faults:PositiveDuration", "my_faults:PositiveDuration is not a Fault"),
+        ("faults.0.name=nowhere:Fault", "there is no module 'nowhere'"),
+        ("workload.thinking=5", "workload.thinking: found 5 without a unit"),
+        ("workload.name=my_work:count", "my_work:count is not a WorkloadSpec"),
+    ],
+)
+def test_keys_are_checked_like_ours(scenario: str, changed: str, complaint: str) -> None:
+    with pytest.raises(ScenarioError, match=re.escape(complaint)):
+        run(scenario, overrides=[changed])
+
+
+def test_a_key_that_every_fault_has_cannot_be_redefined(scenario: str) -> None:
+    """Else `every: 5s` would be a timing for us, and something else for its author."""
+    faults = Path(scenario).with_name("their_faults.py")
+    faults.write_text(
+        "from leadersim import Fault, PositiveDuration\n\nclass Mine(Fault):\n    every: PositiveDuration\n"
+    )
+
+    with pytest.raises(ScenarioError, match="their_faults:Mine redefines every, which every fault has"):
+        run(scenario, overrides=["faults.0.name=their_faults:Mine"])
+
+
+def test_clients_need_a_log_to_write_to(scenario: str) -> None:
+    with pytest.raises(UserError, match="count: the nodes of bully keep no log"):
+        run(scenario, protocol="bully")

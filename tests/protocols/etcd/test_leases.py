@@ -1,0 +1,148 @@
+"""Leases: only the primary has deadlines, a new primary sets them again, and Raft revokes what expired."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from protocols.api import MS
+from protocols.etcd.leases import Lease, Lessor
+from protocols.etcd.messages import LeaseCheckpoint, LeaseRevoke
+from protocols.etcd.parameters import EtcdParameters
+from protocols.testing import RecordingHost
+from tests.support.etcd import EtcdBench, S
+
+
+class Primary:
+    """The lessor of a member that leads, with two leases of 10 s and 1000 s; `proposed` goes nowhere."""
+
+    def __init__(self, remaining_ns: int = 0, **parameters: Any) -> None:
+        self.host = RecordingHost("s1")
+        self.proposed: list[Any] = []
+        self.leases = {7: Lease(10 * S, remaining_ns), 8: Lease(1000 * S)}
+        settings = EtcdParameters(ensure_leadership=False, **parameters)
+        self.lessor = Lessor(self, settings, self.leases)  # type: ignore[arg-type]
+        self.lessor.promote()
+
+    def propose(self, command: Any) -> None:
+        self.proposed.append(command)
+
+    def scan_at(self, time: int) -> list[Any]:
+        """Return what the scan at that time proposes."""
+        self.host.now_ns = time
+        self.lessor._on_scan()
+        proposed, self.proposed = self.proposed, []
+        return proposed
+
+
+def test_only_the_primary_knows_when_a_lease_ends() -> None:
+    """A demoted primary forgets all deadlines, and sets none for new leases."""
+    made = Primary()
+    made.lessor.demote()
+    made.lessor.granted(7)
+
+    assert (made.scan_at(200 * S), made.lessor.expiry) == ([], {})
+
+
+def test_new_primary_gives_every_lease_its_ttl_and_more() -> None:
+    """Promote(extend): the TTL and an election timeout, however little of it was left."""
+    made = Primary()
+    made.host.now_ns = 9 * S
+    made.lessor.demote()
+    made.lessor.promote()
+
+    assert made.lessor.expiry == {7: (9 + 10 + 1) * S, 8: (9 + 1000 + 1) * S}
+
+
+def test_new_primary_goes_on_from_a_checkpoint() -> None:
+    """The remaining time that was replicated counts in place of the TTL."""
+    assert Primary(remaining_ns=3 * S).lessor.expiry[7] == 4 * S
+
+
+def test_expired_lease_is_revoked_again_only_after_the_retry_interval() -> None:
+    """The proposal may be lost with a leader, and must not be made at every scan."""
+    made = Primary()
+    proposed = [made.scan_at(second * S) for second in (10, 11, 12, 18)]
+
+    assert proposed == [[], [LeaseRevoke(7)], [], [LeaseRevoke(7)]]
+
+
+def test_renewal_starts_the_ttl_anew() -> None:
+    """The TTL counts from the time at which the primary handles the renewal."""
+    made, heard = Primary(), list[int]()
+    made.host.now_ns = 4 * S
+    made.lessor.renew(7, heard.append)
+
+    assert (heard, made.lessor.expiry[7]) == ([10 * S], 14 * S)
+
+
+def test_checkpoints_are_of_long_leases_only() -> None:
+    """Only a lease that outlives the interval has one. The remaining time is rounded up to whole seconds."""
+    made = Primary(lease_checkpoint_interval=300 * S)
+    made.lessor.revoked(7)
+
+    assert made.scan_at(300 * S + 1) == [LeaseCheckpoint(((8, 701 * S),))]
+    assert made.scan_at(301 * S) == []
+
+
+@pytest.mark.parametrize(
+    ("tick", "election_ticks", "seconds"), [(100, 10, 2), (100, 5, 1), (100, 50, 8), (10, 10, 1)]
+)
+def test_minimum_ttl_is_one_and_a_half_election_timeouts(
+    tick: int, election_ticks: int, seconds: int
+) -> None:
+    """In whole seconds, rounded up (server.go, minTTL); 2 s with etcd's defaults."""
+    parameters = EtcdParameters(tick=tick * MS, election_ticks=election_ticks)
+
+    assert parameters.minimum_ttl == seconds * S
+
+
+def test_lease_shorter_than_the_minimum_gets_the_minimum() -> None:
+    """E19: otherwise it might expire during an election."""
+    bench = EtcdBench(ttl=S)
+    bench.pass_time(3 * S)
+
+    assert {lease.ttl_ns for lease in bench.machine("s1").leases.values()} == {2 * S}
+
+
+def test_lease_of_a_dead_client_ends_within_ttl_and_a_scan() -> None:
+    """It expires TTL after the last keep-alive. A scan every 500 ms finds it."""
+    bench = EtcdBench(ttl=5 * S)
+    bench.pass_time(20 * S)
+    bench.crash("n1")
+    crashed_at = bench.now_ns
+    while bench.leaders() != ["n2"]:
+        bench.pass_time(50 * MS)
+
+    # The last keep-alive was up to 2 s ago: it is sent at the first multiple of 500 ms after TTL/3.
+    assert 3 * S <= bench.now_ns - crashed_at <= 5 * S + 550 * MS
+
+
+def test_new_etcd_leader_extends_all_leases() -> None:
+    """After the election the lease of a dead client lasts for its TTL and an election timeout."""
+    bench = EtcdBench(ttl=5 * S)
+    bench.pass_time(20 * S)
+    bench.crash("n1")
+    bench.crash(bench.member())
+    bench.pass_time(4 * S)
+    elected = bench.member()
+    before = bench.now_ns
+    while bench.leaders() != ["n2"]:
+        bench.pass_time(50 * MS)
+
+    assert elected == bench.member()
+    assert bench.now_ns - before <= 6 * S + 550 * MS
+    assert bench.now_ns - before >= 6 * S - 3 * S  # elected at most 3 s before
+
+
+def test_renewal_at_a_follower_goes_to_the_leader() -> None:
+    """Renewals do not go through Raft."""
+    bench = EtcdBench(ensure_leadership=False)
+    bench.pass_time(10 * S)
+    leader = bench.member()
+    applied = bench.processes[leader].last_applied  # type: ignore[attr-defined]
+    bench.pass_time(30 * S)
+
+    assert bench.leaders() == ["n1"]
+    assert bench.processes[leader].last_applied == applied  # type: ignore[attr-defined]

@@ -1,0 +1,239 @@
+"""How members answer reads, proposals and renewals, also without a leader or a majority."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from protocols.api import MS
+from protocols.etcd.messages import Get, KeepAlive, KeepAliveReply, LeaseRevoke, Put, PutResponse, Unary
+from protocols.etcd.parameters import EtcdParameters, check
+from protocols.etcd.service import EtcdService
+from protocols.testing import RecordingHost
+from tests.support.etcd import EtcdBench, S, store
+
+
+class Calls:
+    """Remembers the answers to a client's requests."""
+
+    def __init__(self, bench: EtcdBench, node: str = "n1") -> None:
+        self.bench = bench
+        self.client = bench.contender(node).client
+        self.node = node
+        self.answers: list[Any] = []
+
+    def call(self, operation: Any, member: str | None = None, serializable: bool = False) -> None:
+        """Ask a member; any member if none is named."""
+        if member is not None:
+            self.client._endpoints.sort(key=lambda endpoint: endpoint.name != member)
+        self.client.call(operation, self.answers.append, serializable)
+        self.bench._perform(self.node)
+
+
+def running(**parameters: Any) -> EtcdBench:
+    bench = EtcdBench(**{"nodes": 1, "ttl": 60 * S, **parameters})
+    bench.pass_time(5 * S)
+    return bench
+
+
+def values(response: Any) -> list[Any]:
+    return [kv.value for kv in response.kvs]
+
+
+def test_linearizable_read_is_not_answered_by_a_member_that_is_cut_off() -> None:
+    """Not even while that member thinks it leads. A serializable read is answered, with an old value."""
+    bench = running()
+    old = bench.member()
+    bench.separate(old, others=bench.group.servers)
+    bench.pass_time(4 * S)
+    new = bench.member()
+    calls = Calls(bench)
+    calls.call(Put("k", "new"), new)
+    bench.pass_time(100 * MS)
+    calls.call(Get("k"), old)
+    calls.call(Get("k"), old, serializable=True)
+    calls.call(Get("k"), new)
+    bench.pass_time(S)
+
+    written, stale, current = calls.answers
+    assert (written is not None, values(stale), values(current)) == (True, [], ["new"])
+
+
+def test_linearizable_read_at_a_follower_sees_all_that_was_acknowledged() -> None:
+    """The follower asks the leader for the read index, and waits until it has applied that much."""
+    bench = running()
+    calls = Calls(bench)
+    followers = [name for name in bench.group.servers if name != bench.member()]
+    for number in range(3):
+        calls.call(Put("k", number), bench.member())
+        bench.pass_time(MS)
+        calls.call(Get("k"), followers[0])
+        bench.pass_time(300 * MS)
+
+    assert [values(answer) for answer in calls.answers[1::2]] == [[0], [1], [2]]
+
+
+def test_read_is_not_answered_by_the_read_index_of_an_earlier_one() -> None:
+    """The earlier read timed out meanwhile, and the index may lack what was written since."""
+    asked: list[Any] = []
+    answers: list[Any] = []
+
+    def read_index(then: Any) -> int:
+        asked.append(then)
+        return len(asked)
+
+    machine = SimpleNamespace(machine=store())
+    member: Any = SimpleNamespace(host=RecordingHost("s1"), machine=machine, read_index=read_index)
+    service = EtcdService(member, EtcdParameters())
+    client: Any = SimpleNamespace(send=lambda reply: answers.append((reply.serial, reply.outcome)))
+    service._on_unary(client, Unary(1, Get("k"), False))
+    member.host.now_ns = 7 * S
+    member.host.timers["request deadline"].fire()
+    service._on_unary(client, Unary(2, Get("k"), False))
+    asked[0](True)
+    assert answers == [(1, "timeout")]
+    asked[1](True)
+
+    assert answers[1:] == [(2, "ok")]
+
+
+def test_proposal_survives_a_change_of_leader() -> None:
+    """It is answered when it is applied, even under another leader."""
+    bench = running()
+    leader = bench.member()
+    follower = next(name for name in bench.group.servers if name != leader)
+    calls = Calls(bench)
+    calls.call(Put("k", 1), follower)
+    # The entry reaches the other members, and the leader dies before they know that it is committed.
+    while bench.processes[follower].log.last_index == bench.processes[follower].commit_index:  # type: ignore[attr-defined]
+        bench.deliver(bench.network[0])
+    bench.crash(leader)
+    bench.pass_time(4 * S)
+
+    (written,) = calls.answers
+    assert isinstance(written, PutResponse)
+
+
+def test_request_without_a_quorum_times_out() -> None:
+    """The member gives up after 7 s. The client would wait longer here."""
+    bench = running(request_timeout=60 * S)
+    leader = bench.member()
+    for name in bench.group.servers:
+        if name != leader:
+            bench.crash(name)
+    calls = Calls(bench)
+    calls.call(Put("k", 1), leader)
+    calls.call(Get("k"), leader)
+    began = bench.now_ns
+    while len(calls.answers) < 1:
+        bench.pass_time(10 * MS)
+
+    assert 7 * S <= bench.now_ns - began <= 7 * S + 20 * MS
+    assert calls.answers[0] is None
+
+
+def test_proposal_waits_for_a_leader() -> None:
+    """A member without a leader keeps the proposal."""
+    bench = running()
+    follower = next(name for name in bench.group.servers if name != bench.member())
+    others = [name for name in bench.group.servers if name != follower]
+    for name in others:
+        bench.crash(name)
+    bench.pass_time(3 * S)
+    calls = Calls(bench)
+    calls.call(Put("k", 1), follower)
+    bench.restart(others[0])
+    bench.pass_time(4 * S)
+
+    (written,) = calls.answers
+    assert isinstance(written, PutResponse)
+
+
+def test_write_to_a_member_that_dies_is_not_repeated() -> None:
+    """It may have been done. A read is repeated at another member."""
+    bench = running()
+    leader = bench.member()
+    calls = Calls(bench)
+    calls.call(Put("k", 1), leader)
+    calls.call(Get("k"), leader)
+    bench.drop()
+    bench.crash(leader)
+    bench.pass_time(4 * S)
+
+    written, read = calls.answers
+    assert (written, values(read)) == (None, [])
+
+
+def test_renewal_of_an_expired_lease_waits_until_it_is_revoked() -> None:
+    """The answer is then that the lease is gone (E10)."""
+    bench = running(ensure_leadership=False)
+    lessor = bench.machine(bench.member()).lessor
+    assert lessor is not None
+    lessor.expiry[bench.lease()] = bench.now_ns
+    lessor._plan_scan(lessor.expiry)
+    heard = bench.renew(bench.member())
+    assert heard == []
+    bench.pass_time(600 * MS)
+
+    assert heard == [0]
+
+
+def test_renewal_that_clears_a_checkpoint_does_not_bring_a_revoked_lease_back() -> None:
+    """E10: the lease may be revoked while the renewal clears its checkpoint (PR 20616)."""
+    bench = running(ensure_leadership=False)
+    machine = bench.machine(bench.member())
+    machine.leases[bench.lease()].remaining_ns = 3 * S
+    lease, heard = bench.lease(), bench.renew(bench.member())
+    machine.apply(LeaseRevoke(lease))
+    bench.pass_time(S)
+
+    assert heard == [0]
+
+
+def test_renewal_clears_what_a_checkpoint_said() -> None:
+    """The next leader must not go on from the old checkpoint."""
+    bench = running(ensure_leadership=False)
+    lease = bench.machine(bench.member()).leases[bench.lease()]
+    lease.remaining_ns = 3 * S
+    heard = bench.renew(bench.member())
+    bench.pass_time(100 * MS)
+
+    assert (heard, lease.remaining_ns) == ([60 * S], 0)
+
+
+@pytest.mark.parametrize(("ensure", "answers"), [(True, []), (False, [60 * S])])
+def test_leader_that_is_cut_off_renews_nothing(ensure: bool, answers: list[int]) -> None:
+    """Without ensure_leadership it does, and the client thinks that it still leads (etcd 15247)."""
+    bench = running(ensure_leadership=ensure)
+    bench.separate(bench.member(), others=bench.group.servers)
+    heard = bench.renew(bench.member())
+    bench.pass_time(500 * MS)
+
+    assert heard == answers
+
+
+def test_messages_of_the_keep_alive_stream_are_answered_with_the_ttl_granted() -> None:
+    """That TTL may be longer than the client asked for."""
+    bench = running(ttl=S)
+    sent = [effect for _, effect in bench.effects if hasattr(effect, "message")]
+    payloads = [getattr(each.message, "payload", None) for each in sent]
+
+    assert {payload.ttl_ns for payload in payloads if isinstance(payload, KeepAliveReply)} == {2 * S}
+    assert any(isinstance(payload, KeepAlive) for payload in payloads)
+
+
+def test_a_server_that_was_not_added_yet_takes_no_connection() -> None:
+    """Else clients would take turns with one that never answers, and might never get a lock."""
+    bench = running(membership="joint", voters=2)
+    endpoints = bench.contender("n1").client._endpoints
+
+    assert {each.name for each in endpoints if each.connection is not None} == {"s1", "s2"}
+
+
+def test_a_client_must_wait_for_a_batch() -> None:
+    """Else no lock is ever taken."""
+    (sentence,) = check(EtcdParameters(batch_delay=S, request_timeout=S))
+
+    assert "every write comes too late" in sentence

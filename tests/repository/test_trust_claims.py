@@ -1,0 +1,118 @@
+"""The statements about calibration in README.md and docs/trust.md follow from the measured data."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from statistics import median, median_low
+
+import yaml
+
+from protocols.registry import BUILT_IN
+from tests.support.paths import ROOT
+from tests.tools.calibration.measured import OWN, UNSEEN, Group, read, third
+from tests.tools.calibration.models import experiment
+
+TRUST, README = ROOT / "docs" / "trust.md", ROOT / "README.md"
+
+
+def prose(page: Path) -> str:
+    """Return the text of a page without its line breaks."""
+    return " ".join(page.read_text("utf-8").split())
+
+
+def table(page: Path, header: str) -> Iterator[list[str]]:
+    """Yield the cells of each row of the table whose header line starts with `header`."""
+    block = next(each for each in page.read_text("utf-8").split("\n\n") if each.startswith(header))
+    for line in block.splitlines()[2:]:
+        yield [cell.strip() for cell in line.split("|")[1:-1]]
+
+
+def failovers_ms(group: Group) -> list[float]:
+    """Return the measured time to a new leader of each trial."""
+    return [float(trial["leader_ms"]) for trial in group.trials]
+
+
+def repeated() -> list[tuple[Group, Group]]:
+    """Return the pairs of runs with the same system, size, fault and settings, one from each file."""
+    return [
+        (first, second)
+        for first in read(OWN)
+        for second in read(UNSEEN)
+        if (first.system, first.members, first.fault, first.settings)
+        == (second.system, second.members, second.fault, second.settings)
+    ]
+
+
+def measured_protocols() -> set[str]:
+    """Return the protocols that the calibration runs for the measured data."""
+    groups = read(OWN) + read(UNSEEN)
+    scenarios = {series.scenario for group in groups for series in experiment(group).series}
+    files = (ROOT / "scenarios" / f"{name}.yaml" for name in scenarios)
+    return {yaml.safe_load(file.read_text("utf-8"))["protocol"]["name"] for file in files}
+
+
+def test_the_difference_between_real_runs_is_that_of_the_data() -> None:
+    """Both pages say that one setting was measured twice, and by how much its medians differ."""
+    [pair] = repeated()
+    low, high = sorted(median(failovers_ms(run)) for run in pair)
+
+    assert f"medians of {high:.0f} ms and {low:.0f} ms" in prose(TRUST)
+    for page in (TRUST, README):
+        assert re.findall(r"differ by (?:up to )?(\d+) %", prose(page)) == [f"{100 * (high / low - 1):.0f}"]
+
+
+def test_settings_that_were_used_for_fitting_are_not_counted_as_new() -> None:
+    """A later run that repeats an experiment of failover.csv is marked, and is not counted."""
+    later, again = read(UNSEEN), [second for _, second in repeated()]
+    marked = [row[4] for row in table(TRUST, "| members |") if "repeated" in row[2]]
+
+    assert f"in {len(later)} more runs" in prose(TRUST)
+    assert f"{len(later) - len(again)} of them have settings that are not in `failover.csv`" in prose(TRUST)
+    assert marked == [f"{median_low(failovers_ms(group)):.0f} ms" for group in again]
+
+
+def test_measured_medians_are_those_of_the_data() -> None:
+    """Each row of the two tables has the number of trials and the median of one measured run."""
+    runs = [third(group, kept_back=True) for group in read(OWN)] + read(UNSEEN)
+    medians = [(len(run.trials), median_low(failovers_ms(run))) for run in runs]
+    known = {(str(count), f"{ms:.{1 if ms < 10 else 0}f} ms") for count, ms in medians}
+    shown = {(row[1], row[2]) for row in table(TRUST, "| what was done |")}
+    shown |= {(row[3], row[4]) for row in table(TRUST, "| members |")}
+
+    assert shown <= known
+
+
+def test_readme_quotes_the_medians_of_the_full_table() -> None:
+    """Both the measured and the simulated median, rounded to hundredths of a second."""
+    full = {
+        row[0]: [f"{float(cell.removesuffix(' ms')) / 1000:.2f} s" for cell in row[2:4]]
+        for row in table(TRUST, "| what was done |")
+    }
+    quoted = {row[0]: row[1:] for row in table(README, "| | measured |")}
+
+    assert quoted == {name: full[name] for name in quoted}
+
+
+def test_every_protocol_is_listed_and_called_measured_only_if_it_was() -> None:
+    """A new protocol needs a row, and the word "measured" needs data in tests/tools/calibration."""
+    listed = [
+        (name, row[1]) for row in table(TRUST, "| protocol |") for name in re.findall(r"`(.+?)`", row[0])
+    ]
+    sentence = re.search(r"The models ([^.]+) have been compared with measurements", prose(README))
+
+    assert sorted(name for name, _ in listed) == sorted(BUILT_IN)
+    assert {name for name, status in listed if status == "measured"} == measured_protocols()
+    assert sentence
+    assert set(re.findall(r"`(.+?)`", sentence[1])) == measured_protocols()
+
+
+def test_nothing_tells_users_to_install_leadersim_by_name() -> None:
+    """The name is not on PyPI, so pip would find nothing, or a stranger's package."""
+    by_name = re.compile(r"""(pip3?|pipx|uv tool|uv) (install|add)( [\w-]+)* \\?['"]?leadersim\b""")
+    folders = ("docs", "notebooks", "scenarios", "leadersim", "sim", "analysis", "protocols", ".github")
+    files = [*ROOT.glob("*.md"), *(path for folder in folders for path in (ROOT / folder).rglob("*"))]
+    texts = (path for path in files if path.suffix in (".md", ".py", ".ipynb", ".yml", ".yaml"))
+
+    assert [path for path in texts if by_name.search(path.read_text("utf-8"))] == []

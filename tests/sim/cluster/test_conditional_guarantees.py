@@ -1,0 +1,105 @@
+"""The edges of promises, which hunts have met: what goes wrong beyond them is no violation."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from protocols import registry
+from protocols.api import MS, SECOND
+from sim.trace.records import Followed, Led, Violated
+from tests.support.faults import at, of, world
+
+
+def promises_a_leader(name: str, **settings: Any) -> bool:
+    spec = registry.get(name)
+    return "convergence" not in spec.conditions(replace(spec.parameters(), **settings))
+
+
+@pytest.mark.parametrize(("latency", "leaders", "lapsed"), [("9s", 1, False), ("28s", 2, True)])
+def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
+    latency: str, leaders: int, lapsed: bool
+) -> None:
+    """The last ping arrives at 28 s, so the session ends by 91 s. The client waits 40 s from the answer."""
+    faults: list[dict[str, Any]] = [
+        {"at": "0s", "crash": "n2", "restart_after": "10s"},
+        {"at": "22s", "degrade": {"from": "s1", "to": "n1", "latency": latency}, "for": "75s"},
+        {"at": "31s", "cut": {"from": "n1", "to": "s1"}},
+    ]
+    protocol = {"name": "zookeeper", "nodes": 2, "servers": 1, "session_timeout": "60s"}
+    cluster = at(world(faults, protocol=protocol, duration="100s"), 93_000)
+
+    assert sum(cluster.believes(node) is not None for node in cluster.contenders) == leaders
+    assert ("exclusive_leadership" in cluster.bounds.lapsed) == lapsed
+    assert of(cluster, Violated) == []
+
+
+@pytest.mark.parametrize("cut_off", [False, True])
+def test_kubernetes_promises_one_leader_until_one_releases_while_it_leads(cut_off: bool) -> None:
+    """After 20 s a leader is cancelled, stops, and releases. Cut off at 1 s, it fails to renew first."""
+    protocol = {"name": "kubernetes", "nodes": 2, "release_on_cancel": True, "hold_for": "20s"}
+    faults = [{"at": "1s", "isolate": "leader", "for": "20s"}] if cut_off else []
+    cluster = at(world(faults, protocol=protocol, duration="40s"), 35_000)
+
+    assert of(cluster, Followed)[0].reason == ("renewal failed" if cut_off else "cancelled")
+    assert cluster.bounds.is_promised("exclusive_leadership") != cut_off
+
+
+def test_a_promise_without_a_condition_cannot_be_taken_back() -> None:
+    cluster = world()
+    for listener in cluster.trace.listeners["condition_broken"]:
+        listener("n1", "log_matching")
+
+    assert cluster.bounds.is_promised("log_matching")
+
+
+@pytest.mark.parametrize(("name", "size"), [("zookeeper", "servers"), ("zookeeper-ensemble", "nodes")])
+def test_repeated_votes_must_leave_a_silence(name: str, size: str) -> None:
+    """In 600 ms the votes of two others leave a gap of 300 ms. Those of four may leave 150 ms, not 200."""
+    assert promises_a_leader(name, notification_max=600 * MS, **{size: 3})
+    assert not promises_a_leader(name, notification_max=600 * MS, **{size: 5})
+
+
+def test_batches_must_leave_time_to_renew_a_session_of_etcd() -> None:
+    """Of 3 s a client waits up to 1.5 s until it renews; two batches must fit into the rest."""
+    assert promises_a_leader("etcd", ttl=3 * SECOND, batch_delay=700 * MS)
+    assert not promises_a_leader("etcd", ttl=3 * SECOND, batch_delay=800 * MS)
+
+
+@pytest.mark.parametrize(("batch_delay", "is_lost"), [("700ms", False), ("2100ms", True)])
+def test_long_batches_end_a_session_of_etcd(batch_delay: str, is_lost: bool) -> None:
+    """A renewal leaves after 1 s at the earliest. With 2.1 s in a batch it is late for a lease of 3 s."""
+    settings = {"ttl": "3s", "reads": "log", "deadline": "request", "batch_delay": batch_delay}
+    cluster = at(
+        world(protocol={"name": "etcd", "nodes": 1, "servers": 1, **settings}, duration="60s"), 59_000
+    )
+
+    assert of(cluster, Led)
+    assert bool(of(cluster, Followed)) == is_lost
+    assert of(cluster, Violated) == []
+
+
+def test_redlock_promises_no_holder_without_its_quorum() -> None:
+    converge = {"heal_at": "1s", "within": "8s", "without": "s1"}
+    protocol = {"name": "redlock", "servers": 3, "quorum": 3, "ttl": "1s"}
+    cluster = at(world(protocol=protocol, converge=converge), 9900)
+
+    assert cluster.leader() is None
+    assert of(cluster, Violated) == []
+    assert promises_a_leader("redlock", servers=3, quorum=2)
+
+
+def test_a_standby_that_asks_often_does_not_put_its_commits_off() -> None:
+    """It asks every 100 ms. The claim is sent within 10 ms, and answered 300 ms and four hops later."""
+    settings = {
+        "replicas": 1,
+        "replication_delay": "300ms",
+        "promote_after": "400ms",
+        "poll_interval": "10ms",
+    }
+    cluster = at(world(protocol={"name": "database-row", "nodes": 1, **settings}), 1000)
+
+    (led,) = of(cluster, Led)
+    assert 304 * MS <= led.at_ns <= 314 * MS

@@ -1,0 +1,76 @@
+"""A run does not end in the middle of a loss of the leader, unless it was told where to end."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import leadersim
+from protocols import registry
+from protocols.api import SECOND
+from sim.cluster.end_of_run import PATIENCE, longest_timer
+from sim.trace.records import FaultStarted
+
+
+def ended(*faults: dict[str, Any], **more: Any) -> tuple[str, float, leadersim.Result]:
+    """Return why and when a run of five seconds ended, and its result."""
+    described = {
+        "schema": 1,
+        "name": "ending",
+        "about": "The leader is lost shortly before the end.",
+        "duration": "5s",
+        "protocol": {"name": "raft", "nodes": 3, "election_timeout": ["1s", "2s"]},
+        "network": {"latency": "1ms"},
+        "faults": list(faults),
+    } | more
+    result = leadersim.run(described, seed=1)
+    last: Any = result.records[-1]
+    return last.reason, last.at_ns / SECOND, result
+
+
+def test_with_a_working_leader_a_run_ends_when_it_should() -> None:
+    assert ended()[:2] == ("duration", 5.0)
+
+
+def test_a_run_goes_on_until_a_leader_works() -> None:
+    """It looks every second. Faults that would begin then do not; one that is on ends when it should."""
+    crash = {"at": "4900ms", "crash": "leader", "restart_after": "300ms"}
+    later = {"when": {"event": "restarted"}, "delay": "100ms", "pause": "all", "for": "9s"}
+    reason, at_s, result = ended(crash, later)
+    (loss,) = result.metrics.facts.losses
+
+    assert (reason, at_s in (6.0, 7.0, 8.0)) == ("duration", True)
+    assert loss.new_leader is not None
+    assert 1.0 < loss.length_ns / SECOND < at_s - 4.9
+    assert [record.action for record in result.records if type(record) is FaultStarted] == ["crash"]
+
+
+def test_a_run_waits_for_ten_of_the_longest_timers() -> None:
+    """No majority is left, so nobody leads again."""
+    reason, at_s, result = ended({"at": "4s", "crash": ["n1", "n2"]})
+
+    assert (reason, at_s) == ("no leader", 5.0 + PATIENCE * 2)
+    assert result.metrics["failover_time"] is None
+    assert result.metrics.at_least("failover_time") == 21.0
+
+
+def test_what_is_told_to_stop_stops_there() -> None:
+    """Even without a leader."""
+    reason, at_s, _ = ended({"at": "3s", "crash": "leader"}, stop_when={"event": "crashed"})
+
+    assert (reason, at_s) == ("stop_when", 3.0)
+
+
+@pytest.mark.parametrize(
+    ("protocol", "settings", "longest_s"),
+    [
+        ("kubernetes", {}, 15),
+        ("raft", {}, 0.3),
+        ("raft", {"tick": 100_000_000, "election_ticks": 10}, 2),  # etcd: up to twice ten ticks
+        ("zookeeper", {"notification_max": 1_000_000_000}, 30),  # initLimit: ten ticks of 3 s
+    ],
+)
+def test_longest_timer(protocol: str, settings: dict[str, Any], longest_s: float) -> None:
+    """Of what the protocol can wait for."""
+    assert longest_timer(registry.get(protocol).parameters(**settings)) == longest_s * SECOND

@@ -1,0 +1,314 @@
+"""The second phase of a run, in which everything is healed and must work, and the ends of a run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from leadersim import run
+from protocols.api import SECOND
+from protocols.raft.membership import Membership
+from protocols.raft.timers import CheckQuorum
+from sim.cluster.cluster import Cluster
+from sim.invariants import Report
+from sim.trace.records import Crashed, FaultEnded, FaultStarted, Led, Resumed, RunEnded, Started, Violated
+from tests.support.faults import at, of, scenario, world
+
+
+def test_converge_ends_every_fault_and_starts_every_process() -> None:
+    faults = [
+        {"at": "1s", "crash": "n1"},
+        {"at": "1s", "isolate": "n2"},
+        {"at": "1s", "pause": "n3", "for": "8s"},
+        {"every": "100ms", "first": "2s", "crash": "n2", "restart_after": "1s"},
+    ]
+    cluster = at(world(faults, converge={"heal_at": "5s", "within": "3s"}), 5100)
+
+    assert [(node.up, node.paused) for node in cluster.nodes.values()] == [(True, False)] * 3
+    assert not cluster.network.is_cut("n1", "n2")
+    assert max(record.at_ns for record in of(cluster, FaultStarted)) < 5 * SECOND
+    assert [r.node for r in of(cluster, Resumed)] == ["n3"]
+    assert {r.at_ns for r in of(cluster, FaultEnded) if r.fault < 3} == {5 * SECOND}
+    assert {r.node for r in of(cluster, Started) if r.at_ns == 5 * SECOND} == {"n1", "n2"}
+
+
+def test_converge_revives_what_died_of_a_full_disk() -> None:
+    """No fault killed it, so none starts it when it ends."""
+    faults: list[dict[str, Any]] = [
+        {"at": "1s", "disk": {"of": "all", "full": True}, "for": "2s"},
+        {"at": "2s", "crash": "leader"},
+    ]
+    cluster = world(faults, converge={"heal_at": "5s", "within": "3s"})
+
+    assert [node.up for node in at(cluster, 4999).nodes.values()] == [False] * 3
+    assert [node.up for node in at(cluster, 5001).nodes.values()] == [True] * 3
+
+
+@pytest.mark.parametrize(
+    ("dead", "count", "leads"),
+    [("leader", 1, True), ("minority with the leader", 2, True), ("majority with the leader", 3, False)],
+)
+def test_who_is_not_healed_stays_dead(dead: str, count: int, leads: bool) -> None:
+    """A majority is enough to lead; nothing is promised without one."""
+    converge = {"heal_at": "3s", "within": "3s", "without": dead}
+    cluster = at(world(protocol={"name": "raft", "nodes": 5}, converge=converge), 9900)
+
+    assert [node.up for node in cluster.nodes.values()].count(False) == count
+    assert (of(cluster, Led)[-1].at_ns > 3 * SECOND) == leads
+    assert of(cluster, Violated) == []
+
+
+def test_trigger_during_convergence_does_nothing() -> None:
+    fault = {"when": {"event": "leader_elected"}, "crash": "that node", "delay": "2900ms"}
+    cluster = at(world([fault], converge={"heal_at": "3s", "within": "3s"}), 10_000)
+
+    assert of(cluster, Crashed) == []
+
+
+Break = Callable[[Cluster], None]
+
+
+def converged(until: str, broken: Break | None = None, **parts: Any) -> list[str]:
+    """Return the violations of a run whose phase of convergence lasts from 3 s to `until`."""
+    within = int(until.removesuffix("s")) - 3
+    cluster = world(converge={"heal_at": "3s", "within": f"{within}s"}, **parts)
+    cluster.kernel.call_at(10 * SECOND, lambda _: cluster.stop("duration"))
+    if broken is not None:
+        broken(at(cluster, 3001))
+    cluster.kernel.run()
+    cluster.finish()
+    return [record.property for record in of(cluster, Violated)]
+
+
+def silence(cluster: Cluster) -> None:
+    """Let nobody hear anybody any more, which no scenario can once its faults are over."""
+    cluster.network.cut(
+        "silence", [(a, b) for a in cluster.servers for b in cluster.servers if a != b], "drop"
+    )
+
+
+@pytest.mark.parametrize("until", ["8s", "10s"])
+def test_cluster_that_does_not_come_back_is_a_violation(until: str) -> None:
+    """Also when the time to converge ends with the run."""
+    clients = {"name": "database-primary", "rate": "50/s"}
+
+    assert converged(until, silence, workload=clients) == ["convergence"]
+
+
+@pytest.mark.parametrize("until", ["8s", "10s"])
+def test_cluster_that_serves_has_converged(until: str) -> None:
+    assert converged(until, workload={"name": "database-primary", "rate": "50/s"}) == []
+
+
+def test_cluster_that_answers_reads_has_converged() -> None:
+    """It commits nothing, since nobody writes."""
+    clients = {"name": "database-primary", "rate": "50/s", "reads": "100%"}
+    raft = {"name": "raft", "nodes": 3, "reads": "read_index"}
+
+    assert converged("8s", workload=clients, protocol=raft) == []
+
+
+def test_leader_without_clients_has_converged() -> None:
+    """It has nothing to commit after the heal, and needs not be elected again."""
+    assert converged("8s") == []
+
+
+def test_cluster_without_clients_or_leader_has_not_converged() -> None:
+    def kill(cluster: Cluster) -> None:
+        for name in cluster.servers[:2]:
+            cluster.nodes[name].crash()
+        for name in cluster.servers[2:]:
+            cluster.nodes[name].disbelieve("test")
+
+    assert converged("8s", kill) == ["convergence"]
+
+
+def test_two_leaders_long_after_the_heal_are_a_violation() -> None:
+    """Nobody voted for the second one, nobody deposes it, and it serves nobody."""
+
+    def split(cluster: Cluster) -> None:
+        follower = next(node for node in cluster.nodes.values() if node.name != cluster.leader())
+        assert follower.host is not None
+        follower.host.lead(99)
+
+    assert converged("8s", split) == ["majority_vote", "convergence", "lasting_split"]
+
+
+def test_a_second_leader_of_a_moment_is_none() -> None:
+    """It began just before the time was over: Bully has such ones where messages are lost."""
+    cluster = world(converge={"heal_at": "3s", "within": "5s"})
+    follower = next(node for node in at(cluster, 7900).nodes.values() if node.name != cluster.leader())
+    assert follower.host is not None
+    follower.host.lead(1)
+    at(cluster, 9900)
+
+    assert "lasting_split" not in [record.property for record in of(cluster, Violated)]
+
+
+@pytest.mark.parametrize(
+    ("parts", "violated"),
+    [
+        ({}, ["left_behind"]),
+        ({"faults": [{"at": "1s", "members": {"remove": "n3"}}]}, []),
+        ({"workload": {"name": "external-store"}}, []),
+    ],
+)
+def test_a_member_that_lacks_what_was_committed_is_left_behind(
+    parts: dict[str, Any], violated: list[str]
+) -> None:
+    """Nobody waits for who was removed, and nothing is missed where nothing is committed."""
+
+    def forget(cluster: Cluster) -> None:
+        cluster.network.cut("forgotten", [("n1", "n3"), ("n2", "n3"), ("n3", "n1"), ("n3", "n2")], "drop")
+
+    clients = {"name": "database-primary", "rate": "50/s"}
+    raft = {"name": "raft", "nodes": 3, "pre_vote": True, "voter_stickiness": True, "membership": "joint"}
+
+    assert converged("8s", forget, **{"protocol": raft, "workload": clients, **parts}) == violated
+
+
+@pytest.mark.parametrize(("crash_ms", "violated"), [(7000, ["stability"]), (9500, [])])
+def test_leader_that_stops_without_a_reason_is_a_violation(crash_ms: int, violated: list[str]) -> None:
+    """Within the time in which it must be steady."""
+    cluster = world(converge={"heal_at": "3s", "within": "3s", "steady": "3s"})
+    cluster.kernel.call_at(
+        crash_ms * 1_000_000, lambda _: cluster.nodes[cluster.leader() or ""].disbelieve("a whim")
+    )
+    at(cluster, 9900)
+
+    assert [record.property for record in of(cluster, Violated)] == violated
+
+
+def violations(faults: list[dict[str, Any]], protocol: dict[str, Any], **ending: str) -> list[str]:
+    """Return what is broken in a cluster that is healed after 3 s."""
+    clients: dict[str, Any] = {}
+    if protocol["name"] == "raft":
+        clients["workload"] = {"name": "database-primary", "rate": "20/s"}
+    converge = {"heal_at": "3s", "within": "4s", **ending}
+    cluster = at(world(faults, protocol=protocol, converge=converge, **clients), 9900)
+    return [record.property for record in of(cluster, Violated)]
+
+
+def test_a_leader_that_is_cut_off_must_step_down_where_promised(monkeypatch: pytest.MonkeyPatch) -> None:
+    """That is what CheckQuorum is for. Without it the old leader may go on beside the new one."""
+    checking = {"name": "raft", "check_quorum": True}
+    assert violations([], {"name": "raft"}, cut_off="leader") == []
+    assert violations([], checking, cut_off="leader") == []
+
+    monkeypatch.setattr(CheckQuorum, "became_leader", lambda self: None)
+    assert violations([], checking, cut_off="leader") == ["step_down"]
+
+
+JOINT = {"name": "raft", "membership": "joint", "voter_stickiness": True, "voters": 2}
+
+
+def test_a_change_of_members_must_end(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A leader that does nothing when the joint configuration is committed needs both sets for ever."""
+    change = [{"at": "2s", "members": {"voters": "n3"}}]
+    assert violations(change, JOINT) == []
+
+    monkeypatch.setattr(Membership, "committed", lambda self: None)
+    assert violations(change, JOINT) == ["unfinished_change"]
+
+
+def test_no_leader_is_asked_for_without_a_majority_of_the_voters() -> None:
+    """Four of five servers live, but only one of the two that vote."""
+    assert violations([], JOINT, without="n1") == []
+
+
+def test_leaders_that_take_turns_have_converged() -> None:
+    """Each holds the lock for a millisecond, so that none does when the time is over."""
+    assert violations([], {"name": "lock-server", "hold_for": "1ms"}) == []
+
+
+def test_a_leader_that_comes_back_in_its_term_has_converged() -> None:
+    """As a client of ZooKeeper does that connects again, though it is gone when the time is over."""
+
+    def flicker(cluster: Cluster) -> None:
+        leader = cluster.nodes[cluster.leader() or ""]
+        term = leader.belief or 0
+        leader.disbelieve("disconnected")
+        leader.believe(term)
+        leader.disbelieve("disconnected")
+
+    assert converged("8s", flicker, protocol={"name": "zookeeper"}) == []
+
+
+def test_a_ring_promises_no_leader_where_elections_overtake_each_other() -> None:
+    """To skip two dead members takes 100 ms, and the next election begins after 60."""
+    ring = {"name": "ring", "heartbeat_interval": "20ms", "failure_timeout": "60ms"}
+
+    assert violations([], ring, without="minority with the leader") == []
+
+
+@pytest.mark.parametrize(("promised", "violated"), [(9, []), (1, ["left_behind"])])
+def test_a_zookeeper_that_promised_a_newer_epoch_may_stay_behind(promised: int, violated: list[str]) -> None:
+    """It could not follow the leader of epoch 1 even if it heard of it."""
+
+    def keep_out(cluster: Cluster) -> None:
+        server: Any = cluster.nodes["n1"].process
+        server.history.accept(promised)
+        cluster.network.cut("out", [("n2", "n1"), ("n3", "n1")], "drop")
+
+    clients = {"name": "database-primary", "rate": "50/s"}
+
+    assert converged("8s", keep_out, protocol={"name": "zookeeper-ensemble"}, workload=clients) == violated
+
+
+def test_zookeeper_promises_no_leader_where_followers_connect_only_once() -> None:
+    """A leader listens after 50 ms. Followers come at once, and give up before they would try again."""
+    slow = {"tick_time": "50ms", "connect_retry": "1s", "cold_step": ["50ms", "50ms"]}
+
+    assert violations([], {"name": "zookeeper-ensemble", **slow}) == []
+
+
+def test_a_lock_promises_no_holder_where_its_servers_promise_no_leader() -> None:
+    """Connections are idle at once, and lose the requests for votes."""
+    idle = {"name": "replicated-lock", "idle_timeout": "1us"}
+
+    assert violations([{"at": "1s", "crash": "servers"}], idle) == []
+
+
+def test_one_follower_stays_dead_and_another_is_cut_off() -> None:
+    converge = {"heal_at": "3s", "within": "3s", "without": "a follower", "cut_off": "another follower"}
+    cluster = at(world(converge=converge), 3001)
+    leader = cluster.leader() or ""
+
+    assert [node.up for name, node in cluster.nodes.items() if cluster.network.is_cut(leader, name)] == [True]
+
+
+def test_a_cluster_settles_before_its_leader_dies() -> None:
+    """At the heal there is none, as all are down."""
+    converge = {"heal_at": "3s", "settle": "2s", "within": "3s", "without": "leader"}
+    cluster = at(world([{"at": "1s", "crash": "all"}], converge=converge), 9900)
+
+    assert [record.at_ns for record in of(cluster, Crashed)] == [SECOND] * 3 + [5 * SECOND]
+    assert of(cluster, Violated) == []
+
+
+def test_run_stops_when_something_happens() -> None:
+    stopped = run(
+        scenario([{"at": "2s", "crash": "leader"}], stop_when={"event": "leader_elected", "nth": 2})
+    )
+    elected = [record for record in stopped.records if type(record) is Led]
+
+    assert len(elected) == 2
+    assert stopped.records[-1] == RunEnded(elected[1].at_ns, "stop_when")
+
+
+def test_run_that_is_not_stopped_ends_after_its_duration() -> None:
+    result = run(scenario(stop_when={"event": "crashed"}))
+
+    assert result.records[-1] == RunEnded(10 * SECOND, "duration")
+
+
+def test_report_of_a_violation_names_the_assumption_that_was_broken() -> None:
+    cluster = world()
+    report: Report = cluster.report
+    report("a property", ("n1",), "before")
+    cluster.broken("stable storage")
+    report("a property", ("n1",), "after")
+
+    assert [record.broken_assumption for record in of(cluster, Violated)] == ["", "stable storage"]

@@ -1,0 +1,119 @@
+"""Who is in the world of a scenario, and what each link is like."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from protocols.api import MS
+from sim.cluster.topology import Topology
+from sim.engine.network.spec import LinkSpec, Loss
+from sim.rng.distributions import Constant, Uniform
+from sim.scenario import from_dict
+from tests.support.faults import scenario
+
+REGIONS = {
+    "matrix": {"eu": {"us": "80ms", "eu": "2ms"}, "us": {"us": "4ms"}},
+    "place": {"n1": "eu", "n2": "us", "n3": "us"},
+}
+DATABASE = {"name": "database-primary", "clients": 2}
+
+
+def layout(**parts: Any) -> Topology:
+    return Topology(from_dict(scenario(**parts)))
+
+
+def test_nodes_and_roles() -> None:
+    """In Raft the contenders are the servers; clients and resources come with the workload."""
+    group = layout(workload=DATABASE).group
+
+    assert group.contenders == group.servers == ("n1", "n2", "n3")
+    assert (group.clients, group.resources) == (("c1", "c2"), ())
+    assert layout(workload={"name": "external-store"}).group.resources == ("r1",)
+    assert layout().group.clients == ()
+
+
+def test_every_link_is_as_the_network_says() -> None:
+    network = {
+        "latency": {"uniform": ["1ms", "5ms"]},
+        "loss": {"burst": {"rate": "1%", "length": 5}},
+        "duplicate": "2%",
+        "reorder": {"share": "3%", "by": "7ms"},
+        "fifo": True,
+        "bandwidth": "1MB/s",
+    }
+    link = layout(network=network).link("n1", "n3")
+
+    assert link == LinkSpec(
+        latency=Uniform(1 * MS, 5 * MS),
+        loss=Loss(0.01, 5.0),
+        duplicate=0.02,
+        reorder=0.03,
+        reorder_by=Constant(7 * MS),
+        fifo=True,
+        bytes_per_second=1_000_000,
+    )
+
+
+def test_override_changes_only_what_it_names_on_the_links_that_it_names() -> None:
+    """One way: the link back is as before."""
+    network = {"latency": "2ms", "loss": "1%", "links": [{"from": "n1", "to": "n2", "latency": "9ms"}]}
+    link = layout(network=network).link
+
+    assert (link("n1", "n2").latency, link("n1", "n2").loss) == (Constant(9 * MS), Loss(0.01))
+    assert link("n2", "n1").latency == link("n1", "n3").latency == Constant(2 * MS)
+
+
+def test_of_several_overrides_the_last_one_wins_key_by_key() -> None:
+    links = [
+        {"from": "all", "to": "n2", "latency": "9ms", "loss": "5%"},
+        {"from": "n1", "to": "all", "latency": "4ms", "reorder": "10%"},
+    ]
+    link = layout(network={"links": links}).link("n1", "n2")
+
+    assert (link.latency, link.loss, link.reorder) == (Constant(4 * MS), Loss(0.05), 0.1)
+
+
+def test_override_may_name_roles_and_everybody() -> None:
+    """`all` means the contenders and servers, and not the clients."""
+    links = [
+        {"from": "clients", "to": ["n1", "n2"], "loss": "9%"},
+        {"from": "all", "to": "all", "duplicate": "4%"},
+    ]
+    link = layout(network={"links": links}, workload=DATABASE).link
+
+    assert (link("c1", "n2").loss, link("c1", "n3").loss, link("n2", "c1").loss) == (
+        Loss(0.09),
+        Loss(0.0),
+        Loss(0.0),
+    )
+    assert (link("n1", "n2").duplicate, link("c1", "n2").duplicate) == (0.04, 0.0)
+
+
+def test_message_between_regions_takes_half_the_round_trip() -> None:
+    """Given for one direction it holds for both; within a region likewise."""
+    link = layout(network={"latency": "1ms", "regions": REGIONS}, workload=DATABASE).link
+
+    assert link("n1", "n2").latency == link("n3", "n1").latency == Constant(40 * MS)
+    assert link("n2", "n3").latency == Constant(2 * MS)
+    assert link("c1", "n1").latency == Constant(1 * MS)
+    assert link("n1", "n2").extra_latency is None
+
+
+def test_jitter_comes_on_top_of_the_time_between_regions() -> None:
+    """And an override of the latency replaces both."""
+    regions = {**REGIONS, "jitter": {"uniform": ["0ms", "3ms"]}}
+    network = {"regions": regions, "links": [{"from": "region us", "to": "n1", "latency": "5ms"}]}
+    link = layout(network=network).link
+
+    assert link("n1", "n2").extra_latency == Uniform(0, 3 * MS)
+    assert (link("n2", "n1").latency, link("n2", "n1").extra_latency) == (Constant(5 * MS), None)
+
+
+def test_link_is_worked_out_once() -> None:
+    link = layout().link
+
+    assert link("n1", "n2") is link("n1", "n2")
+
+
+def test_what_is_not_said_has_its_default() -> None:
+    assert layout().link("n1", "n2") == LinkSpec(latency=Constant(1 * MS))

@@ -1,0 +1,122 @@
+"""Work that no machine can serve: refused with its place where that is known, else in its first seconds."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import pytest
+
+from leadersim import run
+from leadersim.fuzzing import shortened
+from leadersim.fuzzing.oracle import Finding, trial
+from leadersim.fuzzing.search import Counterexample
+from protocols import registry
+from protocols.raft import make_spec
+from protocols.raft.server import Raft
+from sim.engine import run_limits
+from sim.errors import BusyLoop, ScenarioError, UserError
+from sim.run import simulate
+from sim.scenario import from_dict
+from tests.support.faults import scenario
+
+
+class Restless(Raft):
+    """A server whose timer needs no time."""
+
+    def start(self) -> None:
+        """Set it, again and again."""
+        again = self.host.timer("again", lambda: again.set(0))
+        again.set(0)
+
+
+def test_a_protocol_that_never_waits_is_stopped(monkeypatch: pytest.MonkeyPatch) -> None:
+    """In one line that names it: it is no bug of ours."""
+    monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", 1000)
+    restless = make_spec("restless", process=Restless)
+
+    with pytest.raises(BusyLoop, match="time stands still at 0 s: restless acts again and again"):
+        simulate(from_dict(scenario()), 1, protocol=restless)
+
+
+def test_a_hunt_finds_a_protocol_that_never_waits(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its steps are used up long before the engine would notice."""
+    monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", 1000)
+    monkeypatch.setitem(registry._registered, "restless", make_spec("restless", process=Restless))
+
+    found = trial(scenario() | {"protocol": {"name": "restless"}, "seed": 1}, steps=100)
+
+    assert found == Finding("exception", "TimeStandsStill: time stands still at 0 s", 0)
+
+
+def test_a_busy_loop_is_made_small(monkeypatch: pytest.MonkeyPatch) -> None:
+    """One proof of the loop takes the whole budget here. It needs neither a fault nor a second node."""
+    monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", run_limits.EVENTS_PER_SECOND)
+    monkeypatch.setitem(registry._registered, "restless", make_spec("restless", process=Restless))
+    world = scenario([{"at": "1s", "crash": "n1"}]) | {"protocol": {"name": "restless"}, "seed": 1}
+    found = trial(world)
+    assert found is not None
+
+    small = shortened(Counterexample(1, world, found), budget_s=1)
+
+    assert (small["faults"], small["protocol"]["nodes"]) == ([], 1)
+
+
+@pytest.mark.parametrize(
+    ("parts", "told"),
+    [
+        (
+            {"protocol": {"name": "raft", "heartbeat_interval": "1ns"}},
+            "protocol.heartbeat_interval: found 1ns, more",
+        ),
+        (
+            {"protocol": {"name": "raft", "snapshot_entries": 10**9}},
+            "snapshot_entries: found 1000000000, more than",
+        ),
+        (
+            {"protocol": {"name": "raft", "nodes": 10**5}},
+            "protocol: found 100000 contenders, expected 1 to 1000",
+        ),
+        (
+            {"workload": {"name": "database-primary", "rate": "1000000000/s"}},
+            "workload.rate: found '1000000000/s', expected a rate",
+        ),
+        (
+            {"workload": {"name": "database-primary", "clients": 10**6}},
+            "workload: found 1000000 clients and stores, expected",
+        ),
+    ],
+)
+def test_counts_and_times_have_limits(parts: dict[str, Any], told: str) -> None:
+    """Before anything is built; protocols and workloads alike."""
+    with pytest.raises(ScenarioError, match=re.escape(told)):
+        from_dict(scenario(duration="30s", **parts))
+
+
+def test_a_run_that_would_take_days_is_refused_early(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Here by a link that flaps; which part of the scenario asks for too much does not matter."""
+    monkeypatch.setattr(run_limits, "_TELLING_EVENTS", 2000)
+    flapping = {"at": "0s", "flap": {"between": ["n1", "n2"], "down": "1ns", "up": "1ns"}, "for": "20s"}
+
+    with pytest.raises(
+        UserError, match=r"this run of 30 s would do about [\d,]+ events, more than the limit"
+    ):
+        run(scenario([flapping], duration="30s"))
+
+
+def test_a_trace_that_would_fill_the_memory_is_refused_early(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It says what to take instead."""
+    monkeypatch.setattr(run_limits, "RECORDS_MAX", 1000)
+    monkeypatch.setattr(run_limits, "_TELLING_RECORDS", 100)
+
+    with pytest.raises(UserError, match=r"would keep about .* records, .* take a smaller trace"):
+        run(scenario(duration="30s"), trace="full")
+
+
+@pytest.mark.parametrize("tie_break", ["fifo", "seeded"])
+def test_counting_changes_nothing(tie_break: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The digest is the same whether or not somebody looks."""
+    usual = run(scenario(duration="5s", tie_break=tie_break)).digest
+    monkeypatch.setattr(run_limits.RunLimits, "watch", lambda *_: None)
+
+    assert run(scenario(duration="5s", tie_break=tie_break)).digest == usual

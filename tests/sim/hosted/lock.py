@@ -1,0 +1,75 @@
+"""redis-py's lock as many services use it, from asyncio and from threads."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import time
+from typing import Any
+
+from redis import Redis
+from redis.asyncio import Redis as AsyncRedis
+from redis.exceptions import RedisError
+
+from leadersim import leading, servers, service
+
+
+async def coroutine(lease: float = 5.0, pause: float = 1.5) -> None:
+    """Whoever holds the lock leads, and renews it in time."""
+    lock, mine = AsyncRedis(host="redis").lock("leader", timeout=lease, blocking=False), False
+    leading(lambda: mine)
+    while True:
+        try:
+            mine = bool(await (lock.extend(lease, replace_ttl=True) if mine else lock.acquire()))
+        except (RedisError, OSError):
+            mine = False
+        await asyncio.sleep(pause)
+
+
+def thread(lease: float = 5.0, checked: bool = False) -> None:
+    """Do the same with the synchronous client; `checked`: lead only until the lease ends by the own clock."""
+    lock = Redis(host="redis").lock("leader", timeout=lease, blocking=False)
+    until: list[Any] = [False]
+    leading(lambda: until[0])
+    while True:
+        asked = time.monotonic()
+        try:
+            got = lock.extend(lease, replace_ttl=True) if until[0] else lock.acquire()
+            until[0] = got and (asked + lease if checked else True)
+        except (RedisError, OSError):
+            until[0] = False
+        time.sleep(1.5)
+
+
+def leaking() -> None:
+    """Write what no simulator can answer: when the real process was started."""
+    Redis("redis").set("started", os.stat("/proc/self").st_mtime_ns)
+    time.sleep(3600)
+
+
+def pay() -> None:
+    """Do what only a leader may do."""
+
+
+def paying() -> None:
+    """Pay ten times a second between two looks at the lock."""
+    lock, mine = Redis("redis").lock("leader", timeout=5, blocking=False), False
+    leading(lambda: mine)
+    while True:
+        mine = bool(lock.reacquire() if mine else lock.acquire())
+        for _ in range(40 * mine):
+            pay()
+            time.sleep(0.1)
+        time.sleep(0.5)
+
+
+def failing() -> None:
+    """End at once."""
+    raise RuntimeError("no configuration")
+
+
+FAILING = service(failing)
+PAYING = service(paying, {"redis": servers.redis}, writes=["tests.sim.hosted.lock:pay"])
+LEAKING = service(leaking, {"redis": servers.redis})
+COROUTINE = service(coroutine, {"redis": servers.redis})
+THREAD = service(thread, {"redis": servers.redis})

@@ -1,0 +1,109 @@
+"""The libraries of the gallery: each run is the same again, in whatever process and after whatever others."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+
+import pytest
+
+import leadersim
+from tests.tools.gallery.__main__ import FAULTS, PAGE, ROWS, Row, cell, scenario
+
+FAULT = {"at": "15s..20s", "isolate": "leader", "for": "20s"}
+SHORT = {"duration": "45s"}
+DIGESTS = """
+import sys, leadersim
+from tests.tools.gallery.__main__ import ROWS, scenario
+from tests.sim.hosted.test_gallery import FAULT, SHORT
+row, seeds = ROWS[int(sys.argv[1])], map(int, sys.argv[2:])
+print(*(leadersim.run(scenario(row, FAULT) | SHORT, seed=seed).digest for seed in seeds))
+"""
+
+
+def same_elsewhere(row: Row, seeds: range) -> None:
+    """Run the seeds here in order, and backwards in another process."""
+    here = [leadersim.run(scenario(row, FAULT) | SHORT, seed=seed).digest for seed in seeds]
+    command = [sys.executable, "-c", DIGESTS, str(ROWS.index(row)), *map(str, reversed(seeds))]
+    there = subprocess.run(command, capture_output=True, text=True, check=True).stdout.split()
+
+    assert len(set(here)) == len(seeds)
+    assert here == there[::-1]
+
+
+def test_each_service_has_30_lines_at_most() -> None:
+    """Less than that would make nobody write one."""
+    for row in ROWS:
+        file = PAGE.parents[1] / f"tests/tools/gallery/{row.module.replace('.', '/')}.py"
+        assert len(file.read_text("utf-8").splitlines()) <= 30, file
+
+
+def test_readme_shows_rows_of_the_table() -> None:
+    """Its three sharpest, word for word."""
+    readme = (PAGE.parents[1] / "README.md").read_text("utf-8").splitlines()
+    shown = [line for line in readme if "**" in line and "stale writes" in line and line.startswith("| ")]
+
+    assert len(shown) == 3
+    assert set(shown) <= set(PAGE.read_text("utf-8").splitlines())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("row", [ROWS[9], ROWS[13]], ids=lambda row: row.module)
+def test_runs_of_a_library_are_the_same_elsewhere(row: Row) -> None:
+    """One with an HTTP client, one with threads, select and an ensemble."""
+    same_elsewhere(row, range(2))
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("row", ROWS, ids=lambda row: row.module)
+def test_a_hundred_seeds_are_the_same_elsewhere(row: Row) -> None:
+    """Of every row."""
+    same_elsewhere(row, range(100))
+
+
+@pytest.mark.slow
+def test_looking_at_the_clock_mends_what_the_kubernetes_clients_leave_open() -> None:
+    """Their example leads on when it is cut off; with the check there is no stale write."""
+    example, checked = (leadersim.run(scenario(row, FAULT) | SHORT) for row in ROWS[8:10])
+
+    assert example.metrics["stale_writes"]
+    assert checked.metrics["stale_writes"] == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("row", ROWS[8:12], ids=lambda row: row.module)
+def test_a_restarted_kubernetes_leader_waits_for_its_old_lease(row: Row) -> None:
+    """The upstream examples take a new identity at each start, so the restart does not end the outage.
+
+    The last renewal is at most one retry period (5 s) old when the leader is killed. A standby sees it at
+    most one period later, waits for the lease (17 s), and takes over at most one period after that.
+    """
+    run = leadersim.run(scenario(row, FAULTS["killed"] | {"at": "12s"}, duration_s=45))
+
+    assert 17 - 5 <= (run.metrics["failover_time"] or 0) <= 5 + 17 + 5
+
+
+@pytest.mark.slow
+def test_a_cell_does_not_show_the_length_of_the_run() -> None:
+    """The example of kazoo never stops an old leader, so its stale writes grow with the length of the run."""
+    short, long = (cell(ROWS[12], FAULTS["paused for 30 s"], [10], observed_s) for observed_s in (40, 50))
+
+    assert short == long
+    assert "stale writes until the run ends" in short
+
+
+@pytest.mark.slow
+def test_a_cell_does_not_show_the_length_of_the_fault() -> None:
+    """A Redis lock without a timeout stays with a paused holder for as long as the pause lasts."""
+    assert cell(ROWS[0], FAULTS["paused for 30 s"], [10], observed_s=40) == "until the old leader is back"
+
+
+@pytest.mark.slow
+def test_the_fault_times_find_the_worst_case_of_a_lock_that_is_not_renewed() -> None:
+    """If the holder dies just after acquiring pottery's lock, nobody leads until it expires after 10 s.
+
+    Standbys try once a second, and the fault times sample a cycle of about 8 s, hence the margin of 2 s.
+    """
+    shown = cell(ROWS[6], FAULTS["killed"], observed_s=15)
+
+    assert float(shown.removesuffix(" s")) == pytest.approx(10, abs=2)

@@ -1,0 +1,107 @@
+"""Faults act on real code as on built-in protocols, and the same seed gives the same run everywhere."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from typing import Any
+
+import pytest
+
+import leadersim
+from sim.trace.records import Followed, Led
+
+STORE = {"name": "external-store", "rate": "20/s", "work": "10ms"}
+LOCKS = ("COROUTINE", "THREAD")
+
+
+def scenario(lock: str, faults: list[dict[str, Any]], **settings: Any) -> dict[str, Any]:
+    """Return a minute with that lock."""
+    return {
+        "schema": 1,
+        "name": "lock",
+        "about": "Three copies of a service want a lock.",
+        "duration": "60s",
+        "protocol": {"name": f"tests.sim.hosted.lock:{lock}", **settings},
+        "network": {"latency": {"uniform": ["1ms", "5ms"]}},
+        "workload": STORE,
+        "faults": faults,
+    }
+
+
+CUT = [{"at": "20s", "isolate": "leader", "for": "20s"}]
+
+
+@pytest.mark.parametrize("lock", LOCKS)
+def test_a_run_is_the_same_alone_in_a_sequence_and_in_another_process(lock: str) -> None:
+    """Also under another hash seed."""
+    sequence = [leadersim.run(scenario(lock, CUT), seed=seed).digest for seed in range(4)]
+    program = f"import leadersim; print(leadersim.run({scenario(lock, CUT)}, seed=3).digest)"
+    alone = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
+
+    assert len(set(sequence)) == 4
+    assert leadersim.run(scenario(lock, CUT), seed=3).digest == sequence[3] == alone.stdout.strip()
+
+
+@pytest.mark.parametrize("lock", LOCKS)
+def test_a_cut_lets_the_next_one_lead_when_the_lease_is_over(lock: str) -> None:
+    """The lease of 5 s was renewed up to 1.5 s before the cut; others ask every 1.5 s."""
+    result = leadersim.run(scenario(lock, CUT))
+    (loss,) = result.metrics.facts.losses
+    successor = next(r.at_ns for r in result.records if type(r) is Led and r.at_ns > 20e9)
+
+    assert 5 - 1.5 - 0.01 <= successor / 1e9 - 20 <= 5 + 1.5 + 0.01
+    assert loss.new_leader != loss.old_leader
+
+
+@pytest.mark.parametrize("lock", LOCKS)
+def test_a_pause_of_the_holder_costs_it_the_lock(lock: str) -> None:
+    """One that is shorter than what is left of the lease does not."""
+    for length, changes in (("3s", 0), ("12s", 1)):
+        result = leadersim.run(scenario(lock, [{"at": "20s", "pause": "leader", "for": length}]))
+        assert result.metrics["leader_changes"] == changes
+
+
+@pytest.mark.parametrize("lock", LOCKS)
+def test_a_slow_clock_stretches_the_timers_of_real_code(lock: str) -> None:
+    """At a tenth of the speed 1.5 s become 15 s, so that a lease of 5 s is lost; at half speed 3 s do not."""
+    for rate, changes in (("-50%", 0), ("-90%", 1)):
+        result = leadersim.run(scenario(lock, [{"at": "20s", "clock": {"of": "leader", "rate": rate}}]))
+        assert result.metrics["leader_changes"] == changes
+
+
+def test_checking_the_lease_by_the_own_clock_prevents_stale_writes() -> None:
+    """The same service without that check does them: it thinks it leads until its client gives up."""
+    seeds = range(3)
+    unchecked = [leadersim.run(scenario("THREAD", CUT), seed=seed) for seed in seeds]
+    checked = [leadersim.run(scenario("THREAD", CUT, checked=True), seed=seed) for seed in seeds]
+
+    assert all(run.metrics["stale_writes"] for run in unchecked)
+    assert [run.metrics["stale_writes"] for run in checked] == [0, 0, 0]
+    assert all(run.verdict.status == "pass" for run in checked)
+
+
+def test_a_lease_ends_at_the_time_that_the_service_names() -> None:
+    """Not when its loop turns next: that is held up by a server that does not answer."""
+    result = leadersim.run(scenario("THREAD", CUT, checked=True))
+    ended = next(r.at_ns for r in result.records if type(r) is Followed)
+
+    assert 20 + 5 - 1.5 - 0.02 <= ended / 1e9 <= 20 + 5
+
+
+def test_arguments_of_main_are_settings() -> None:
+    """So `tune` can try other leases."""
+    runs = [leadersim.run(scenario("COROUTINE", CUT, lease=lease)) for lease in ("3s", "9s")]
+    short, long = (run.metrics["failover_time"] or 0 for run in runs)
+
+    assert long - short == pytest.approx(6, abs=3)
+
+
+def test_a_leak_is_named_with_the_line_that_made_the_first_difference() -> None:
+    """The line of the library, and that of the service."""
+    found = leadersim.verify_determinism(scenario("LEAKING", []))
+
+    assert found is not None
+    assert found.first is not None
+    assert "redis/connection.py" in found.first["fields"]["line"]
+    assert "for tests/sim/hosted/lock.py" in found.first["fields"]["line"]

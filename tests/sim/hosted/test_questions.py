@@ -1,0 +1,95 @@
+"""What a service asks the machine is answered alike in each run, or refused."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import leadersim
+from sim.errors import UserError
+from sim.hosted import fork_server, stdlib_patches
+from tests.sim.hosted.asking import ANSWERED, REFUSED
+
+
+def asking(**settings: str) -> dict[str, Any]:
+    """Return a scenario with the service that asks."""
+    return {
+        "schema": 1,
+        "name": "questions",
+        "about": "One run depends on many answers.",
+        "duration": "30s",
+        "protocol": {"name": "tests.sim.hosted.asking:SPEC", "nodes": 2, **settings},
+    }
+
+
+def run_afresh(seed: int) -> leadersim.Result:
+    """Run in a new process, whose prints go where this test looks for them."""
+    for each in fork_server._ready.values():
+        each.close()
+    return leadersim.run(asking(), seed=seed, trace="full")
+
+
+def test_there_are_forty_kinds_of_questions() -> None:
+    """The issue asks for so many."""
+    assert len(ANSWERED) + len(REFUSED) >= 40
+
+
+def test_answers_are_the_same_in_another_process(
+    capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Time of day, hash seed, memory, environment and the number of folders with modules decide nothing."""
+    told, digests = [], []
+    for number in range(2):
+        monkeypatch.setenv("SOMETHING", "x" * 5000 * number)
+        monkeypatch.setenv("PYTHONHASHSEED", str(number))
+        monkeypatch.setattr(
+            sys, "path", [*sys.path, *("/nowhere/" + "x" * size for size in range(9 * number))]
+        )
+        digests.append(run_afresh(seed=1).digest)
+        told.append(capfd.readouterr().err.splitlines())
+
+    assert told[0] == told[1]
+    assert digests[0] == digests[1]
+    assert {line.split("  ")[-1].split(" |")[0] for line in told[0]} == set(ANSWERED)
+
+
+def test_answers_depend_on_the_seed_and_on_the_node(capfd: pytest.CaptureFixture[str]) -> None:
+    """A uuid that all nodes share would hide bugs."""
+    for seed in (1, 2):
+        run_afresh(seed)
+    lines = [line for line in capfd.readouterr().err.splitlines() if "uuid4 |" in line]
+
+    assert len({line.partition("|")[2] for line in lines}) == 4
+
+
+@pytest.mark.parametrize("question", REFUSED)
+def test_refusal_names_call_file_and_line_and_a_way_out(question: str) -> None:
+    """Also where the service swallows the exception: that run proves nothing."""
+    with pytest.raises(UserError, match="is not simulated") as refused:
+        leadersim.run(asking(refused=question))
+
+    assert "n1: " in str(refused.value)
+    assert "tests/sim/hosted/asking.py:" in str(refused.value)
+    assert "; " in str(refused.value)
+
+
+def test_refusal_does_not_name_an_installed_leadersim(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It then lies beside the libraries that a service uses."""
+    monkeypatch.setattr(stdlib_patches, "_PACKAGES", (str(Path(stdlib_patches.__file__).parents[2]),))
+    monkeypatch.setattr(stdlib_patches, "refusals", [])
+
+    with pytest.raises(
+        stdlib_patches.NotSimulated, match=r"called at tests/sim/hosted/test_questions.py:\d+ in test"
+    ):
+        stdlib_patches.refuse("a question", "do not ask")
+
+
+def test_there_is_no_proc_while_packages_are_imported(monkeypatch: pytest.MonkeyPatch) -> None:
+    """psutil reads it then, and does without."""
+    monkeypatch.setattr(stdlib_patches, "current", stdlib_patches.Importing())
+
+    with pytest.raises(FileNotFoundError):
+        stdlib_patches._audit("open", ("/proc/stat", "r", 0))

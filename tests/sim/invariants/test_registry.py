@@ -1,0 +1,91 @@
+"""What the world gets from `sim.invariants`: which properties apply, and how they are attached."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass, replace
+
+import pytest
+
+from protocols.api import Entry, ProtocolSpec
+from sim.invariants import GENERIC, PROMISED, Invariant, applicable, attach
+from sim.invariants.base import KINDS, REPORTS_MAX, Handler, handlers, show
+from sim.invariants.leadership import ElectionSafety, ExclusiveLeadership, TokenOrder
+from tests.support.invariant_replay import Replay, Violation, replay
+
+
+@dataclass(frozen=True)
+class NoParameters:
+    """A protocol without parameters."""
+
+
+SPEC = ProtocolSpec("toy", "A toy.", NoParameters, (), lambda parameters: ())
+
+
+def test_some_properties_apply_only_to_protocols_that_promise_them() -> None:
+    """Two believers at once are legal in Raft, and a bug of a lease; others have no sessions."""
+    assert applicable(SPEC, NoParameters()) == GENERIC
+    leases = replace(SPEC, exclusive_leadership=True)
+    assert applicable(leases, NoParameters()) == (*GENERIC, ExclusiveLeadership, TokenOrder)
+    random = replace(leases, ordered_terms=False)
+    assert applicable(random, NoParameters()) == (*GENERIC, ExclusiveLeadership)
+    for cls in PROMISED:
+        assert applicable(replace(SPEC, promises=(cls.name,)), NoParameters()) == (*GENERIC, cls)
+
+
+def test_a_promise_that_nobody_judges_is_refused() -> None:
+    """A misspelt name must not pass for a promise that is kept."""
+    misspelt = replace(SPEC, conditions=lambda _: {"exclusive_leader": None})
+
+    with pytest.raises(ValueError, match=r"toy promises what is no property: exclusive_leader$"):
+        applicable(misspelt, NoParameters())
+
+
+def test_attach_subscribes_every_property_that_applies() -> None:
+    """The table of listeners is enough for the properties to see two leaders in one term."""
+    table: defaultdict[str, list[Handler]] = defaultdict(list)
+    reports: list[Violation] = []
+
+    attached = attach(
+        Replay(()),
+        lambda kind, handler: table[kind].append(handler),
+        lambda *r: reports.append(r),
+        SPEC,
+        None,
+    )
+    for node in ("n1", "n2"):
+        for handler in table["led"]:
+            handler(node, 1)
+
+    assert tuple(map(type, attached)) == applicable(SPEC, None)
+    assert reports == [("election_safety", ("n1", "n2"), "term 1: led by n1 and by n2")]
+
+
+@pytest.mark.parametrize("cls", [*GENERIC, *PROMISED])
+def test_every_property_says_what_it_is_and_handles_only_kinds_that_exist(cls: type[Invariant]) -> None:
+    """A sentence with a source; a method for a kind that nobody emits would never be called."""
+    public = {name for name in vars(cls) if not name.startswith("_")} - {"name"}
+
+    assert cls.name == "".join(f"_{c.lower()}" if c.isupper() else c for c in cls.__name__)[1:]
+    assert any(source in (cls.__doc__ or "") for source in ("Raft §", "SOSP", "Kleppmann", "DSN", "USENIX"))
+    assert public == set(handlers(Replay((cls,)).invariants[0])) <= set(KINDS)
+
+
+def test_names_are_unique() -> None:
+    """They are keys of the table of metrics."""
+    assert len({cls.name for cls in (*GENERIC, *PROMISED)}) == len(GENERIC) + len(PROMISED)
+
+
+def test_one_property_is_reported_ten_times_and_then_no_more() -> None:
+    """A broken protocol does not fill the memory with what everybody knows by then."""
+    violations = replay((ElectionSafety,), [("led", n, term) for term in range(50) for n in ("n1", "n2")])
+
+    assert len(violations) == REPORTS_MAX
+    assert violations[0][2] == "term 0: led by n1 and by n2"
+
+
+def test_evidence_shows_long_commands_shortened() -> None:
+    """A megabyte of payload is no evidence."""
+    assert show(Entry(1, "a")) == "Entry(term=1, command='a')"
+    assert len(show(Entry(1, "x" * 1000))) == 80
+    assert show(Entry(1, "x" * 1000)).endswith("xxx...")

@@ -1,0 +1,190 @@
+"""Scenarios of strangers: no code, no file outside their folder, no quotes from it."""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from leadersim import run
+from leadersim.cli import status
+from sim.errors import ScenarioError
+from sim.scenario import Scenario, from_dict, load, loads
+from sim.schema.csv_tables import LINES_MAX
+
+HEAD = "schema: 1\nname: theirs\nabout: x\nduration: 2s\n"
+RAFT = "protocol: {name: raft, nodes: 3}\n"
+TRAP = """\
+from pathlib import Path
+Path(__file__).with_name("executed").touch()
+from leadersim import Fault
+from protocols.raft import SPEC
+from sim.workloads.external_store import SPEC as WORK
+class Nothing(Fault):
+    def begin(self, on):
+        yield on.env.timeout(1)
+"""
+NAMES_CODE = {
+    "protocol": "protocol: {name: 'trap:SPEC', nodes: 3}\n",
+    "workload": RAFT + "workload: {name: 'trap:WORK'}\n",
+    "fault": RAFT + "faults: [{at: 1s, name: 'trap:Nothing'}]\n",
+}
+
+
+UNREACHED = ("--set", "reach=[leader_changes >= 99]")  # so that it says how to run it again
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+    """Go to a folder with a module that leaves a mark when it is executed."""
+    inside = tmp_path / "theirs"
+    inside.mkdir()
+    (inside / "trap.py").write_text(TRAP, encoding="utf-8")
+    monkeypatch.chdir(inside)
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    yield inside
+    sys.modules.pop("trap", None)
+
+
+def written(text: str) -> str:
+    """Write a scenario into the folder and return its name."""
+    Path("x.yaml").write_text(HEAD + text, encoding="utf-8")
+    return "x.yaml"
+
+
+@pytest.mark.parametrize("kind", NAMES_CODE)
+def test_code_needs_trust(kind: str, folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """On the command line a scenario runs its own code only with --trust, and the replay line says so."""
+    file, executed = written(NAMES_CODE[kind]), folder / "executed"
+
+    assert status(["run", file]) == 2
+    assert re.search(r"^x.yaml:\d+:\d+: .*'trap:\w+' is code .*--trust$", capsys.readouterr().err)
+    assert status(["run", file, "--seeds", "2"]) == 2
+    assert status(["run", file, "--dry-run"]) == 2
+    assert status(["run", file, "--dry-run", "--trust"]) == 2
+    assert not executed.exists()
+
+    assert status(["run", file, "--trust", *UNREACHED]) == 3
+    assert re.search("replay: leadersim run x.yaml .* --trust\n", capsys.readouterr().out)
+    assert executed.exists()
+
+
+def test_what_the_command_line_names_is_trusted(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The module that the user typed, also where the file names it too; a dry run executes not even that."""
+    file = written(NAMES_CODE["protocol"])
+
+    assert status(["run", file, "--dry-run", "--protocol", "trap:SPEC"]) == 2
+    assert not (folder / "executed").exists()
+    assert status(["run", file, "--protocol", "trap:SPEC", *UNREACHED]) == 3
+    assert re.search("replay: leadersim run .* --protocol trap:SPEC", told := capsys.readouterr().out)
+    assert "--trust" not in told
+
+
+def test_a_baseline_cannot_bring_code(folder: Path) -> None:
+    """Its protocols and settings come from a file, too."""
+    file = written(RAFT)
+    assert status(["run", file, "--save-baseline", "b.json", "--seeds", "2", "-q"]) == 0
+    saved = Path("b.json").read_text("utf-8")
+    Path("b.json").write_text(saved.replace('"raft"', '"trap:SPEC"'), encoding="utf-8")
+
+    assert status(["run", "--baseline", "b.json"]) == 2
+    assert not (folder / "executed").exists()
+
+
+def test_python_callers_are_trusted_unless_they_say_no(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """`trusted=False` is for mappings of a browser as well; a list says what is allowed all the same."""
+    file = written(NAMES_CODE["protocol"])
+    monkeypatch.syspath_prepend(folder)
+    values = {"schema": 1, "name": "x", "about": "x", "duration": "1s", "protocol": {"name": "trap:SPEC"}}
+
+    refusals: list[Callable[[], Scenario]] = [
+        lambda: load(file, trusted=False),
+        lambda: load(file, protocol="trap:SPEC", trusted=False),
+        lambda: loads(Path(file).read_text("utf-8"), trusted=False),
+        lambda: from_dict(values, trusted=False),
+        lambda: load(file, trusted=["another:SPEC"]),
+    ]
+    for refused in refusals:
+        with pytest.raises(ScenarioError, match="'trap:SPEC' is code"):
+            refused()
+    assert "trap" not in sys.modules
+    assert load(file, trusted=["trap:SPEC"]).needs_trust is False
+    assert run(file).replay == "leadersim run x.yaml --seed 1 --trust"
+
+
+# Files ------------------------------------------------------------------------------------------
+
+
+def fsync(file: str, trusted: bool = False) -> Scenario:
+    """Load a scenario whose disk is as slow as a file says."""
+    return load(written(f"{RAFT}disk: {{fsync: {{empirical: {file}}}}}\n"), trusted=trusted)
+
+
+def test_files_of_its_own_folder_may_be_read(folder: Path) -> None:
+    """Also in folders below; not beside it, not through a link, not by an absolute path."""
+    table = "fsync_ms\n1\n2\n"
+    (folder / "below").mkdir()
+    for place in (folder, folder / "below", folder.parent):
+        (place / "data.csv").write_text(table, encoding="utf-8")
+    (folder / "link.csv").symlink_to(folder.parent / "data.csv")
+
+    assert fsync("data.csv").disk == fsync("below/data.csv").disk
+    for outside in ("../data.csv", "link.csv", str(folder.parent / "data.csv"), "../absent.csv"):
+        with pytest.raises(ScenarioError, match="is not in the folder of the scenario"):
+            fsync(outside)
+    assert fsync("../data.csv", trusted=True).needs_trust
+    with pytest.raises(ScenarioError, match="is not in the folder"):
+        loads(Path("x.yaml").read_text("utf-8"), trusted=False)  # a text has no folder
+
+
+def test_a_link_to_a_file_elsewhere_is_no_scenario(folder: Path) -> None:
+    """A folder of scenarios cannot make us read, and quote, a file with passwords."""
+    secret = folder.parent / "secret.yaml"
+    secret.write_text("password: hunter2\n", encoding="utf-8")
+    Path("x.yaml").symlink_to(secret)
+
+    with pytest.raises(ScenarioError, match="is not in the folder") as refused:
+        load("x.yaml", trusted=False)
+    assert "password" not in str(refused.value)
+
+
+@pytest.mark.parametrize(
+    "text", ["hunter2", "A=hunter2\0B=hunter2", "user hunter2\n5 hunter2\nfive hunter2\n", "1\nhunter2\n"]
+)
+@pytest.mark.parametrize(
+    "written_as", ["f", "{file: f, unit: ms}", "{file: f, column: x}", "{file: f, column: user}"]
+)
+def test_errors_do_not_quote_what_is_no_table(text: str, written_as: str) -> None:
+    """A scenario may name any file, and its errors end in public logs."""
+    Path("f").write_text(text, encoding="utf-8")
+
+    with pytest.raises(ScenarioError) as refused:
+        fsync(written_as, trusted=True)
+    assert "hunter2" not in str(refused.value)
+
+
+def test_what_never_ends_is_refused(folder: Path) -> None:
+    """A pipe without a writer would keep us waiting for ever, and a device never ends."""
+    os.mkfifo("pipe")
+    Path("long.csv").write_text("x_ms\n" + "1\n" * LINES_MAX, encoding="utf-8")
+
+    with pytest.raises(ScenarioError, match="cannot be read: it is no regular file"):
+        load("pipe")
+    for endless in ("pipe", "/dev/zero"):
+        with pytest.raises(ScenarioError, match=f"cannot read .*{endless}: it is no regular file"):
+            fsync(endless, trusted=True)
+    with pytest.raises(ScenarioError, match="has more lines than the limit of 1000000"):
+        fsync("long.csv")
+
+
+def test_explain_asks_for_trust_like_run(folder: Path) -> None:
+    """Nothing goes wrong in this scenario, which is exit code 3."""
+    file = written(NAMES_CODE["protocol"])
+
+    assert status(["explain", file]) == 2
+    assert not (folder / "executed").exists()
+    assert status(["explain", file, "--protocol", "trap:SPEC"]) == 3

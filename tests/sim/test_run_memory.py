@@ -1,0 +1,39 @@
+"""A world goes when its run is over: campaigns are hundreds of thousands of runs in one process."""
+
+from __future__ import annotations
+
+import gc
+
+from leadersim import run
+from sim.cluster.cluster import Cluster
+
+
+def worlds() -> int:
+    """Return how many worlds there are in memory, without collecting any."""
+    return sum(isinstance(each, Cluster) for each in gc.get_objects())
+
+
+def test_nothing_is_left_of_a_world_but_its_result() -> None:
+    """Not even as garbage: one big cycle, which the collector would hardly ever look at."""
+    gc.collect()  # what other tests left
+    before = worlds()
+    results = [run("trials/leader-crash-stop", seed=seed) for seed in range(5)]
+
+    assert worlds() == before
+    assert all(result.records for result in results)
+
+
+class Knot:
+    """An object that holds itself."""
+
+    def __init__(self) -> None:
+        self.myself = self
+
+
+def test_garbage_between_runs_goes_too() -> None:
+    """Reading a scenario leaves some. In a long series of runs it filled gigabytes."""
+    for seed in range(100):
+        _ = [Knot() for _ in range(2500)]
+        run("trials/leader-crash-stop", seed=seed, overrides=["duration=20ms", "faults=[]", "reach=[]"])
+
+    assert sum(isinstance(each, Knot) for each in gc.get_objects()) < 200_000

@@ -1,0 +1,257 @@
+"""What all leader applications share: life and death beside the protocol, work, and repeated requests."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any
+
+import pytest
+
+from protocols.api import MS
+from protocols.testing import RecordingHost, TimerSet
+from sim.cluster.cluster import Cluster
+from sim.cluster.topology import Topology
+from sim.engine.node import Node
+from sim.rng.distributions import Uniform
+from sim.run import build
+from sim.scenario import from_dict
+from sim.trace.records import Led
+from sim.workloads.application import Alarms, Application, Applications, Calls
+from sim.workloads.resource import Effect, EffectReply, Inquiry
+from tests.support.faults import at, of, scenario, world
+
+
+class Diary(Application):
+    """Writes down what it is told."""
+
+    def __init__(self, node: Node, cluster: Cluster, told: list[tuple[int, str, int, str]]) -> None:
+        super().__init__(node, cluster)
+        self._cluster = cluster
+        self._told = told
+        self._incarnation = node.incarnation
+
+    def start(self, term: int) -> None:
+        """It leads."""
+        self._tell(f"leads {term}")
+
+    def stop(self) -> None:
+        """It no longer leads."""
+        self._tell("stops")
+
+    def _tell(self, what: str) -> None:
+        self._told.append((self._cluster.now // MS, self.host.id, self._incarnation, what))
+
+
+def diaries(*faults: dict[str, Any]) -> tuple[Cluster, list[tuple[int, str, int, str]]]:
+    """Return a world of three Raft servers, not started, and what their applications are told."""
+    cluster = build(Topology(from_dict(scenario(faults))), 1)
+    told: list[tuple[int, str, int, str]] = []
+    Applications(cluster, lambda node: Diary(node, cluster, told))
+    cluster.start()
+    return cluster, told
+
+
+def test_application_is_told_when_it_leads_and_when_it_stops() -> None:
+    """A leader that is cut off hears of its successor when the cut heals."""
+    cluster, told = diaries({"at": "3s", "isolate": "leader", "for": "2s"})
+    at(cluster, 8000)
+    first, second = of(cluster, Led)
+
+    assert [(node, what) for _, node, _, what in told] == [
+        (first.node, f"leads {first.term}"),
+        (second.node, f"leads {second.term}"),
+        (first.node, "stops"),
+    ]
+    assert 5000 <= told[2][0] <= 5100
+
+
+def test_dead_application_is_told_nothing_and_its_successor_is_a_new_one() -> None:
+    cluster, told = diaries(
+        {"at": "3s", "crash": "leader", "restart_after": "1s"}, {"at": "6s", "crash": "leader"}
+    )
+    at(cluster, 9000)
+
+    assert all(what.startswith("leads") for _, _, _, what in told)
+    led = {node: incarnation for _, node, incarnation, _ in told}
+    assert len(told) == len(of(cluster, Led)) == 3
+    assert max(led.values()) <= 1
+
+
+# Work --------------------------------------------------------------------------------------------
+
+
+def worked(ends_ms: tuple[int, int], count: int, drop_at_ms: int | None = None) -> list[tuple[int, int]]:
+    """Begin `count` works at 100 ms on n1, and return (item, when it was done in ms)."""
+    cluster = at(world(), 100)
+    done: list[tuple[int, int]] = []
+    low, high = ends_ms
+
+    def finished(item: int) -> None:
+        done.append((item, cluster.now // MS))
+
+    application = Application(cluster.nodes["n1"], cluster, work=Uniform(low * MS, high * MS))
+    for item in range(count):
+        application.work(partial(finished, item))
+    if drop_at_ms is not None:
+        at(cluster, drop_at_ms)
+        application.stop()
+    at(cluster, 5000)
+    return done
+
+
+def test_work_without_a_length_is_done_at_once() -> None:
+    assert worked((0, 0), 3) == [(0, 100), (1, 100), (2, 100)]
+
+
+def test_works_of_one_length_are_done_in_order() -> None:
+    assert worked((40, 40), 3) == [(0, 140), (1, 140), (2, 140)]
+
+
+def test_works_of_drawn_lengths_end_each_at_its_time() -> None:
+    """Uniform between the ends, and not in the order in which they began."""
+    done = worked((0, 2000), 200)
+    lengths = [time - 100 for _, time in done]
+
+    assert lengths == sorted(lengths)
+    assert [item for item, _ in done] != sorted(item for item, _ in done)
+    assert (min(lengths) >= 0, max(lengths) <= 2000) == (True, True)
+    assert 900 < sum(lengths) / 200 < 1100  # a mean of 1000 and a standard error of 41
+
+
+def test_dropped_work_is_not_done() -> None:
+    done = worked((0, 2000), 200, drop_at_ms=1100)
+
+    assert 0 < len(done) < 200
+    assert max(time for _, time in done) <= 1100
+
+
+# Calls -------------------------------------------------------------------------------------------
+
+
+class Caller:
+    """Calls of n1 to a resource that the test answers for; n1 leads in term 7 unless the test says no."""
+
+    def __init__(self) -> None:
+        self.cluster = at(world(), 100)
+        self.node = self.cluster.nodes["n1"]
+        self.sent: list[tuple[int, Any]] = []
+        self.cluster.network.routes["n1"]["r1"] = lambda m: self.sent.append((self.cluster.now // MS, m))
+        self.calls = Calls(self.node, 300 * MS)
+        self.node.belief = self.node.token = 7
+        self.replies: list[EffectReply] = []
+
+
+def test_call_is_repeated_until_it_is_answered() -> None:
+    """It is always the same request, and the waiting client is told once."""
+    caller = Caller()
+    caller.calls.effect(7, ("do",), caller.replies.append)
+    at(caller.cluster, 750)
+    number = caller.sent[0][1].number
+    for _ in range(2):
+        caller.calls.on_reply("r1", EffectReply(number, True, "done"))
+    at(caller.cluster, 2000)
+
+    assert caller.sent == [(time, Effect(7, number, ("do",))) for time in (100, 400, 700)]
+    assert caller.replies == [EffectReply(number, True, "done")]
+
+
+@pytest.mark.parametrize("belief", [None, 8])
+def test_call_is_not_repeated_when_its_term_is_over(belief: int | None) -> None:
+    """A repetition is an act: the belief is checked before it."""
+    caller = Caller()
+    caller.calls.inquire(7, ("what",), caller.replies.append)
+    at(caller.cluster, 150)
+    caller.node.belief = caller.node.token = belief
+    at(caller.cluster, 2000)
+
+    assert [(time, type(message)) for time, message in caller.sent] == [(100, Inquiry)]
+
+
+def test_call_that_is_dropped_is_not_repeated_and_its_answer_is_ignored() -> None:
+    caller = Caller()
+    caller.calls.effect(7, (), caller.replies.append)
+    caller.calls.drop()
+    caller.calls.on_reply("r1", EffectReply(caller.sent[0][1].number, True))
+    at(caller.cluster, 2000)
+
+    assert (len(caller.sent), caller.replies) == (1, [])
+
+
+def test_numbers_of_requests_differ_between_incarnations() -> None:
+    """An answer to a dead process must not be taken by its successor."""
+    numbers = []
+    for incarnation in (0, 1):
+        caller = Caller()
+        caller.node.incarnation = incarnation
+        caller.calls = Calls(caller.node, 300 * MS)
+        caller.calls.tell(7, ())
+        numbers.append(caller.sent[0][1].number)
+
+    assert numbers[0] != numbers[1]
+
+
+# Terms without an order -------------------------------------------------------------------------
+
+
+def test_resource_sees_the_token_and_records_the_term() -> None:
+    """Redlock's values are random: records count the acquisitions, which is what SB3 is judged by."""
+    cluster = world(
+        protocol={"name": "redlock", "ttl": "2s"}, workload={"name": "external-store", "rate": "10/s"}
+    )
+    seen: list[int] = []
+    cluster.trace.listen("effect", lambda resource, node, term, *rest: seen.append(term))
+    tokens: list[int] = []
+    handlers = cluster.nodes["r1"].handlers
+    inner = handlers[Effect]
+
+    def spy(source: str, effect: Effect) -> None:
+        tokens.append(effect.term)
+        inner(source, effect)
+
+    handlers[Effect] = spy
+    at(cluster, 2000)
+
+    assert set(seen) == {1}
+    assert min(tokens) > 1_000_000
+
+
+# Alarms ------------------------------------------------------------------------------------------
+
+
+def _timers(host: RecordingHost) -> list[int]:
+    return [effect.after_ns for effect in host.take() if isinstance(effect, TimerSet)]
+
+
+def test_alarms_ring_in_order_each_after_its_time() -> None:
+    """One timer for all of them, set anew for the next one."""
+    host, rung = RecordingHost("c1"), list[str]()
+    alarms = Alarms(host, "t", rung.append)
+    alarms.add(10, "a")
+    host.now_ns += 3
+    alarms.add(10, "b")
+    host.now_ns += 7
+    host.timers["t"].fire()
+    assert (rung, _timers(host)) == (["a"], [10, 3])
+    host.now_ns += 3
+    host.timers["t"].fire()
+
+    assert (rung, _timers(host)) == (["a", "b"], [])
+
+
+def test_what_is_no_longer_wanted_costs_no_alarm() -> None:
+    """The timer is set for the first one that is wanted still; for none when none is."""
+    host, rung, wanted = RecordingHost("c1"), list[str](), {"a", "d"}
+    alarms = Alarms(host, "t", rung.append, lambda item: item in wanted)
+    for item in "abcd":
+        alarms.add(10, item)
+        host.now_ns += 1
+    host.now_ns += 6
+    wanted.remove("a")
+    host.timers["t"].fire()
+    assert (rung, _timers(host)) == ([], [10, 3])
+    wanted.remove("d")
+    host.now_ns += 3
+    host.timers["t"].fire()
+    alarms.add(10, "e")
+
+    assert (rung, _timers(host)) == ([], [10])

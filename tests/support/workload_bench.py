@@ -1,0 +1,78 @@
+"""What the tests of workloads share: a resource that only the test acts on.
+
+All contenders are down, so that the test says what the resource sees, and under which terms.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from protocols.api import MS
+from sim.cluster.cluster import Cluster
+from sim.trace.records import Damaged, DamageTotal
+from sim.workloads.resource import Effect, EffectReply, Inquiry
+from tests.support.faults import at, of, world
+
+
+class Bench:
+    """A world whose contenders are dead: `effect` and `inquire` speak in their names.
+
+    `judged` are (term, accepted) of the effects in order, `answered` when each answer left, in ms.
+    """
+
+    def __init__(
+        self, name: str, fenced: bool, *faults: dict[str, Any], fsync: str = "0s", **workload: Any
+    ) -> None:
+        dead = {"at": "0s", "crash": ["n1", "n2", "n3"]}
+        settings = {"name": name, "fenced": fenced, **workload}
+        self.cluster: Cluster = world([dead, *faults], workload=settings, disk={"fsync": fsync})
+        self.answers: dict[int, EffectReply] = {}
+        self.answered: list[int] = []
+        self.judged: list[tuple[int, bool]] = []
+        self._number = 0
+        self.cluster.trace.listen("effect", lambda r, node, *judged: self.judged.append(judged[:2]))
+        for resource in self.cluster.nodes.keys() - self.cluster.contenders:
+            for node in self.cluster.contenders:
+                self.cluster.network.routes[resource][node] = self._answered
+
+    def _answered(self, reply: EffectReply) -> None:
+        self.answers[reply.number] = reply
+        self.answered.append(self.cluster.now // MS)
+
+    def effect(
+        self, time_ms: float, node: str, term: int, *action: Any, to: str = "r1", number: int = 0
+    ) -> EffectReply:
+        """Let an effect arrive at that time; return the answer, a moment later."""
+        return self.answers[self.send(time_ms, node, Effect, term, action, to, number)]
+
+    def inquire(self, time_ms: float, node: str, term: int, *question: Any) -> EffectReply:
+        """Let an inquiry arrive at that time; return the answer, a moment later."""
+        return self.answers[self.send(time_ms, node, Inquiry, term, question)]
+
+    def send(
+        self,
+        time_ms: float,
+        node: str,
+        kind: Any,
+        term: int,
+        body: Any = (),
+        to: str = "r1",
+        number: int = 0,
+    ) -> int:
+        """Let a request arrive at that time; return its number, a moment later."""
+        self._number += 1
+        number = number or self._number
+        at(self.cluster, time_ms)
+        self.cluster.nodes[to].handlers[kind](node, kind(term, number, body))
+        at(self.cluster, time_ms + 0.5)
+        return number
+
+    def damage(self, time_ms: float = 10_000) -> dict[str, int]:
+        """Return all that was counted (lengths in nanoseconds), at the end of a run of that length."""
+        at(self.cluster, time_ms).finish()
+        found = {total.metric: total.value for total in of(self.cluster, DamageTotal)}
+        sums: dict[str, int] = {}
+        for harm in of(self.cluster, Damaged):
+            sums[harm.harm] = sums.get(harm.harm, 0) + harm.amount
+        assert all(found[harm] == amount for harm, amount in sums.items())
+        return found

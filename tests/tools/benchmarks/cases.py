@@ -1,0 +1,497 @@
+"""What is measured, against what, and the limit.
+
+A case takes a number of rounds and yields what it found. The machine may be busy with other things. So
+variants take turns in one process, each round gives a ratio of two times, and the median of these counts.
+"""
+
+from __future__ import annotations
+
+import gc
+import io
+import resource
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+import tracemalloc
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from dataclasses import dataclass
+from functools import partial
+from heapq import heappop, heappush
+from importlib import import_module
+from importlib.util import find_spec
+from itertools import count, pairwise
+from os import getloadavg
+from pathlib import Path
+from threading import Thread
+from typing import Any
+
+import simpy
+
+import leadersim
+from leadersim.cli import status
+from leadersim.play.playground import Playground, example
+from leadersim.play.server import Server
+from leadersim.sweeps import conduct, plan
+from protocols.api import MS
+from sim.cluster.topology import Topology
+from sim.engine.kernel import Kernel
+from sim.run import build, quiet_collector, simulate
+from sim.scenario import Scenario, from_dict, load
+from tests.e2e.conftest import CHROMIUM, FLAGS
+from tests.tools.benchmarks import earlier
+from tests.tools.benchmarks.floor import record, record_kernel, replay
+from tests.tools.benchmarks.least import Client
+from tests.tools.benchmarks.least import build as build_least
+
+
+@dataclass(frozen=True, slots=True)
+class Found:
+    """One number, and its limit such as "<= 1.2"; without one it is there to compare with."""
+
+    what: str
+    value: float
+    limit: str = ""
+
+    @property
+    def missed(self) -> bool:
+        """Whether the number is on the wrong side of its limit."""
+        if not self.limit:
+            return False
+        side, bound = self.limit.split()
+        return self.value > float(bound) if side == "<=" else self.value < float(bound)
+
+
+class Turns:
+    """Runs each variant once a round and keeps its seconds; a first round is thrown away."""
+
+    def __init__(
+        self,
+        variants: Mapping[str, Callable[[], object]],
+        rounds: int,
+        clock: Callable[[], float] = time.thread_time,
+    ) -> None:
+        self._seconds: dict[str, list[float]] = {name: [] for name in variants}
+        for _ in range(rounds + 1):
+            for name, work in variants.items():
+                gc.collect()
+                start = clock()
+                work()
+                self._seconds[name].append(clock() - start)
+
+    def ratio(self, variant: str, base: str) -> float:
+        """Return the median over the rounds of a variant's time relative to another's."""
+        pairs = zip(self._seconds[variant][1:], self._seconds[base][1:], strict=True)
+        return statistics.median(one / other for one, other in pairs)
+
+    def median(self, variant: str) -> float:
+        """Return the median seconds of a variant."""
+        return statistics.median(self._seconds[variant][1:])
+
+
+def scenario(duration: str, rate: str | None = None, raft: Sequence[str] = (), **more: Any) -> dict[str, Any]:
+    """Return five servers of Raft with latency and 1 % loss; `raft` names its switches that are on."""
+    found: dict[str, Any] = {
+        "schema": 1,
+        "name": "benchmark",
+        "about": "Five nodes of Raft for measuring the simulator.",
+        "duration": duration,
+        "protocol": {"name": "raft", "nodes": 5, **dict.fromkeys(raft, True)},
+        "network": {"latency": {"uniform": ["1ms", "5ms"]}, "loss": "1%"},
+    }
+    if rate is not None:
+        found["workload"] = {"name": "database-primary", "rate": rate}
+    return found | more
+
+
+def crash_trial(**more: Any) -> dict[str, Any]:
+    """Return a trial of two simulated seconds in which the leader is killed after one."""
+    return scenario("2s", faults=[{"at": "1s", "crash": "leader"}], **more)
+
+
+def ready(document: Mapping[str, Any]) -> Topology:
+    """Return a scenario, ready to run."""
+    return Topology(from_dict(document))
+
+
+# Kernel --------------------------------------------------------------------------------------------
+
+_TIMERS, _UNTIL = 200, 1_000_000
+
+
+def kernel(rounds: int) -> Iterator[Found]:
+    """The kernel's fast lane against a bare loop, and SimPy processes on it against stock SimPy."""
+    lane = Turns({"bare": _bare_loop, "lane": _fast_lane}, rounds)
+    yield Found("kernel fast lane / bare heapq loop", lane.ratio("lane", "bare"), "<= 1.2")
+    processes = {"stock": lambda: _processes(simpy.Environment()), "ours": lambda: _processes(Kernel())}
+    yield Found("SimPy processes / stock SimPy", Turns(processes, rounds).ratio("ours", "stock"), "<= 1.05")
+
+
+def _bare_loop() -> None:
+    queue: list[tuple[int, int, Callable[[int], None], int]] = []
+    next_key = count().__next__
+    now = 0
+
+    def again(delay: int) -> None:
+        heappush(queue, (now + delay, next_key(), again, delay))
+
+    for number in range(_TIMERS):
+        heappush(queue, (number, next_key(), again, 1000 + number))
+    while queue:
+        now, _, function, argument = heappop(queue)
+        if now >= _UNTIL:
+            return
+        function(argument)
+
+
+def _fast_lane() -> None:
+    kernel = Kernel()
+    queue, next_key = kernel.queue, kernel.next_key
+
+    def again(delay: int) -> None:
+        heappush(queue, (kernel._now + delay, next_key(), again, delay))
+
+    for number in range(_TIMERS):
+        kernel.call_at(number, again, 1000 + number)
+    kernel.run(_UNTIL)
+
+
+def _processes(environment: Any) -> None:
+    def loop(delay: int) -> Any:
+        while True:
+            yield environment.timeout(delay)
+
+    for number in range(_TIMERS):
+        environment.process(loop(1000 + number))
+    environment.run(_UNTIL // 2)
+
+
+# Runs ----------------------------------------------------------------------------------------------
+
+
+def writes(rounds: int) -> Iterator[Found]:
+    """100 writes a second: against the floor, and with Raft's extensions against without."""
+    off, on = (ready(scenario("20s", "100/s", raft)) for raft in ((), ("pre_vote", "check_quorum")))
+    roots = record(off, 1)
+    found = Turns(
+        {
+            "floor": lambda: replay(roots),
+            "no trace": lambda: simulate(off.scenario, 1, "off"),
+            "digest": lambda: simulate(off.scenario, 1),
+            "switches": lambda: simulate(on.scenario, 1),
+        },
+        rounds,
+    )
+    yield Found("100 writes/s, no trace / floor", found.ratio("no trace", "floor"), "<= 3.5")
+    yield Found("100 writes/s, digest and invariants / floor", found.ratio("digest", "floor"), "<= 6")
+    yield Found(
+        "pre-vote and CheckQuorum / without, 100 writes/s", found.ratio("switches", "digest"), "<= 1.15"
+    )
+
+
+def heartbeats(rounds: int) -> Iterator[Found]:
+    """Five nodes that only send heartbeats: simulated seconds per second of CPU."""
+    layout = ready(scenario("60s"))
+    found = Turns({"digest": lambda: simulate(layout.scenario, 1)}, rounds)
+    yield Found("heartbeats only, simulated seconds per second", 60 / found.median("digest"), ">= 700")
+
+
+def trials(rounds: int) -> Iterator[Found]:
+    """Leader-crash trials of two simulated seconds, through the Python API."""
+    whole = from_dict(crash_trial())
+    # The first leader is elected at the start, the second one after the crash.
+    stopped = from_dict(crash_trial(stop_when={"event": "leader_elected", "nth": 2}))
+    layout = Topology(whole)
+    schedules = [record(layout, seed) for seed in range(50)]
+    found = Turns(
+        {
+            "floor": lambda: [replay(roots) for roots in schedules],
+            "whole": lambda: [leadersim.run(whole, seed=seed).verdict for seed in range(50)],
+            "stopped": lambda: [leadersim.run(stopped, seed=seed).verdict for seed in range(50)],
+            "build": lambda: [build(layout, seed) for seed in range(50)],
+        },
+        rounds,
+    )
+    yield Found("crash trial / floor", found.ratio("whole", "floor"), "<= 5")
+    yield Found("crash trial, stopped at the re-election / floor", found.ratio("stopped", "floor"), "<= 2.5")
+    yield Found("building a world / crash trial", found.ratio("build", "whole"), "<= 0.25")
+
+
+def least(rounds: int) -> Iterator[Found]:
+    """The least Raft against its own floor: what can be reached without a compiler."""
+    spec = ready(scenario("1s")).link("n1", "n2")
+    whole, trial = 20_000 * MS, 2_000 * MS
+
+    @quiet_collector()
+    def run_least(until: int, clients: bool, seed: int = 1, crash_at: int | None = None) -> list[Client]:
+        kernel, users = build_least(spec, seed, clients, crash_at)
+        kernel.run(until)
+        return users
+
+    def run_trials(until: int) -> None:
+        for seed in range(50):
+            run_least(until, False, seed, 1_000 * MS)
+
+    sent, answered = map(sum, zip(*((c.serial, c.answered) for c in run_least(whole, True)), strict=True))
+    assert answered > 0.95 * sent, f"the least Raft answered {answered} of {sent} commands"
+    schedule = record_kernel(build_least(spec, 1, True, None)[0], whole)
+    trials = [record_kernel(build_least(spec, seed, False, 1_000 * MS)[0], trial) for seed in range(50)]
+    found = Turns(
+        {
+            "writes floor": lambda: replay(schedule),
+            "writes": lambda: run_least(whole, True),
+            "trials floor": lambda: [replay(roots) for roots in trials],
+            "trials": lambda: run_trials(trial),
+            "stopped": lambda: run_trials(1_200 * MS),
+        },
+        rounds,
+    )
+    yield Found("the least Raft, 100 writes/s / its floor", found.ratio("writes", "writes floor"))
+    yield Found("the least Raft, crash trial / its floor", found.ratio("trials", "trials floor"))
+    yield Found("the least Raft, up to 0.2 s after the crash", found.ratio("stopped", "trials floor"))
+
+
+def services(rounds: int) -> Iterator[Found]:
+    """Ten minutes without traffic: three servers and three clients of each service, against three of Raft."""
+    protocols: dict[str, dict[str, Any]] = {
+        "Raft": {"name": "raft", "heartbeat_interval": "100ms", "election_timeout": ["1s", "2s"]},
+        "etcd": {"name": "etcd", "preset": "etcd-3.5", "servers": 3},
+        "ZooKeeper": {"name": "zookeeper", "preset": "zookeeper-3.8", "servers": 3},
+    }
+    network = {"latency": {"uniform": ["1ms", "5ms"]}}
+    layouts = {
+        name: ready(scenario("600s", protocol={"nodes": 3, **protocol}, network=network))
+        for name, protocol in protocols.items()
+    }
+    found = Turns(
+        {name: partial(simulate, layout.scenario, 1, "off") for name, layout in layouts.items()}, rounds
+    )
+    for name in ("etcd", "ZooKeeper"):
+        yield Found(f"idle {name} / idle Raft", found.ratio(name, "Raft"), "<= 2")
+
+
+def memory(rounds: int) -> Iterator[Found]:
+    """Peak memory of a run ten times as long, at level `digest`."""
+    yield Found("memory, 300 s / 30 s of 100 writes/s", _peak("300s") / _peak("30s"), "<= 1.1")
+
+
+def _peak(duration: str) -> int:
+    layout = ready(scenario(duration, "100/s"))
+    simulate(ready(scenario("1s", "100/s")).scenario, 1)  # what is loaded and cached once does not count
+    tracemalloc.start()
+    simulate(layout.scenario, 1)
+    peak = tracemalloc.get_traced_memory()[1]
+    tracemalloc.stop()
+    return peak
+
+
+def command_line(rounds: int) -> Iterator[Found]:
+    """CPU time of `leadersim --help`, and of a run of the README's scenario, against a start of Python."""
+    python = _cpu_s(rounds, "-c", "pass")
+    helped, ran = (
+        _cpu_s(rounds, "-m", "leadersim", *words) for words in (["--help"], ["run", "leader-crash"])
+    )
+    yield Found("leadersim --help / starting Python", helped / python, "<= 10")
+    yield Found("leadersim run leader-crash / starting Python", ran / python, "<= 60")
+
+
+def _cpu_s(rounds: int, *arguments: str) -> float:
+    """Return the least that Python took: the time least disturbed by whatever else the machine does."""
+    times = [_children_s()]
+    for _ in range(max(3, rounds)):
+        _python(*arguments)
+        times.append(_children_s())
+    return min(after - before for before, after in pairwise(times))
+
+
+def _python(*arguments: str) -> None:
+    subprocess.run([sys.executable, *arguments], check=True, stdout=subprocess.DEVNULL)
+
+
+def _children_s() -> float:
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return used.ru_utime + used.ru_stime
+
+
+# The page ------------------------------------------------------------------------------------------
+
+_FOLLOWED = """() => {
+  const main = document.querySelector('main');
+  let moved = 0;
+  window.found = [];
+  addEventListener('pointermove', (e) => { moved = e.timeStamp; }, true);
+  const painted = () => requestAnimationFrame(() => setTimeout(() => found.push(performance.now() - moved)));
+  const drawn = new MutationObserver(() => main.dataset.digest && painted());
+  drawn.observe(main, { attributeFilter: ['data-digest'] });
+}"""
+
+
+def drags(rounds: int) -> Iterator[Found]:
+    """A fault is dragged in `leadersim play`, a run of 60 s with five nodes: when the lanes have followed."""
+    playground = Playground(example("")[0])
+    setup = playground.start()["setup"]
+    run = Turns({"run": lambda: playground.draw(setup)}, rounds)
+    yield Found("run and drawing for the page, ms of CPU", 1000 * run.median("run"), "<= 100")
+    if find_spec("playwright") is None or CHROMIUM is None:
+        print("drags: left out, there is no browser (make browser)", file=sys.stderr)
+        return
+    from playwright.sync_api import sync_playwright
+
+    with Server(playground, "token") as server, sync_playwright() as playwright:
+        Thread(target=server.serve_forever, daemon=True).start()
+        page = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS).new_page()
+        page.goto(f"{server.address}#seed=1&partition=leader@12:18&token=token")
+        box = page.locator(".sleeve").bounding_box()
+        assert box is not None
+        x, y = box["x"] + 20, box["y"] + 10
+        page.mouse.move(x, y)
+        page.mouse.down()
+        page.evaluate(_FOLLOWED)
+        for step in range(1, 51):
+            page.mouse.move(x + 3 * step, y)
+            while page.evaluate("found.length") < step:
+                time.sleep(0.01)
+        took = statistics.median(page.evaluate("found"))
+        server.shutdown()
+    yield Found(f"from drag to redraw, ms (50 drags, load {getloadavg()[0]:.1f})", took, "<= 150")
+
+
+# Sweeps --------------------------------------------------------------------------------------------
+
+
+def sweep(rounds: int) -> Iterator[Found]:
+    """A sweep in one process, against a loop of runs that asks each for its verdict and all its metrics."""
+    runs, trial = 300, from_dict(crash_trial())
+
+    def loop() -> None:
+        for seed in range(runs):
+            result = leadersim.run(trial, seed=seed)
+            _ = result.verdict, dict(result.metrics)
+
+    found = Turns({"loop": loop, "sweep": lambda: _sweep(runs)}, rounds)
+    yield Found("sweep on one core / plain loop", found.ratio("sweep", "loop"), "<= 1.1")
+    yield Found("sweep on one core, rows a second", runs / found.median("sweep"))
+
+
+def _sweep(runs: int, jobs: int = 1, **more: Any) -> None:
+    assert len(leadersim.sweep(crash_trial(), seeds=range(runs), jobs=jobs, **more)) == runs
+
+
+def sweep_on_two_cores(rounds: int) -> Iterator[Found]:
+    """Two processes against one, and the seconds of 10,000 runs with their files: needs two free cores."""
+    variants = {"one": lambda: _sweep(2000), "two": lambda: _sweep(2000, jobs=2)}
+    found = Turns(variants, min(rounds, 3), time.perf_counter)
+    yield Found("sweep on one core / on two", found.ratio("one", "two"), ">= 1.7")
+    with tempfile.TemporaryDirectory() as folder:
+        start = time.perf_counter()
+        _sweep(10_000, jobs=2, out=Path(folder) / "sweep")
+        yield Found("10,000 crash trials on two cores, seconds", time.perf_counter() - start, "<= 20")
+
+
+def sweep_memory(rounds: int) -> Iterator[Found]:
+    """Peak memory of the client in the second half of a sweep, which worker processes make, and the first."""
+    runs, rows = 10_000, 0
+    peaks: list[int] = []
+    with tempfile.TemporaryDirectory() as folder:
+        campaign = plan(crash_trial(), seeds=range(runs))
+        tracemalloc.start()
+        for batch in conduct(campaign, campaign.store(Path(folder) / "sweep", resume=False), 2):
+            rows += len(batch.rows["runs"])
+            if not peaks and rows >= runs // 2:
+                peaks.append(tracemalloc.get_traced_memory()[1])
+                tracemalloc.reset_peak()
+        peaks.append(tracemalloc.get_traced_memory()[1])
+        tracemalloc.stop()
+    yield Found("memory of the client, second half of a sweep / first", peaks[1] / peaks[0], "<= 1.1")
+
+
+def sweep_on_dask(rounds: int) -> Iterator[Found]:
+    """Two single-threaded Dask workers of this machine against two processes, on wall time."""
+    if find_spec("distributed") is None:
+        print("sweep_on_dask: left out, the extra `cluster` is not installed", file=sys.stderr)
+        return
+    with _dask(workers=2) as scheduler:
+        variants = {
+            "processes": lambda: _sweep(2000, jobs=2),
+            "dask": lambda: _sweep(2000, scheduler=scheduler),
+        }
+        found = Turns(variants, min(rounds, 3), time.perf_counter)
+    yield Found("sweep on two Dask workers / two processes", found.ratio("dask", "processes"), "<= 1.25")
+
+
+@contextmanager
+def _dask(workers: int) -> Iterator[str]:
+    with tempfile.TemporaryDirectory() as folder:
+        file = Path(folder) / "scheduler.json"
+        started: list[subprocess.Popen[Any]] = []
+
+        def start(*command: str) -> None:
+            dask = [sys.executable, "-m", "dask", *command]
+            started.append(subprocess.Popen(dask, stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL))
+
+        place = ("--scheduler-file", str(file), "--no-dashboard")
+        start("scheduler", *place, "--host", "127.0.0.1", "--port", "0")
+        while not file.exists():
+            time.sleep(0.1)
+        for number in range(workers):
+            start("worker", *place, "--nthreads", "1", "--local-directory", f"{folder}/{number}")
+        try:
+            yield str(file)
+        finally:
+            for process in started:
+                process.terminate()
+                process.wait()
+
+
+# An earlier commit ---------------------------------------------------------------------------------
+
+SWEPT = {
+    "basics/leader-crash": 4, "trials/leader-crash-2s": 200, "leases/holder-crash": 100,
+    "etcd/etcd-client-crash": 30, "zookeeper/zk-client-crash": 60, "classic/bully-crash": 100,
+}  # fmt: skip
+"""The README's scenario, and a crash in each family of protocols; each with its number of seeds."""
+
+
+def against_earlier(rounds: int) -> Iterator[Found]:
+    """Writes, one run, and sweeps without `--out`, against the same of `earlier.COMMIT`."""
+    if not earlier.is_there():
+        print(f"against_earlier: left out, this clone lacks commit {earlier.COMMIT}", file=sys.stderr)
+        return
+    with tempfile.TemporaryDirectory() as folder:
+        then, writing = earlier.Earlier(folder).in_place, scenario("5s", "100/s")
+        with then():
+            old_status = import_module("sim.cli").status
+            old = partial(import_module("sim.run").run, import_module("sim.scenario").from_dict(writing))
+        new: Callable[..., object] = partial(leadersim.run, from_dict(writing))
+        found = Turns({"old": then()(lambda: old(seed=1)), "new": lambda: new(seed=1)}, 20 * rounds)
+        yield Found("100 writes/s / earlier", found.ratio("new", "old"), "<= 1")
+
+        old, new = (partial(_python, "-m", name, "run", "leader-crash") for name in ("sim", "leadersim"))
+        found = Turns({"old": then()(old), "new": new}, rounds, _children_s)
+        yield Found("leadersim run leader-crash / earlier", found.ratio("new", "old"), "<= 0.85")
+
+        for name, seeds in SWEPT.items():
+            words = f"scenarios/{name}.yaml", "--seeds", f"1..{seeds}", "--jobs", "1"
+            old, new = partial(_passes, old_status, "sweep", *words), partial(_passes, status, "run", *words)
+            bare = partial(_bare, load(words[0]), seeds)
+            found = Turns({"old": then()(old), "new": new, "bare": bare}, rounds)
+            yield Found(f"rows a second / earlier, {name}", found.ratio("old", "new"), ">= 1.4")
+            yield Found("  without invariants, verdicts and rows", found.ratio("old", "bare"))
+
+
+def _bare(swept: Scenario, seeds: int) -> None:
+    for seed in range(1, seeds + 1):
+        simulate(swept, seed, "off")
+
+
+def _passes(command_line: Callable[[Sequence[str]], int], *words: str) -> None:
+    with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):
+        assert command_line(words) == 0, f"not all runs pass: {words}"
+
+
+CASES: tuple[Callable[[int], Iterator[Found]], ...] = (
+    kernel, writes, heartbeats, trials, least, services, memory, command_line, drags,
+    sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask, against_earlier,
+)  # fmt: skip

@@ -1,0 +1,240 @@
+"""What is measured of a run: functions from its result to a number, None if it never came to that.
+
+The last word of a name is the unit. A function of what follows faults returns a number for each of them.
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from itertools import accumulate, pairwise
+
+from analysis.measures.availability import outages
+from analysis.measures.split_brain import incidents
+from leadersim import Result
+from sim.trace.records import (
+    Campaigned,
+    Crashed,
+    FaultEnded,
+    FaultStarted,
+    Followed,
+    LeaderKnown,
+    Led,
+    Operation,
+    Record,
+    RunEnded,
+)
+
+MS = 1e6
+
+
+def split_vote_share(result: Result) -> float:
+    """Return 1 if nobody was elected in the first term, else 0."""
+    return float(not any(type(record) is Led and record.term == 1 for record in result.records))
+
+
+def elected_share(result: Result) -> float:
+    """Return 1 if anybody was ever elected, else 0."""
+    return float(any(type(record) is Led for record in result.records))
+
+
+def stable_leader_ms(result: Result) -> float | None:
+    """Return when the last leader was elected, of a run that such a leader ends."""
+    end = result.records[-1]
+    elected_ns = [record.at_ns for record in result.records if type(record) is Led]
+    stopped = type(end) is RunEnded and end.reason != "duration"
+    return elected_ns[-1] / MS if stopped and elected_ns else None
+
+
+def heard_ms(result: Result) -> float | None:
+    """Return how long after the leader's crash another server first heard of the next leader."""
+    leading: dict[str, int] = {}
+    crashed_ns, term = None, 0
+    for record in result.records:
+        if type(record) is Led:
+            leading[record.node] = record.term
+        elif type(record) is Crashed and crashed_ns is None:
+            crashed_ns, term = record.at_ns, leading.get(record.node, 0)
+        elif crashed_ns is not None and _is_news(record, term):
+            return float(record.at_ns - crashed_ns) / MS
+    return None
+
+
+def _is_news(record: Record, term: int) -> bool:
+    """Return whether a node hears of another one that leads in a later term."""
+    return type(record) is LeaderKnown and record.term > term and record.node != record.leader
+
+
+def two_leaders_ms(result: Result) -> float:
+    """Return the longest time for which two nodes thought at once that they lead."""
+    lengths = (each.to_ns - each.from_ns for each in incidents(result.records) if each.kind == "overlap")
+    return max(lengths, default=0) / MS
+
+
+# While links are cut -------------------------------------------------------------------------------
+
+
+def outage_share(result: Result) -> float:
+    """Return the longest outage of the system within the partition, as a share of the partition."""
+    begun_ns, ended_ns = _partition(result)
+    system = (each for each in outages(result.records, result.tally) if each.view == "system")
+    inside = (min(each.to_ns, ended_ns) - max(each.from_ns, begun_ns) for each in system)
+    return max([0, *inside]) / (ended_ns - begun_ns)
+
+
+def elections(result: Result) -> float:
+    """Return how many leaders were elected during the partition."""
+    return _elected(result, *_partition(result))
+
+
+def late_elections(result: Result) -> float:
+    """Return how many leaders were elected in its second half."""
+    begun_ns, ended_ns = _partition(result)
+    return _elected(result, (begun_ns + ended_ns) // 2, ended_ns)
+
+
+def _elected(result: Result, from_ns: int, to_ns: int) -> float:
+    return float(sum(type(r) is Led and from_ns <= r.at_ns < to_ns for r in result.records))
+
+
+def _partition(result: Result) -> tuple[int, int]:
+    """Return when the last partition began and when it ended."""
+    begun = [r for r in result.records if type(r) is FaultStarted and r.action == "partition"]
+    ended = (r.at_ns for r in result.records if type(r) is FaultEnded and r.fault == begun[-1].fault)
+    return begun[-1].at_ns, next(ended, result.records[-1].at_ns)
+
+
+# After each fault -----------------------------------------------------------------------------------
+
+Numbers = tuple[float | None, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Trial:
+    """Everything from one fault to the next; `leader` led when it came."""
+
+    leader: str
+    fault_ns: int
+    records: Sequence[Record]
+
+    @property
+    def led_ms(self) -> float | None:
+        """How long after the fault another node led."""
+        return self._after(r.at_ns for r in self.records if type(r) is Led and r.node != self.leader)
+
+    @property
+    def stepped_down_ms(self) -> float | None:
+        """How long after the fault the old leader no longer thought that it leads."""
+        return self._after(r.at_ns for r in self.records if type(r) is Followed and r.node == self.leader)
+
+    def _after(self, times_ns: Iterable[int]) -> float | None:
+        return next(((at_ns - self.fault_ns) / MS for at_ns in times_ns), None)
+
+
+def trials(result: Result) -> list[Trial]:
+    """Return the trials of a run, which follow each other in one world; none before somebody led.
+
+    Processes live on and keep the phases of their ticks, or start again. So the trials of a run resemble
+    each other, and runs differ: as it was when real systems were measured.
+    """
+    records = result.records
+    starts = [number for number, record in enumerate(records) if type(record) is FaultStarted]
+    found = []
+    leader, seen = "", 0
+    for start, stop in pairwise([*starts, len(records)]):
+        leader = next((r.node for r in reversed(records[seen:start]) if type(r) is Led), leader)
+        seen = start
+        if leader:
+            found.append(Trial(leader, records[start].at_ns, records[start + 1 : stop]))
+    return found
+
+
+def leader_ms(result: Result) -> Numbers:
+    """Return how long after each fault another node led."""
+    return tuple(trial.led_ms for trial in trials(result))
+
+
+def last_leader_ms(result: Result) -> float | None:
+    """Return the same for the newest fault after which another node led."""
+    return next((led_ms for led_ms in reversed(leader_ms(result)) if led_ms is not None), None)
+
+
+def step_down_ms(result: Result) -> Numbers:
+    """Return how long after each fault the old leader no longer thought that it leads."""
+    return tuple(trial.stepped_down_ms for trial in trials(result))
+
+
+def overlap_ms(result: Result) -> Numbers:
+    """Return for how long there were two leaders after each fault."""
+    pairs = ((trial.led_ms, trial.stepped_down_ms) for trial in trials(result))
+    return tuple(None if led is None or down is None else max(0.0, down - led) for led, down in pairs)
+
+
+def several_campaigns_share(result: Result) -> Numbers:
+    """Return 1 for each fault after which it took more than one campaign to replace the leader, else 0."""
+    return tuple(
+        None if trial.led_ms is None else float(_campaigns(trial, trial.led_ms) > 1)
+        for trial in trials(result)
+    )
+
+
+def _campaigns(trial: Trial, led_ms: float) -> int:
+    """Return how many campaigns there were, of others than the old leader, until another one led."""
+    others = (r for r in trial.records if type(r) is Campaigned and r.node != trial.leader)
+    return sum((r.at_ns - trial.fault_ns) / MS <= led_ms for r in others)
+
+
+def acknowledged_writes(result: Result) -> Numbers:
+    """Return how many writes that were begun during each fault the old leader acknowledged before its end.
+
+    The run must have kept its operations. None if nothing was written on its side: then every write was
+    acknowledged by somebody else.
+    """
+    writes = [each for each in result.details if type(each) is Operation and each.command[0] == "put"]
+    return tuple(_acknowledged(writes, trial) for trial in trials(result))
+
+
+def _acknowledged(writes: Sequence[Operation], trial: Trial) -> float | None:
+    ended_ns = next((r.at_ns for r in trial.records if type(r) is FaultEnded), math.inf)
+    late = [each for each in writes if trial.fault_ns <= each.at_ns < ended_ns]
+    if all(each.node not in ("", trial.leader) for each in late):
+        return None
+    return float(sum(each.node == trial.leader and each.completed_at_ns < ended_ns for each in late))
+
+
+# Stale reads ----------------------------------------------------------------------------------------
+
+
+def stale_read_share(result: Result) -> float:
+    """Return 1 if a client read what had certainly been overwritten before, else 0.
+
+    The run must have kept its operations. A read is stale if a write was acknowledged before the read was
+    invoked, and was itself invoked after every write of the value read had been acknowledged. That is
+    no linearizable history, whatever the rest of it; the converse does not hold.
+    """
+    operations = [record for record in result.details if type(record) is Operation]
+    keys = dict.fromkeys(operation.command[1] for operation in operations)
+    return float(any(_stale([each for each in operations if each.command[1] == key]) for key in keys))
+
+
+def _stale(operations: list[Operation]) -> bool:
+    writes = [each for each in operations if each.command[0] == "put"]
+    over_ns: dict[object, float] = {None: -1.0}  # when the last write of a value was surely over
+    for write in writes:
+        value = write.command[2]
+        over_ns[value] = max(over_ns.get(value, -1.0), _end(write))
+    done = sorted((write.completed_at_ns, write.at_ns) for write in writes if write.outcome == "ok")
+    newest = [-math.inf, *accumulate((begun for _, begun in done), max)]
+    reads = (each for each in operations if each.command[0] == "get" and each.outcome == "ok")
+    return any(
+        newest[bisect_left(done, (read.at_ns, -1))] > over_ns.get(read.value, math.inf) for read in reads
+    )
+
+
+def _end(write: Operation) -> float:
+    """Return when a write was over; one of which nobody knows what became may take effect at any time."""
+    if write.outcome == "fail":
+        return -1.0
+    return write.completed_at_ns if write.outcome == "ok" else math.inf

@@ -1,0 +1,75 @@
+"""Hunts by plain chance: what `leadersim hunt` would be without all that was added to find more.
+
+Settings, lengths and times of faults are still drawn inside what the protocol bears, and from its own times.
+Left out are rehearsals, settings chosen for what they promise, tiny logs and batches, faults aimed at events,
+opening and calm worlds, messages that come much later, and partitions that leave a link to both sides.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass, fields, replace
+from typing import Any
+
+from leadersim.fuzzing.generate import SampledConfig, Worlds
+from leadersim.fuzzing.random_parameters import Settings
+from leadersim.fuzzing.search import FuzzTarget
+from sim.rng.streams import Seed, Stream
+
+
+class PlainSettings(Settings):
+    """Settings drawn whatever they promise. Counts stay as they are, but for the number of nodes."""
+
+    def most_promising(self, now: Any) -> Any:
+        """Return the settings as they are."""
+        return now
+
+    def with_more_conditions(self, now: Any) -> list[Any]:
+        """Return none."""
+        return []
+
+
+class PlainWorlds(Worlds):
+    """Worlds in which all is chance."""
+
+    tries = 1
+
+    def __init__(self, name: str, keep: Collection[str] = ()) -> None:
+        """Draw for the protocol of that name."""
+        super().__init__(name)
+        counts = [each.name for each in fields(self.spec.parameters) if each.metadata["unit"] == "count"]
+        kept = [name for name in counts if name not in self.settings.sizes]
+        self.settings = PlainSettings(self.spec, [*keep, *kept])
+
+    def stage(self, dice: Stream, calm: bool, recovers: bool, first: bool) -> SampledConfig:
+        """Return settings without what a rehearsal tells of time; what can be ordered is known."""
+        stage = super().stage(dice, calm, recovers, first)
+        return replace(stage, seen=replace(stage.seen, replaced_ns=0))
+
+    def world(self, number: int) -> dict[str, Any]:
+        """Return the scenario of that number without late messages and partial partitions."""
+        world = self.unaimed(Seed(number).stream(f"hunt {self.name}"), number)
+        network = world["network"].items()
+        world["network"] = {name: value for name, value in network if name not in ("duplicate", "reorder")}
+        world["faults"] = [_whole(fault) for fault in world["faults"] if not _is_special(fault)]
+        return world
+
+
+def _is_special(fault: dict[str, Any]) -> bool:
+    """Return whether a fault makes messages late, or leaves somebody a link to both sides."""
+    return "ring" in fault or "bridge" in fault or "loss" not in fault.get("degrade", {"loss": ""})
+
+
+def _whole(fault: dict[str, Any]) -> dict[str, Any]:
+    """Return a fault that holds no messages back, and cuts one side from the whole other one."""
+    plain = {name: value for name, value in fault.items() if name != "mode"}
+    return plain | ({"partition": [fault["partition"][0], ["others"]]} if "partition" in fault else {})
+
+
+@dataclass(frozen=True, slots=True)
+class ByChance(FuzzTarget):
+    """What is hunted by plain chance."""
+
+    def worlds(self) -> Worlds:
+        """Return its worlds."""
+        return PlainWorlds(self.protocol, self.keep)
