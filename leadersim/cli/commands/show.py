@@ -12,6 +12,7 @@ from typing import Any
 import click
 
 from leadersim.cli.output.console import Exit, color_option, current_look, json_of
+from protocols.api import SECOND
 from sim.errors import UserError
 from sim.metrics import METRICS, VIOLATION_PREFIX, of_damage
 
@@ -184,7 +185,7 @@ def written(value: Any, unit: str) -> Any:
 
     `unit` is one of `protocols.api.Unit`; the result is text, a number, a flag or a list of text.
     """
-    from sim.schema.quantities import SECOND, written_duration
+    from sim.schema.quantities import written_duration
 
     if unit == "duration_range":
         return [written_duration(each) for each in value]
