@@ -75,7 +75,7 @@ def size(value: float) -> str:
 
 _METRIC: dict[str, Callable[[float], str]] = {
     "seconds": seconds,
-    "share": share,
+    "fraction": share,
     "count": lambda value: f"{value:,}" if isinstance(value, int) else f"{value:,.6g}",
     "bytes": size,
     "per_second": lambda value: three_digits(value) + "/s",

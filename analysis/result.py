@@ -41,9 +41,9 @@ class Result(Run):
     Metrics, verdict and tables are computed when they are first asked for.
     """
 
-    reach: Sequence[Condition] = ()
+    preconditions: Sequence[Condition] = ()
     expect: Sequence[Condition] | None = ()  # None: not known, as of a trace without its result.json
-    about: str = ""
+    description: str = ""
     replay: str = ""  # the command that runs it again; "" of a scenario that is not in a file
     scenario: Scenario | None = None  # None for a run from files
     excerpt: Excerpt | None = None  # runs again, and returns all details between two times
@@ -71,7 +71,7 @@ class Result(Run):
     @cached_property
     def verdict(self) -> Verdict:
         """Whether the run passed, failed or was inconclusive, and why."""
-        return judge(self, self.reach, self.expect, self.metrics)
+        return judge(self, self.preconditions, self.expect, self.metrics)
 
     @property
     def violations(self) -> list[Violated]:
@@ -161,7 +161,7 @@ class Result(Run):
                     "measured": outcome.measured,
                     "ok": outcome.ok,
                 }
-                for outcome in [*verdict.reach, *verdict.expectations]
+                for outcome in [*verdict.preconditions, *verdict.expectations]
             ],
             "violations": [
                 {
@@ -187,11 +187,11 @@ class Result(Run):
         told = {
             "leadersim": _version(),
             **self.as_dict(),
-            "about": self.about,
+            "description": self.description,
             "replay": self.replay,
             "level": self.level,
             "drawn": self.drawn,
-            "reach": [asdict(condition) for condition in self.reach],
+            "preconditions": [asdict(condition) for condition in self.preconditions],
             "expect": None if self.expect is None else [asdict(condition) for condition in self.expect],
             "sums": {
                 "tally": self.tally.as_dict(),
@@ -282,8 +282,8 @@ def _with_sums(path: Path, records: list[Record], details: list[Record]) -> Resu
             OperationTally.from_dict(sums["tally"]),
             Costs(**sums["costs"]),
             int(sums["effects_accepted"]),
-            **{name: told[name] for name in ("digest", "level", "drawn", "about", "replay")},
-            reach=_conditions(told.get("reach")) or (),
+            **{name: told[name] for name in ("digest", "level", "drawn", "description", "replay")},
+            preconditions=_conditions(told.get("preconditions")) or (),
             expect=_conditions(told.get("expect")),
         )
     except (KeyError, TypeError, ValueError) as error:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     import pyarrow as pa
 
 FORMAT = "leadersim-sweep"
-VERSION = 1
+VERSION = 2
 DESCRIPTION = "sweep.json"
 DESCRIPTION_MAX = 1 << 28
 ROWS_MAX = 10_000_000
@@ -66,7 +66,10 @@ def describe(folder: Path) -> dict[str, Any]:
     if not isinstance(told, dict) or told.get("format") != FORMAT:
         raise TraceError(f"{path}: not the description of a sweep")
     if told.get("version") != VERSION:
-        raise TraceError(f"{path}: version {told.get('version')}; this reader knows {VERSION}")
+        raise TraceError(
+            f"{path}: sweep version {told.get('version')}; this leadersim reads version {VERSION}. "
+            "Run the sweep again with a new --out folder to renew it"
+        )
     return told
 
 

@@ -14,7 +14,7 @@ from typing import Literal
 from sim.workloads.registry import BUILT_IN
 
 DETAIL = "detail."
-MetricUnit = Literal["seconds", "share", "count", "per_second", "bytes"]
+MetricUnit = Literal["seconds", "fraction", "count", "per_second", "bytes"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,10 +37,10 @@ HEADLINES: dict[str, Metric] = {
     "startup_time": Metric("seconds", "time from the start of the run to the first working leader"),
     "downtime": Metric("seconds", "time without a working leader in all, after the first one"),
     "availability": Metric(
-        "share", "share of the time after the first working leader in which there was one"
+        "fraction", "share of the time after the first working leader in which there was one"
     ),
     "leader_changes": Metric("count", "terms led by another node than the term before (the first is none)"),
-    "two_leaders": Metric(
+    "split_brain_time": Metric(
         "seconds",
         "time in which two leaders ran and could both write; writes to a replicated log do not count",
     ),
@@ -51,7 +51,7 @@ HEADLINES: dict[str, Metric] = {
     ),
     "lost_writes": Metric("count", "confirmed writes that vanished, and logs that differ"),
     "same_term": Metric("count", "terms in which two nodes led, at once or not; always a bug"),
-    "failed_writes": Metric("share", "share of the clients' commands not confirmed within the bound"),
+    "failed_writes": Metric("fraction", "share of the clients' commands not confirmed within the bound"),
     "messages_per_second": Metric("per_second", "messages sent per simulated second"),
 }
 """What people ask for. They are in `analysis.measures.failovers` and `analysis.measures.availability`,
@@ -89,12 +89,12 @@ DAMAGE: dict[str, Metric] = {
 }
 """What two leaders, or none, cost. Each is measured by the workload that has the resource."""
 COUNTED = {"stale_writes": "stale_writes", "updates_lost": "lost_writes"}
-"""The damage that a short name counts; the others are `detail.damage.<name>`."""
+"""The damage that a short name counts; the others are `detail.anomalies.<name>`."""
 
 
 def of_damage(name: str) -> str:
     """Return the metric that counts a kind of damage."""
-    return COUNTED.get(name, f"{DETAIL}damage.{name}")
+    return COUNTED.get(name, f"{DETAIL}anomalies.{name}")
 
 
 VIEWS = {
@@ -114,7 +114,7 @@ def _details() -> dict[str, Metric]:
         found[f"election.{name}"] = Metric("seconds", f"the mean time {doc}")
     found |= {
         "elections": Metric("count", "leader losses (the start of the run is one) that called for a leader"),
-        "elections.unfinished": Metric("count", "of these, without a new leader at the end of the run"),
+        "elections.not_recovered": Metric("count", "of these, without a new leader at the end of the run"),
         "early_faults": Metric("count", "faults that struck before a leader worked (at 0s none does)"),
         "split_votes": Metric("count", "terms with a candidate and no winner"),
         "unforced_changes": Metric("count", "changes of the leader with no fault on the old one"),
@@ -125,9 +125,9 @@ def _details() -> dict[str, Metric]:
         "overlaps.total": Metric("seconds", "the sum of these intervals"),
         "writes.accepted": Metric("count", "writes that stores accepted from leaders"),
         "writes.refused": Metric("count", "writes that fenced stores refused"),
-        "damage": Metric("count", "harms of all kinds that the workload counts at its resource"),
+        "anomalies": Metric("count", "harms of all kinds that the workload counts at its resource"),
     }
-    found |= {f"damage.{name}": metric for name, metric in DAMAGE.items() if name not in COUNTED}
+    found |= {f"anomalies.{name}": metric for name, metric in DAMAGE.items() if name not in COUNTED}
     for view, doc in VIEWS.items():
         found |= {
             f"outages.{view}": Metric("count", f"intervals in which {doc}"),

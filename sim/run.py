@@ -173,9 +173,9 @@ def _attempt(
 
 def _run_at_most(cluster: Cluster, steps: int) -> None:
     """Run for so many steps, and on where a busy loop may have used them up: it must not hide itself."""
-    kernel, converge = cluster.kernel, cluster.scenario.converge
+    kernel, liveness = cluster.kernel, cluster.scenario.liveness
     kernel.run_at_most(steps)
-    if not cluster.ended and converge and cluster.now >= converge.heal_at_ns and cluster.leader() is None:
+    if not cluster.ended and liveness and cluster.now >= liveness.heal_at_ns and cluster.leader() is None:
         kernel.run_at_most(OVERTIME * steps)
     if not cluster.ended:
         kernel.end_instant()

@@ -24,6 +24,7 @@ from analysis.measures.split_brain import (
 from analysis.measures.state_history import started
 from protocols.api import SECOND
 from sim.metrics import DAMAGE, DETAIL, METRICS, VIOLATION_PREFIX
+from sim.renames import rename_hint
 from sim.trace.records import (
     Campaigned,
     Damaged,
@@ -142,7 +143,7 @@ class Metrics(Mapping[str, Value]):
             group, _, rest = name.removeprefix(DETAIL).partition(".")
             return _GROUPS[group](self.facts, rest)
         if not name.startswith(VIOLATION_PREFIX):
-            raise KeyError(name)
+            raise KeyError(f"unknown metric '{name}'{rename_hint('metric', name)}")
         violated = name.removeprefix(VIOLATION_PREFIX)
         return len([found for found in self.facts.of(Violated) if found.property == violated])
 
@@ -230,7 +231,7 @@ _HEADLINES: dict[str, Callable[[Facts], Value]] = {
     "downtime": lambda facts: _downtime_ns(facts) / SECOND,
     "availability": _availability_after_start,
     "leader_changes": lambda facts: len(_leader_changes(facts)),
-    "two_leaders": lambda facts: total_ns(facts.timeline.two_leaders) / SECOND,
+    "split_brain_time": lambda facts: total_ns(facts.timeline.two_leaders) / SECOND,
     "split_brain_incidents": lambda facts: len(facts.timeline.two_leaders),
     "stale_writes": _stale_writes,
     "lost_writes": _lost_writes,
@@ -376,7 +377,7 @@ _GROUPS: dict[str, Callable[[Facts, str], Value]] = {
         [each.length_ns for each in facts.incidents("overlap")], rest
     ),
     "writes": _writes,
-    "damage": _damage,
+    "anomalies": _damage,
     "outages": _outages,
     "operations": _operations,
     "latency": _latency,
@@ -395,7 +396,7 @@ def shown(name: str, value: float) -> str:
     unit = METRICS[name].unit if name in METRICS else "count"
     if unit == "seconds":
         return duration(value)
-    return f"{value:.3%}" if unit == "share" else f"{value:,.6g}"
+    return f"{value:.3%}" if unit == "fraction" else f"{value:,.6g}"
 
 
 def duration(length_s: float) -> str:

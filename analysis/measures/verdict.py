@@ -30,7 +30,7 @@ ALWAYS = tuple(_DAMAGE)
 
 _SHOWN_BY: dict[str, tuple[str, ...]] = {
     "exclusive_leadership": (
-        "two_leaders",
+        "split_brain_time",
         "split_brain_incidents",
         "detail.overlaps",
         "detail.overlaps.total",
@@ -43,7 +43,7 @@ _SHOWN_BY: dict[str, tuple[str, ...]] = {
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """A line of `reach:` or `expect:`, and its result.
+    """A line of `preconditions:` or `expect:`, and its result.
 
     ok: None if there was nothing to compare. at_least: a lower limit, in the metric's unit, where `measured`
     is None because the run ended too early. It may decide the comparison.
@@ -73,20 +73,23 @@ class Verdict:
 
     status: Status
     expectations: tuple[Outcome, ...]
-    reach: tuple[Outcome, ...]
+    preconditions: tuple[Outcome, ...]
     violations: tuple[Violated, ...]
     reasons: tuple[str, ...]
 
 
 def judge(
-    run: Run, reach: Sequence[Condition], expect: Sequence[Condition] | None, measured: Metrics | None = None
+    run: Run,
+    preconditions: Sequence[Condition],
+    expect: Sequence[Condition] | None,
+    measured: Metrics | None = None,
 ) -> Verdict:
     """Return the verdict on a run; `measured` are its metrics, if they are at hand.
 
     A run fails if a property was violated while the protocol's assumptions held, and no line of `expect`
     demands or allows that violation. Stale writes, lost writes and two leaders in one term fail it in any
     case, unless `expect` demands them. It also fails if an expectation does not hold. Otherwise it is
-    inconclusive if a line of `reach` does not hold, or if an expectation had nothing to measure. An election
+    inconclusive if a line of `preconditions` does not hold, or if an expectation had nothing to measure. An election
     time that is not known may still decide an expectation: "below 1 s" is false of a run without a leader
     for 20 s. Where `expect` is None, nothing says what was expected, and the run does not pass.
 
@@ -94,7 +97,7 @@ def judge(
         KeyError: a condition names no metric.
     """
     values = Metrics(run) if measured is None else measured
-    reached = tuple(_outcome(condition, values) for condition in reach)
+    reached = tuple(_outcome(condition, values) for condition in preconditions)
     expected = tuple(_outcome(condition, values) for condition in expect or ())
     violations = tuple(record for record in run.records if type(record) is Violated)
     failures = [*_unexpected(violations, expect or ()), *_damage(values, expect or ())]

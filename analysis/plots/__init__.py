@@ -400,7 +400,7 @@ def comparison_forest(source: Source, by: str = "protocol", ax: Axes | None = No
 def _told(value: float, unit: str) -> str:
     if unit == "seconds":
         return duration(value)
-    return f"{value:.2%}" if unit == "share" else f"{value:.4g}"
+    return f"{value:.2%}" if unit == "fraction" else f"{value:.4g}"
 
 
 @picture

@@ -108,7 +108,14 @@ def _image(title: str, ax: Any) -> dict[str, str]:
 
 # Many runs ---------------------------------------------------------------------------------------
 
-MEANS = ("failover_time", "downtime", "two_leaders", "stale_writes", "failed_writes", "messages_per_second")
+MEANS = (
+    "failover_time",
+    "downtime",
+    "split_brain_time",
+    "stale_writes",
+    "failed_writes",
+    "messages_per_second",
+)
 
 
 def _together(source: Any) -> dict[str, Any]:

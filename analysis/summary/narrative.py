@@ -97,7 +97,7 @@ def _damage(metrics: Metrics) -> Iterator[str]:
     found = [
         f"{name.replace('_', ' ')}: {number:,}"
         for name in others
-        if (number := metrics[f"detail.damage.{name}"])
+        if (number := metrics[f"detail.anomalies.{name}"])
     ]
     if found:
         yield f"Damage: {', '.join(found)}."

@@ -191,7 +191,7 @@ def _available(found: pd.DataFrame) -> dict[str, Any]:
 COMPARED = (
     "downtime",
     "failover_time",
-    "two_leaders",
+    "split_brain_time",
     "stale_writes",
     "failed_writes",
     "messages_per_second",

@@ -103,7 +103,7 @@ def ledger(source: Source) -> pd.DataFrame:
 def damage(source: Source) -> pd.DataFrame:
     """Return one row per harm that a resource suffered, in order of time: at_s, harm, resource, node, ...
 
-    harm is a metric of the workload ("damage.<harm>"), amount how much it counts there. Raises UserError for
+    harm is a metric of the workload ("detail.anomalies.<harm>"), amount how much it counts there. Raises UserError for
     sweeps, which keep only the sums, among the metrics of `runs`.
 
     >>> from analysis.examples import nothing_happened
@@ -172,9 +172,9 @@ def runs(source: Source) -> pd.DataFrame:
     "crashed" in a sweep), reason, violated, error, and the metrics: seconds, shares from 0 to 1, counts.
 
     >>> from analysis.examples import two_leaders
-    >>> runs(two_leaders())[["scenario", "seed", "leader_changes", "two_leaders"]]
-      scenario  seed  leader_changes  two_leaders
-    0  example     1               1          0.0
+    >>> runs(two_leaders())[["scenario", "seed", "leader_changes", "split_brain_time"]]
+      scenario  seed  leader_changes  split_brain_time
+    0  example     1               1               0.0
     """
     return table(source, "runs")
 

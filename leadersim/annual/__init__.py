@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
     from sim.scenario import Scenario
 
-GOALS = ("downtime", "two_leaders", "stale_writes", "lost_writes")
+GOALS = ("downtime", "split_brain_time", "stale_writes", "lost_writes")
 """The figures that are to be sure, if there are any."""
 FIRST = ((1.0, 20), (0.1, 8), (0.0, 2))
 """So many incidents of a kind are simulated at first, if a year has at least so many of them."""
@@ -118,7 +118,7 @@ class Year:
 
     def worst(self) -> Row:
         """Return the row of the worst incident: by damage, then two leaders, then the time without one."""
-        names = (*self.incidents.harms, "lost_writes", "stale_writes", "two_leaders", "downtime")
+        names = (*self.incidents.harms, "lost_writes", "stale_writes", "split_brain_time", "downtime")
         return max(self.rows, key=lambda row: tuple(row[name] for name in names))
 
     def incident(self, number: int) -> dict[str, Any]:

@@ -70,7 +70,7 @@ def causes_of(scenario: Scenario) -> tuple[Cause, ...]:
             round(fault.seen.events * often.per_second / fault.seen.rate.per_second) if fault.seen else None
         )
         length = fault.length_ns if fault.lasts and fault.length_ns is not None else 0
-        name = fault.about or fault.name
+        name = fault.description or fault.name
         same = sum(each.name.startswith(name) for each in found)
         found.append(Cause(index, f"{name} {same + 1}" if same else name, often.per_second, counted, length))
     return tuple(found)

@@ -34,10 +34,10 @@ LONGER = 10
 IDLE_MIN = 0.001
 """The least fraction of time without a fault. An incident has 1 / fraction faults on average."""
 GOLDEN = 0.6180339887498949
-PLAIN_RUN = ("converge", "stop_when", "reach", "expect", "faults")
+PLAIN_RUN = ("liveness", "stop_when", "preconditions", "expect", "faults")
 """What belongs to a plain run of the scenario."""
 ANYONE = ("a contender", "each contender")
-FIGURES = ("losses", "downtime", "split_brain_incidents", "two_leaders", "stale_writes", "lost_writes")
+FIGURES = ("losses", "downtime", "split_brain_incidents", "split_brain_time", "stale_writes", "lost_writes")
 """What is measured of each incident, beside the harm that only its workload knows."""
 
 
@@ -208,7 +208,7 @@ def harm(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = ()) -> 
         "losses": sum(loss.from_ns >= since_ns for loss in facts.losses),
         "downtime": sum(gaps) / SECOND,
         "split_brain_incidents": len(two),
-        "two_leaders": sum(two) / SECOND,
+        "split_brain_time": sum(two) / SECOND,
         "stale_writes": len(stale),
         "lost_writes": Metrics(run)["lost_writes"] or 0,
         **{name: sum(each.amount for each in damaged if each.harm == name) for name in names},
@@ -269,7 +269,7 @@ def _settle(values: dict[str, Any]) -> tuple[int, bool]:
 def _anyone(value: Any) -> int:
     """Return how many times an entry names any contender."""
     if isinstance(value, Mapping):
-        return sum(_anyone(part) for key, part in value.items() if key != "about")
+        return sum(_anyone(part) for key, part in value.items() if key != "description")
     if isinstance(value, tuple):
         return sum(map(_anyone, value))
     return isinstance(value, str) and " ".join(value.split()) in ANYONE
@@ -278,7 +278,7 @@ def _anyone(value: Any) -> int:
 def _aimed(value: Any, who: str) -> Any:
     """Return an entry that hits `who` in place of any contender; "": as it says, once."""
     if isinstance(value, Mapping):
-        return {key: part if key == "about" else _aimed(part, who) for key, part in value.items()}
+        return {key: part if key == "description" else _aimed(part, who) for key, part in value.items()}
     if isinstance(value, tuple):
         return tuple(_aimed(part, who) for part in value)
     if isinstance(value, str) and " ".join(value.split()) in ANYONE:

@@ -19,6 +19,7 @@ from typing import NoReturn
 import click
 
 from leadersim.cli.output.console import Exit, color_option, discard, guard, say, warn
+from leadersim.cli.output.notices import printing_notices
 from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError
 
 COMMANDS = {
@@ -226,7 +227,7 @@ def _invoke(arguments: list[str], command: click.Command) -> int:
     if "_LEADERSIM_COMPLETE" in os.environ:
         cli.main(arguments, prog_name="leadersim")  # answers the shell and exits
     try:
-        with command.make_context(command.name, arguments) as context:
+        with printing_notices(), command.make_context(command.name, arguments) as context:
             return int(command.invoke(context) or Exit.PASS)
     except click.exceptions.Exit as left:
         return left.exit_code

@@ -50,7 +50,7 @@ class Request:
         if seed is not None and seeds is not None:
             raise click.UsageError("--seed and --seeds exclude each other", click.get_current_context())
         if safety:
-            flags["overrides"] = ("reach=[]", "expect=safety", *flags["overrides"])
+            flags["overrides"] = ("preconditions=[]", "expect=safety", *flags["overrides"])
         named = words([*flags["protocols"], *flags["overrides"], *flags["vary"]])
         find_modules_here(None if trust else modules(named))
         seeds = seeds if seed is None else range(seed, seed + 1)

@@ -35,12 +35,12 @@ MEANING = {
 
 HARMS = (
     "lost_writes",
-    "detail.damage.updates_overwritten",
-    "detail.damage.jobs_run_twice",
-    "detail.damage.two_in_critical_section",
-    "detail.damage.duplicate_numbers",
-    "detail.damage.older_after_newer",
-    "detail.damage.admitted_over_limit",
+    "detail.anomalies.updates_overwritten",
+    "detail.anomalies.jobs_run_twice",
+    "detail.anomalies.two_in_critical_section",
+    "detail.anomalies.duplicate_numbers",
+    "detail.anomalies.older_after_newer",
+    "detail.anomalies.admitted_over_limit",
 )
 """Metrics of what two leaders do; what no leader costs is not among them."""
 
@@ -98,7 +98,7 @@ def symptom_of(scenario: Scenario, seed: int) -> Symptom | None:
     except Exception as error:
         return Symptom(EXCEPTION, loops=isinstance(error, BusyLoop))
     measured = Metrics(run)
-    verdict = judge(run, scenario.reach, scenario.expect, measured)
+    verdict = judge(run, scenario.preconditions, scenario.expect, measured)
     unexcused = [each for each in verdict.violations if not each.broken_assumption]
     if unexcused:
         return Symptom(unexcused[0].property)

@@ -122,7 +122,7 @@ def shortened(find: Counterexample, budget_s: float = SHRINK_S) -> dict[str, Any
 def described(world: dict[str, Any], promise: str, evidence: str) -> dict[str, Any]:
     """Return a counterexample as a scenario that says what it violates, and fails under `leadersim run`."""
     expect = {"expect": {METRIC: 0}} if promise == PROPERTY else {}  # others fail a run in any case
-    return {**world, "about": f"{promise} is broken: {evidence}", **expect}
+    return {**world, "description": f"{promise} is broken: {evidence}", **expect}
 
 
 def _loops_at(world: dict[str, Any]) -> int | None:

@@ -118,7 +118,7 @@ class Worlds:
         if first:
             world["clocks"] = {}
             if OPENINGS[number % APART] and stage.tolerates.down_at_once is None:
-                world["converge"]["without"] = OPENINGS[number % APART]
+                world["liveness"]["without"] = OPENINGS[number % APART]
         return world | {"faults": by_chance(dice, ground, count)}
 
     def _aimed(self, dice: Stream, number: int) -> Entry:
@@ -184,21 +184,21 @@ class Worlds:
     def _end(self, world: Entry, ending: Entry) -> None:
         """Give a world one of these endings."""
         if ending:
-            world["converge"] |= ending
+            world["liveness"] |= ending
             if not self._log:  # only the dead may know the highest term, and a fenced store insists on it
                 world.pop("workload", None)
 
     def _head(self, number: int, span: float, within: float = 0, **phases: float) -> Entry:
         """Return the name of a world, and how long it has for faults, to recover, and for other phases."""
         phases = {"heal_at": span, "within": within, **phases}
-        converge = {key: us(length) for key, length in phases.items() if length}
+        liveness = {key: us(length) for key, length in phases.items() if length}
         return {
-            "schema": 1,
+            "schema": 2,
             "name": f"hunt-{re.sub('[^a-z0-9]+', '-', self.spec.name.lower()).strip('-')}",
-            "about": f"World {number} of leadersim hunt {self.name}.",
+            "description": f"World {number} of leadersim hunt {self.name}.",
             "seed": number,
             "duration": us(sum(phases.values()) + 10_000),
-            **({"converge": converge} if within else {}),
+            **({"liveness": liveness} if within else {}),
         }
 
     def _ground(self, stage: SampledConfig, pace: float, span: float) -> FaultContext:

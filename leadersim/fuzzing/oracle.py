@@ -69,7 +69,7 @@ def broken(tried: Attempt) -> Finding | None:
 
 def steps_of(world: World) -> int:
     """Return how long a world of a hunt runs."""
-    return max(STEPS) if "converge" in world else STEPS[world["seed"] % len(STEPS)]
+    return max(STEPS) if "liveness" in world else STEPS[world["seed"] % len(STEPS)]
 
 
 def trial(world: World, steps: int = EVENTS_MAX, loops: bool = False) -> Finding | None:
@@ -96,26 +96,26 @@ def hunted(world: World, surely: bool = True) -> tuple[Finding | None, Run]:
 def _without_faults(world: World) -> Iterator[World]:
     """Yield the world without faults; where some servers stay dead, also with the leader among them."""
     yield {**world, "faults": []}
-    if world["converge"].get("without") == "minority":
+    if world["liveness"].get("without") == "minority":
         yield {
             **world,
             "faults": [],
-            "converge": {**world["converge"], "without": "minority with the leader"},
+            "liveness": {**world["liveness"], "without": "minority with the leader"},
         }
 
 
 def may_be_slow(world: World, broken_property: str) -> bool:
     """Return whether more time could mend what broke. A calm world had plenty."""
-    return broken_property in SLOW and "steady" not in world["converge"]
+    return broken_property in SLOW and "steady" not in world["liveness"]
 
 
 def patient(world: World) -> dict[str, Any]:
     """Return the world with much longer to recover, also than the longest timer."""
-    within = duration(world["converge"]["within"])
+    within = duration(world["liveness"]["within"])
     longer = max(PATIENCE * within, 3 * longest_timer(from_dict(world).protocol.parameters))
-    converge = {**world["converge"], "within": written_duration(longer)}
+    liveness = {**world["liveness"], "within": written_duration(longer)}
     return {
         **world,
-        "converge": converge,
+        "liveness": liveness,
         "duration": written_duration(duration(world["duration"]) - within + longer),
     }

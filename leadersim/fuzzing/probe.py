@@ -42,7 +42,7 @@ def rehearse(
     protocol: Mapping[str, Any], latency_ns: float, lasts_ns: int, silent: bool = False
 ) -> Rehearsal:
     """Let a protocol elect a leader, and another one after it; `silent`: its machine dies with it."""
-    about = {"schema": 1, "name": "rehearsal", "about": "The leader dies.", "duration": us(lasts_ns)}
+    about = {"schema": 2, "name": "rehearsal", "description": "The leader dies.", "duration": us(lasts_ns)}
     world = {**about, "protocol": protocol, "network": {"latency": us(latency_ns)}}
     cluster = build(Topology(from_dict(world)), 0, "off")
     try:

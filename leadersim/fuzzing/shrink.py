@@ -28,12 +28,22 @@ SEEDS = (0, 3, 15)
 MORE_SEEDS = (60, 240)
 """Further rounds, as long as a reader would have to follow more than these."""
 FEW_FAULTS, FEW_NODES = 2, 3
-BLOCKS = ("clocks", "disk", "nodes", "tie_break", "workload", "converge", "stop_when", "reach", "initial")
+BLOCKS = (
+    "clocks",
+    "disk",
+    "nodes",
+    "tie_break",
+    "workload",
+    "liveness",
+    "stop_when",
+    "preconditions",
+    "initial",
+)
 ENDINGS = ("without", "cut_off", "settle")
 PLAIN: Mapping[str, Any] = {"clients": 1, "keys": 1}
 DRAWN = ("latency", "for", "restart_after")
 NEEDLESS = (
-    *("times", "nth", "delay", "jitter", "until", "stream", "about"),
+    *("times", "nth", "delay", "jitter", "until", "stream", "description"),
     *("direction", "mode", "host", "silent_after", "to", "fifo"),
 )
 
@@ -115,7 +125,7 @@ class _Best:
         """Yield the world with an end soon after its failure."""
         end_ns = -(-self.at_ns * 101 // 100 // 1_000_000) * 1_000_000 + 5_000_000
         if end_ns < duration(world["duration"]):
-            yield {**without(world, ("converge",)), "duration": written_duration(end_ns)}
+            yield {**without(world, ("liveness",)), "duration": written_duration(end_ns)}
             yield put(world, ("duration",), written_duration(end_ns))
 
 
@@ -169,7 +179,13 @@ def _fitted(settings: World) -> World:
         left = {key: value for key, value in settings.items() if key not in dropped}
         with suppress(UserError):
             from_dict(
-                {"schema": 1, "name": "fitted", "about": "Settings.", "duration": "1s", "protocol": left}
+                {
+                    "schema": 2,
+                    "name": "fitted",
+                    "description": "Settings.",
+                    "duration": "1s",
+                    "protocol": left,
+                }
             )
             return left
     return settings
@@ -180,7 +196,7 @@ def _own(settings: World) -> list[str]:
 
 
 def _fewer_blocks(world: World) -> Iterator[World]:
-    yield from (without(world, ("converge", key)) for key in ENDINGS if key in world.get("converge", ()))
+    yield from (without(world, ("liveness", key)) for key in ENDINGS if key in world.get("liveness", ()))
     yield from (without(world, (block,)) for block in BLOCKS if block in world)
     yield from (without(world, ("network", key)) for key in world.get("network", ()) if key != "latency")
 

@@ -54,9 +54,9 @@ def run(
     )
     return Result(
         **vars(simulate(ready, chosen, trace, watched=progress)),
-        reach=ready.reach,
+        preconditions=ready.preconditions,
         expect=ready.expect,
-        about=ready.about,
+        description=ready.description,
         replay=again,
         scenario=ready,
         excerpt=partial(excerpt, ready, chosen),

@@ -26,7 +26,7 @@ from sim.files import read_file, write_text
 from sim.metrics import METRICS
 
 FORMAT = "leadersim-baseline"
-VERSION = 2
+VERSION = 3
 SIZE_MAX = 1 << 26
 FIRST_LOOK = 50
 SEEDS_MAX = 1_000_000
@@ -146,7 +146,10 @@ def read(path: Path) -> list[Recorded]:
         raise UserError(f"{path}: not a baseline; leadersim run --save-baseline makes one")
     found = made.get("version")
     if found != VERSION:
-        raise UserError(f"{path}: a baseline of version {found}; this leadersim reads version {VERSION}")
+        raise UserError(
+            f"{path}: a baseline of version {found}; this leadersim reads version {VERSION}. "
+            "Run the same command with --save-baseline to renew it"
+        )
     try:
         cells = TypeAdapter(list[Recorded]).validate_json(json.dumps(made.get("cells")), strict=True)
     except ValidationError as error:

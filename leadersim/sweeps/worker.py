@@ -123,7 +123,7 @@ def _rows(scenario: Scenario, seed: int, names: Collection[str], tables: bool) -
     result = simulate(scenario, seed, digest="digest" in names)
     measured = Metrics(result)
     facts = measured.facts
-    verdict = judge(result, scenario.reach, scenario.expect, measured)
+    verdict = judge(result, scenario.preconditions, scenario.expect, measured)
     outcome = {
         "seed": seed,
         "digest": result.digest,

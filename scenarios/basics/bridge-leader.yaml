@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: bridge-leader
-about: Two halves see each other only through the leader; nobody needs more than that.
+description: Two halves see each other only through the leader; nobody needs more than that.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, bridge: leader, for: 8s}
-reach: [detail.operations.ok >= 1]
+preconditions: [detail.operations.ok >= 1]
 expect:
   # Followers never talk to each other while there is a leader: all links that matter are whole.
   detail.leaderships: 1

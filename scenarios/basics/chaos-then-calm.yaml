@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: chaos-then-calm
-about: Crashes, pauses, partitions and bad disks at random for fifteen seconds; then all is healed and must work.
+description: Crashes, pauses, partitions and bad disks at random for fifteen seconds; then all is healed and must work.
 duration: 25s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, snapshot_entries: 100}
 network: {latency: {lognormal: {median: 2ms, p99: 20ms}}, loss: 1%, duplicate: 1%, reorder: 5%}
@@ -16,8 +16,8 @@ faults:
   - {rate: 15/min, from: 2s, isolate: leader, direction: in, for: 1s}
   - {rate: 10/min, from: 2s, cut: {from: a server, to: all}, for: 1s, mode: hold}
   - {rate: 10/min, from: 2s, disk: {of: a server, stall: true}, for: 400ms}
-reach: [leader_changes >= 2, detail.elections >= 3]
+preconditions: [leader_changes >= 2, detail.elections >= 3]
 expect:
   same_term: 0
 # Healed at 17 s: a leader must commit within twenty of the longest timeouts.
-converge: {heal_at: 17s, within: 6s}
+liveness: {heal_at: 17s, within: 6s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: clock-drift
-about: Clocks run up to five percent too fast or too slow; Raft's timers have room for that.
+description: Clocks run up to five percent too fast or too slow; Raft's timers have room for that.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,7 +10,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s..12s, crash: leader, restart_after: 3s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # Heartbeats come at least every 53 ms, and the shortest timeout is 142 ms: only the crash forces a change.
   leader_changes: 1

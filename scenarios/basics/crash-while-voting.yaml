@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: crash-while-voting
-about: Whoever writes down a new term or a vote is killed before it is durable, and may be asked again.
+description: Whoever writes down a new term or a vote is killed before it is durable, and may be asked again.
 duration: 15s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,17 +12,17 @@ faults:
     crash: that node
     restart_after: 20ms
     times: 8
-    about: between the write and its fsync
+    description: between the write and its fsync
   - {at: 7s, crash: leader, restart_after: 5s}
   - when: {event: saving, record: hard_state, nth: 2}
     delay: 500us
     times: 20
     crash: that node
     restart_after: 20ms
-reach: [detail.leaderships >= 2]
+preconditions: [detail.leaderships >= 2]
 expect:
   # A vote that was not durable was not sent either, so that nobody's vote counts twice in a term.
   same_term: 0
   # When the 28 crashes are used up an election is like any other.
-  detail.elections.unfinished: 0
-converge: {heal_at: 12s, within: 2s}
+  detail.elections.not_recovered: 0
+liveness: {heal_at: 12s, within: 2s}

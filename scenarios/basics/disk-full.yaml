@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: disk-full
-about: The leader's disk is full; the process dies at its next write, and another one leads.
+description: The leader's disk is full; the process dies at its next write, and another one leads.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, disk: {of: leader, full: true}, for: 4s}
   - {at: 14s, restart: all}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
   # At 50 writes/s the leader writes, and so dies, within 200 ms; then as in any crash, see initial-election.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: even-split
-about: Four servers fall apart into two and two; half is no majority, so that nobody serves.
+description: Four servers fall apart into two and two; half is no majority, so that nobody serves.
 duration: 20s
 protocol: {name: raft, nodes: 4, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, partition: [[n1, n2], [n3, n4]], for: 5s}
-reach: [detail.operations.info >= 1]
+preconditions: [detail.operations.info >= 1]
 expect:
   # A majority of four is three: neither side elects anybody, and the old leader commits nothing.
   detail.overlaps: 0

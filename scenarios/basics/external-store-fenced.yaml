@@ -1,15 +1,15 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: external-store-fenced
-about: The same pauses, but the store remembers the highest term and rejects writes under lower ones.
+description: The same pauses, but the store remembers the highest term and rejects writes under lower ones.
 duration: 30s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: external-store, rate: 20/s, work: 40ms, fenced: true}
 faults:
-  - {every: 4s, until: 25s, pause: leader, for: 2s, about: between the check that it leads and the write}
+  - {every: 4s, until: 25s, pause: leader, for: 2s, description: between the check that it leads and the write}
 # The flaw must have had its chance: late writes came, and were turned away.
-reach: [leader_changes >= 1, detail.writes.refused >= 1]
+preconditions: [leader_changes >= 1, detail.writes.refused >= 1]
 expect:
   stale_writes: 0

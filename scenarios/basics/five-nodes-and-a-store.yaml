@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: five-nodes-and-a-store
-about: Five nodes elect a leader, which writes to a store. Nothing breaks it, unless you do it with leadersim play.
+description: Five nodes elect a leader, which writes to a store. Nothing breaks it, unless you do it with leadersim play.
 duration: 60s
 protocol: {name: raft, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: external-store, rate: 10/s, work: 20ms, fenced: false}
-reach: [detail.writes.accepted >= 500]
+preconditions: [detail.writes.accepted >= 500]
 expect:
   # Without a fault the first leader leads to the end.
   leader_changes: 0

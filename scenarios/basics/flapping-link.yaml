@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: flapping-link
-about: The link between the leader and one follower comes and goes; the follower campaigns each time it is gone.
+description: The link between the leader and one follower comes and goes; the follower campaigns each time it is gone.
 duration: 25s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,10 +11,10 @@ faults:
   - {at: 8s, flap: {between: [leader, a follower], up: 200ms, down: 400ms}, for: 10s}
 # The follower hears nothing for 400 ms and waits for 300 ms at most: it campaigns, and the leader hears of
 # the higher term from the others.
-reach: [detail.elections >= 2]
+preconditions: [detail.elections >= 2]
 expect:
   # A majority around every server but two, all the time.
   detail.outages.no_majority: 0s
   # One link of ten: the others can elect somebody who does not need it.
   failed_writes: "<= 40%"
-converge: {heal_at: 19s, within: 5s}
+liveness: {heal_at: 19s, within: 5s}

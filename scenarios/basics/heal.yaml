@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: heal
-about: The network breaks twice, until no majority is connected, and one heal ends it all.
+description: The network breaks twice, until no majority is connected, and one heal ends it all.
 duration: 20s
 protocol: {name: raft, nodes: 3, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,7 +10,7 @@ faults:
   - {at: 5s..6s, isolate: leader}
   - {at: 8s..9s, isolate: leader}
   - {at: 12s, heal: true}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # No majority is connected for 3 to 4 s; after the heal an election takes less than 1.5 s.
   downtime: [3s, 5.5s]

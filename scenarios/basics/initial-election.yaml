@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: initial-election
-about: Five servers start together and nothing goes wrong; one of them must lead, and go on leading.
+description: Five servers start together and nothing goes wrong; one of them must lead, and go on leading.
 duration: 15s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
-reach: [detail.operations.ok >= 1]
+preconditions: [detail.operations.ok >= 1]
 expect:
   # Followers hear from the leader every 50 ms and wait for at least 150 ms: nobody has a reason to campaign again.
   detail.leaderships: 1

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: leader-deaf
-about: The leader hears nobody, but all hear its heartbeats; so nobody campaigns, and nothing is committed.
+description: The leader hears nobody, but all hear its heartbeats; so nobody campaigns, and nothing is committed.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 7s..9s, isolate: leader, direction: in, for: 5s}
-reach: [detail.operations.info >= 1]
+preconditions: [detail.operations.info >= 1]
 expect:
   # Raft without a check of the quorum stands still for as long as the cut lasts: a leader that gets no
   # answers goes on sending heartbeats, which keep everybody else from campaigning.

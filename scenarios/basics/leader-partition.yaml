@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: leader-partition
-about: The leader is cut off together with one client; the other client and the other servers go on.
+description: The leader is cut off together with one client; the other client and the other servers go on.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s, clients: 2}
 faults:
   - {at: 7s..9s, partition: [[leader, c1], [others, c2]], for: 5s}
-reach: [leader_changes >= 1, detail.overlaps >= 1]
+preconditions: [leader_changes >= 1, detail.overlaps >= 1]
 expect:
   detail.overlaps.longest: [3.5s, 5.1s]
   # The old leader commits nothing: what c1 asks for in the first 4 s ends, after 1 s, without an answer.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: lying-fsync
-about: All disks say durable and are not; when power fails, acknowledged commands are gone. No protocol survives that.
+description: All disks say durable and are not; when power fails, acknowledged commands are gone. No protocol survives that.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 5s, disk: {of: all, lying: true}, for: 6s}
   - {at: 10s, crash: all, restart_after: 2s}
-reach: [detail.leaderships >= 2]
+preconditions: [detail.leaderships >= 2]
 expect:
   lost_writes: "> 0"
   # Commands of five seconds are lost everywhere, and others take their places in the log. This breaks what

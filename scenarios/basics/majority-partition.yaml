@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: majority-partition
-about: The leader ends up on the smaller side of a partition; the larger side elects another one.
+description: The leader ends up on the smaller side of a partition; the larger side elects another one.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, partition: [[minority with the leader], [others]], for: 5s}
-reach: [leader_changes >= 1, detail.overlaps >= 1]
+preconditions: [leader_changes >= 1, detail.overlaps >= 1]
 expect:
   # From the election (less than 1.5 s after the cut) until the old leader hears of the new term: when the
   # cut heals, after 5 s, it sends its next heartbeat within 50 ms and has the answer within 10 ms.

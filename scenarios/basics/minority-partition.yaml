@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: minority-partition
-about: Two followers are cut off for five seconds; they campaign in vain, and disturb the leader when they return.
+description: Two followers are cut off for five seconds; they campaign in vain, and disturb the leader when they return.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, partition: [[minority without the leader], [others]], for: 5s}
-reach: [detail.highest_term >= 16]
+preconditions: [detail.highest_term >= 16]
 expect:
   # Two of five elect nobody.
   detail.overlaps: 0

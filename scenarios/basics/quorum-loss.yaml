@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: quorum-loss
-about: Three of five servers crash, but not the leader; it still thinks that it leads, and can do nothing.
+description: Three of five servers crash, but not the leader; it still thinks that it leads, and can do nothing.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, crash: majority without the leader, restart_after: 5s}
-reach: [detail.operations.info >= 1]
+preconditions: [detail.operations.info >= 1]
 expect:
   # No protocol could have served without a majority.
   detail.outages.no_majority: ">= 5s"

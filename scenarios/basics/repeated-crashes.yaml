@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: repeated-crashes
-about: Whoever leads is killed every five seconds and comes back two seconds later.
+description: Whoever leads is killed every five seconds and comes back two seconds later.
 duration: 30s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {every: 5s, until: 26s, crash: leader, restart_after: 2s}
-reach: [leader_changes >= 5]
+preconditions: [leader_changes >= 5]
 expect:
   # Five crashes; each time the old leader is down until long after the election, so another one must lead.
   leader_changes: 5

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: restart-all
-about: Power fails for the whole cluster, and returns after a second; what was acknowledged is still there.
+description: Power fails for the whole cluster, and returns after a second; what was acknowledged is still there.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 10s, crash: all, restart_after: 1s}
 # The same server may lead again: then the leader does not change, but a second leadership begins.
-reach: [detail.leaderships >= 2]
+preconditions: [detail.leaderships >= 2]
 expect:
   # For one second nobody is there who could lead; the timeouts start again from zero after that.
   detail.outages.no_majority: [1s, 1.1s]

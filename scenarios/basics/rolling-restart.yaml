@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: rolling-restart
-about: One server after the other is restarted, as in an upgrade; leadership moves when it is the leader's turn.
+description: One server after the other is restarted, as in an upgrade; leadership moves when it is the leader's turn.
 duration: 30s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -13,7 +13,7 @@ faults:
   - {at: 13s, crash: n3, restart_after: 2s}
   - {at: 17s, crash: n4, restart_after: 2s}
   - {at: 21s, crash: n5, restart_after: 2s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # Everybody's turn comes, so the first leader's does; at worst leadership falls to the next in turn each time.
   leader_changes: [1, 5]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: slow-disk
-about: Every fsync of the leader takes half a second; what it sends waits for its disk, heartbeats included.
+description: Every fsync of the leader takes half a second; what it sends waits for its disk, heartbeats included.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,7 +11,7 @@ faults:
   - {at: 7s..9s, disk: {of: leader, fsync: 500ms}, for: 5s}
 # Nothing that is sent after a save leaves before it is durable, so that the followers hear nothing for
 # longer than their timeout of at most 300 ms.
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # The new leader has four good disks and does not wait for the slow one.
   detail.election.elected.longest: < 1.5s

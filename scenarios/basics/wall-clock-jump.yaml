@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: wall-clock-jump
-about: The wall clocks jump by an hour, forwards and backwards; Raft measures lengths and never asks for the time.
+description: The wall clocks jump by an hour, forwards and backwards; Raft measures lengths and never asks for the time.
 duration: 15s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,7 +11,7 @@ faults:
   - {at: 5s, clock: {of: leader, step: -1h}}
   - {at: 7s, clock: {of: followers, step: 1h}}
   - {every: 100ms, first: 9s, until: 11s, clock: {of: a server, step: 262s}}
-reach: [detail.operations.ok >= 1]
+preconditions: [detail.operations.ok >= 1]
 expect:
   # A step moves no timer: the run is the same as without it.
   detail.leaderships: 1

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: wan-three-regions
-about: Five servers in Virginia, Ireland and Tokyo; the leader is cut off for eight seconds.
+description: Five servers in Virginia, Ireland and Tokyo; the leader is cut off for eight seconds.
 duration: 30s
 # The longest path takes 203 ms there and back: a heartbeat every one and a half of that, and timeouts of five to
 # ten round trips, so that a vote has time to return before the next timer runs out.
@@ -17,10 +17,10 @@ network:
     jitter: {exponential: {mean: 2ms}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s, attempt_timeout: 1500ms, deadline: 4s}
-bound: 2s
+client_timeout: 2s
 faults:
   - {at: 12s, isolate: leader, for: 8s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # Three timeouts of 2 s, and round trips of up to 203 ms. With a spread of 1 s two timers run out within
   # a one-way trip of 0.1 s in about one round of four, so that three failed rounds in a row are rare.

@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: etcd-cut-out
-about: Nothing of the etcd leader arrives any more. It hears of its successor at once.
+description: Nothing of the etcd leader arrives any more. It hears of its successor at once.
 duration: 40s
 protocol: {name: raft, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
 faults:
   - {when: {event: leader_elected}, delay: 8s, jitter: 2s, isolate: leader, direction: out, for: 10s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.election.elected.longest: ">= 800ms"
   # The first message of the new leader deposes it, or CheckQuorum has before.

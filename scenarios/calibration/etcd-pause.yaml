@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: etcd-pause
-about: The etcd leader is stopped (SIGSTOP); three members on one machine, as they were measured.
+description: The etcd leader is stopped (SIGSTOP); three members on one machine, as they were measured.
 duration: 30s
 protocol: {name: raft, preset: etcd-3.4, nodes: 3}
 # Loopback and a local disk: they are not what an election of a second consists of.
@@ -11,7 +11,7 @@ faults:
   # Some seconds after it was elected, at any phase of its ticks.
   - {when: {event: leader_elected}, delay: 8s, jitter: 2s, pause: leader, for: 30s}
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # Ten ticks at least, less the age of the last heartbeat and less what is missing of a tick.
   detail.election.elected.longest: ">= 800ms"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: etcd-stop
-about: The etcd leader is told to stop (SIGTERM) and hands leadership over before it ends.
+description: The etcd leader is told to stop (SIGTERM) and hands leadership over before it ends.
 duration: 40s
 protocol: {name: raft, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
@@ -12,7 +12,7 @@ nodes: {service_time: {lognormal: {median: 300us, p99: 1ms}}}
 faults:
   - {when: {event: leader_elected}, delay: 8s, jitter: 2s, stop: leader, restart_after: 5s}
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # Two round trips and two fsyncs, and not an election timeout.
   detail.election.elected.shortest: < 10ms

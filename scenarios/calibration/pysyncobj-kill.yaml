@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: pysyncobj-kill
-about: The PySyncObj leader is killed, again and again; three members on one machine, as they were measured.
+description: The PySyncObj leader is killed, again and again; three members on one machine, as they were measured.
 duration: 5min
 protocol: {name: raft, preset: pysyncobj-0.3, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
@@ -10,6 +10,6 @@ disk: {fsync: 0s}
 faults:
   # It starts again 3 s later. The followers have then been connected for 1 to 4 s when the next leader is killed.
   - {when: {event: leader_elected, lasting: 4s}, times: 1000, delay: 650ms, crash: leader, restart_after: 3s}
-reach: [leader_changes >= 10]
+preconditions: [leader_changes >= 10]
 expect:
   detail.election.elected.longest: ">= 1s"

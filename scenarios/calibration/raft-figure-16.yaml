@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: raft-figure-16
-about: The leader of five crashes within a heartbeat interval after it was heard by all; two of four survivors lack an entry.
+description: The leader of five crashes within a heartbeat interval after it was heard by all; two of four survivors lack an entry.
 duration: 60s
 # Raft Figure 16 and Dissertation §9.3: five servers, heartbeats at half the shortest timeout.
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 75ms}
@@ -21,7 +21,7 @@ faults:
   - {when: {event: leader_elected}, delay: 0ms, jitter: 75ms, crash: leader, host: down}
 # As long as the slowest message takes to reach everybody.
 stop_when: {event: leader_elected, term: ">= 3", lasting: 5ms}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # The survivors waited for at least one timeout, less what had gone by since they heard the leader.
   detail.outages.leadership.longest: ">= 70ms"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: row-lease-kill
-about: The holder of a lease in a database row is killed; its lease ends, and the first of the others to poll gets it.
+description: The holder of a lease in a database row is killed; its lease ends, and the first of the others to poll gets it.
 duration: 30s
 protocol: {name: database-row, preset: postgres-row}
 network: {latency: {uniform: [50us, 250us]}}
@@ -10,7 +10,7 @@ faults:
   # At any age of the last renewal: there is one every second.
   - {when: {event: leader_elected}, delay: 5s, jitter: 3s, crash: leader}
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
   # TTL less the age of the last renewal, and the next poll.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: split-vote
-about: Servers with equal logs start at once, at a fixed distance from each other; the first round may elect nobody.
+description: Servers with equal logs start at once, at a fixed distance from each other; the first round may elect nobody.
 duration: 60s
 # Dissertation §9.2 measures in units of the range of timeouts: it is 1 s here, so that 100 ms is a tenth.
 protocol: {name: raft, nodes: 5, election_timeout: [1s, 2s], heartbeat_interval: 500ms}
@@ -9,7 +9,7 @@ network: {latency: 200ms}
 faults:
   - {at: 0s, crash: n5, host: down}
 stop_when: {event: leader_elected}
-reach: [detail.elections >= 1]
+preconditions: [detail.elections >= 1]
 expect:
   # The shortest timeout, a request and its answer.
   detail.election.elected.shortest: ">= 1400ms"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: stale-lease-read
-about: A leader is cut off with a client and answers its reads without asking anybody, while the others have a leader already.
+description: A leader is cut off with a client and answers its reads without asking anybody, while the others have a leader already.
 duration: 6s
 # etcd's defaults with lease reads (ReadOnlyLeaseBased): the lease ends with CheckQuorum, and no clock is asked.
 protocol:
@@ -20,7 +20,7 @@ faults:
   - {at: 0s, campaign: n1}
   # At any phase of the leader's check of its quorum, which comes once a second.
   - {every: 1s, until: 2s, jitter: 1s, partition: [[n1, c1], [n2, n3, c2]], for: 3s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # It thinks that it leads for up to two election timeouts; the others elect after one at the earliest, less a tick of 100 ms.
   detail.overlaps: 0..1

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-cut
-about: The leader of a ZooKeeper ensemble is cut off; its followers wait for syncLimit ticks.
+description: The leader of a ZooKeeper ensemble is cut off; its followers wait for syncLimit ticks.
 duration: 150s
 protocol: {name: zookeeper-ensemble, preset: zookeeper-3.8, nodes: 3}
 # Loopback and a local disk.
@@ -10,7 +10,7 @@ disk: {fsync: {uniform: [200us, 800us]}}
 faults:
   - {when: {event: leader_elected}, delay: 8s, jitter: 2s, isolate: leader, for: 60s}
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # Five ticks less the age of the last ping, and an election.
   detail.election.elected.longest: ["> 9s", "< 11s"]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-kazoo
-about: The leading client of kazoo's election is killed; its session ends on the ensemble's grid of ticks.
+description: The leading client of kazoo's election is killed; its session ends on the ensemble's grid of ticks.
 duration: 120s
 protocol: {name: zookeeper, preset: zookeeper-3.8, recipe: kazoo, nodes: 3, servers: 3, session_timeout: 4s}
 # Loopback and a local disk.
@@ -11,7 +11,7 @@ faults:
   # At any age of the last ping.
   - {when: {event: leader_elected}, delay: 8s, jitter: 4s, crash: leader}
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
   # 4 s after the last touch, which is at most a ping (1.4 s) old, rounded up to the grid of 2 s.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-kill
-about: The leader of a ZooKeeper ensemble is killed; three servers on one machine, as they were measured.
+description: The leader of a ZooKeeper ensemble is killed; three servers on one machine, as they were measured.
 duration: 150s
 protocol: {name: zookeeper-ensemble, preset: zookeeper-3.8, nodes: 3}
 # Loopback and a local disk.
@@ -11,7 +11,7 @@ faults:
   # At any phase of its ticks.
   - {when: {event: leader_elected}, delay: 8s, jitter: 2s, crash: leader}
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # finalizeWait at least; with one retry of the connection and a cold leader about 370 ms.
   detail.election.elected.longest: ["> 200ms", "< 1s"]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-pause
-about: Leaders of a ZooKeeper ensemble are stopped (SIGSTOP) one after the other; those that led before are faster.
+description: Leaders of a ZooKeeper ensemble are stopped (SIGSTOP) one after the other; those that led before are faster.
 duration: 200s
 protocol: {name: zookeeper-ensemble, preset: zookeeper-3.8, nodes: 3}
 # Loopback and a local disk.
@@ -10,7 +10,7 @@ disk: {fsync: {uniform: [200us, 800us]}}
 faults:
   - {when: {event: leader_elected}, times: 3, delay: 12s, jitter: 2s, pause: leader, for: 15s}
 stop_when: {event: leader_serves, nth: 4, lasting: 1ms}
-reach: [leader_changes >= 3]
+preconditions: [leader_changes >= 3]
 expect:
   # Five ticks less the age of the last ping, and an election.
   detail.election.elected.longest: ["> 9s", "< 11s"]

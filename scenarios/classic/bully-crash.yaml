@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: bully-crash
-about: "The coordinator is killed; the next in rank leads, until the first comes back and bullies its way in."
+description: "The coordinator is killed; the next in rank leads, until the first comes back and bullies its way in."
 duration: 30s
 protocol: {name: bully, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 10s, crash: leader, restart_after: 5s}
-reach: [leader_changes >= 2]
+preconditions: [leader_changes >= 2]
 expect:
   leader_changes: 2
   detail.election.elected.longest: < 1s

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: bully-partition
-about: "Across a partition each side has its own coordinator, by design."
+description: "Across a partition each side has its own coordinator, by design."
 duration: 30s
 protocol: {name: bully, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 10s, partition: [[n1, n2], [n3, n4, n5]], for: 10s}
-reach: [detail.overlaps >= 1]
+preconditions: [detail.overlaps >= 1]
 expect:
   detail.overlaps.longest: [8s, 11s]

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: bully-slow-answer
-about: "Messages take longer than the algorithm assumes; the second in rank takes the first for dead, and two lead."
+description: "Messages take longer than the algorithm assumes; the second in rank takes the first for dead, and two lead."
 duration: 30s
 protocol: {name: bully, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 10s, degrade: {from: [n5], to: [n4], latency: 700ms}, for: 2s}
-reach: [detail.overlaps >= 1]
+preconditions: [detail.overlaps >= 1]
 expect:
   leader_changes: ">= 2"

@@ -1,15 +1,15 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: chained-omni-paxos
-about: "Of three, the leader n1 and n3 lose each other; n2 hears both. Omni-Paxos: one change, and then it is stable."
+description: "Of three, the leader n1 and n3 lose each other; n2 hears both. Omni-Paxos: one change, and then it is stable."
 duration: 30s
 protocol: {name: omni-paxos, nodes: 3, election_timeout: 500ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 1ms, campaign: n1}
-  - {at: 10s, partition: [[n1], [n3]], for: 15s, about: n2 hears both}
-reach: [detail.elections >= 2]
+  - {at: 10s, partition: [[n1], [n3]], for: 15s, description: n2 hears both}
+preconditions: [detail.elections >= 2]
 expect:
   detail.outages.system.longest: < 4s  # 8 rounds of 500 ms
   leader_changes: "<= 2"

@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: chained-viewstamped
-about: "Of three, the leader n1 and n3 lose each other; n2 hears both. Viewstamped Replication: one view change, and the middle or an end leads on."
+description: "Of three, the leader n1 and n3 lose each other; n2 hears both. Viewstamped Replication: one view change, and the middle or an end leads on."
 duration: 30s
 protocol: {name: viewstamped-replication, nodes: 3, view_change_timeout: [500ms, 1s], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
-  - {at: 10s, partition: [[n1], [n3]], for: 15s, about: n2 hears both}
-reach: [detail.elections >= 2]
+  - {at: 10s, partition: [[n1], [n3]], for: 15s, description: n2 hears both}
+preconditions: [detail.elections >= 2]
 expect:
   detail.outages.system.longest: < 4s  # 8 rounds of 500 ms
   leader_changes: "<= 2"

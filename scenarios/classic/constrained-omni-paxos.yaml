@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: constrained-omni-paxos
-about: "The leader is gone, and only n2, which it lost earlier, reaches a majority. Omni-Paxos: n2 takes over, whatever it has in its log."
+description: "The leader is gone, and only n2, which it lost earlier, reaches a majority. Omni-Paxos: n2 takes over, whatever it has in its log."
 duration: 30s
 protocol: {name: omni-paxos, nodes: 5, election_timeout: 500ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,7 +10,7 @@ faults:
   - {at: 1ms, campaign: n1}
   - {at: 9700ms, cut: {from: [n1], to: [n2]}, for: 15300ms}
   - {at: 9700ms, cut: {from: [n2], to: [n1]}, for: 15300ms}
-  - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, about: all but the leader hear n2}
-reach: [detail.outages.system >= 1]
+  - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, description: all but the leader hear n2}
+preconditions: [detail.outages.system >= 1]
 expect:
   detail.outages.system.longest: < 4s  # 8 rounds of 500 ms

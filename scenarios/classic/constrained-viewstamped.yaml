@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: constrained-viewstamped
-about: "The leader is gone, and only n2, which it lost earlier, reaches a majority. Viewstamped Replication: n2 alone sees that enough want another view."
+description: "The leader is gone, and only n2, which it lost earlier, reaches a majority. Viewstamped Replication: n2 alone sees that enough want another view."
 duration: 30s
 protocol: {name: viewstamped-replication, nodes: 5, view_change_timeout: [500ms, 1s], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 9700ms, cut: {from: [n1], to: [n2]}, for: 15300ms}
   - {at: 9700ms, cut: {from: [n2], to: [n1]}, for: 15300ms}
-  - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, about: all but the leader hear n2}
-reach: [detail.outages.system >= 1]
+  - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, description: all but the leader hear n2}
+preconditions: [detail.outages.system >= 1]
 expect:
   detail.outages.system.longest: ">= 14.2s"  # 95 % of the cut

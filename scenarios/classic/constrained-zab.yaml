@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: constrained-zab
-about: "The leader is gone, and only n2, which it lost earlier, reaches a majority. Zab: n2 lacks entries, and no other server hears a quorum."
+description: "The leader is gone, and only n2, which it lost earlier, reaches a majority. Zab: n2 lacks entries, and no other server hears a quorum."
 duration: 60s
 protocol: {name: zookeeper-ensemble, nodes: 5, tick_time: 100ms, sync_limit: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,8 +11,8 @@ faults:
   # At the start all histories are empty, so that the highest number wins: n5.
   - {at: 9700ms, cut: {from: [n5], to: [n2]}, for: 15300ms}
   - {at: 9700ms, cut: {from: [n2], to: [n5]}, for: 15300ms}
-  - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, about: all but the leader hear n2 that lacks entries}
-reach: [detail.outages.system >= 1]
+  - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, description: all but the leader hear n2 that lacks entries}
+preconditions: [detail.outages.system >= 1]
 expect:
   # 95 % of the cut. Who is not answered asks again after twice as long, so that up to as much follows the cut.
   detail.outages.system.longest: [">= 14.2s", "<= 31s"]

@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: quorum-loss-multi-paxos
-about: "Only n2 still reaches a majority; the leader lives, and reaches n2. Multi-Paxos: n2, the only one with a majority, does not try while the highest ballot has a living owner."
+description: "Only n2 still reaches a majority; the leader lives, and reaches n2. Multi-Paxos: n2, the only one with a majority, does not try while the highest ballot has a living owner."
 duration: 30s
 protocol: {name: multi-paxos, nodes: 5, election_timeout: [500ms, 510ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 1ms, campaign: n1}
-  - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, about: all hear n2 and nobody else}
-reach: [detail.outages.system >= 1]
+  - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, description: all hear n2 and nobody else}
+preconditions: [detail.outages.system >= 1]
 expect:
   detail.outages.system.longest: ">= 14.2s"  # 95 % of the cut

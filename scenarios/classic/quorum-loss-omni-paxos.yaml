@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: quorum-loss-omni-paxos
-about: "Only n2 still reaches a majority; the leader lives, and reaches n2. Omni-Paxos: n2, the only one with a majority, takes over."
+description: "Only n2 still reaches a majority; the leader lives, and reaches n2. Omni-Paxos: n2, the only one with a majority, takes over."
 duration: 30s
 protocol: {name: omni-paxos, nodes: 5, election_timeout: 500ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 1ms, campaign: n1}
-  - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, about: all hear n2 and nobody else}
-reach: [detail.outages.system >= 1]
+  - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, description: all hear n2 and nobody else}
+preconditions: [detail.outages.system >= 1]
 expect:
   detail.outages.system.longest: < 4s  # 8 rounds of 500 ms

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: ring-crash
-about: "The leader is killed; the ring closes over the gap, and the largest identity left leads."
+description: "The leader is killed; the ring closes over the gap, and the largest identity left leads."
 duration: 20s
 protocol: {name: ring, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 10s, crash: leader}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.election.elected.longest: < 1s

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: ring-partition
-about: "Each side of a partition closes a ring of its own, and has a leader of its own."
+description: "Each side of a partition closes a ring of its own, and has a leader of its own."
 duration: 30s
 protocol: {name: ring, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 10s, partition: [[n1, n2], [n3, n4, n5]], for: 10s}
-reach: [detail.overlaps >= 1]
+preconditions: [detail.overlaps >= 1]
 expect:
   same_term: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: blackhole-leader-no-check-quorum
-about: The same without CheckQuorum; the old leader thinks that it leads until the cut heals.
+description: The same without CheckQuorum; the old leader thinks that it leads until the cut heals.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, leadership_transfer: true}
@@ -11,8 +11,8 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, isolate: leader, for: 6s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # From the election of the other one, two to four seconds after the cut, to the heal.
   detail.overlaps.longest: ">= 2s"
-converge: {heal_at: 15s, within: 5s}
+liveness: {heal_at: 15s, within: 5s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: disruptive-follower
-about: A follower that hears nothing campaigns in ever higher terms; it deposes the leader once, when it hears again.
+description: A follower that hears nothing campaigns in ever higher terms; it deposes the leader once, when it hears again.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, no pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
@@ -11,8 +11,8 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, isolate: n3, direction: in, for: 6s}
-reach: [detail.elections >= 2]
+preconditions: [detail.elections >= 2]
 expect:
   detail.elections: 2
   detail.outages.system.longest: < 4s
-converge: {heal_at: 15s, within: 5s}
+liveness: {heal_at: 15s, within: 5s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: leader-superseded
-about: No follower answers; the leader steps down after a timeout or two.
+description: No follower answers; the leader steps down after a timeout or two.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
@@ -11,8 +11,8 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, isolate: n1, direction: in, for: 6s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # It hears of the next leader only when the cut heals: CheckQuorum ends it before.
   detail.overlaps.longest: < 1s
-converge: {heal_at: 15s, within: 5s}
+liveness: {heal_at: 15s, within: 5s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: learner-never-leads
-about: Two of three voters die; a learner is there, gets entries, and may not lead or vote.
+description: Two of three voters die; a learner is there, gets entries, and may not lead or vote.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 4, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true, membership: single, voters: 3, learners: 1}
@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, crash: [n1, n2], restart_after: 5s}
-reach: [detail.outages.system >= 1]
+preconditions: [detail.outages.system >= 1]
 expect:
   detail.outages.system.longest: ">= 4900ms"
-converge: {heal_at: 15s, within: 5s}
+liveness: {heal_at: 15s, within: 5s}

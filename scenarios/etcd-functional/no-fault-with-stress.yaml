@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: no-fault-with-stress
-about: Nothing goes wrong under load; nobody but the first leader is ever needed.
+description: Nothing goes wrong under load; nobody but the first leader is ever needed.
 duration: 10s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
@@ -10,7 +10,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 100/s}
 faults:
   - {at: 0s, campaign: n1}
-reach: [detail.operations >= 500]
+preconditions: [detail.operations >= 500]
 expect:
   detail.elections: 1
   detail.operations.fail: 0

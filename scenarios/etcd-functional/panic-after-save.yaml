@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: panic-after-save
-about: Servers die just after what they wrote became durable, before they can say so.
+description: Servers die just after what they wrote became durable, before they can say so.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {when: {event: saved, nth: 40}, times: 5, crash: that node, restart_after: 500ms}
-reach: [detail.outages.system >= 1]
+preconditions: [detail.outages.system >= 1]
 expect:
   same_term: 0
-converge: {heal_at: 15s, within: 5s}
+liveness: {heal_at: 15s, within: 5s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: pre-vote-split
-about: Two servers ask for pre-votes at the same moment; one is elected in the next round or the one after.
+description: Two servers ask for pre-votes at the same moment; one is elected in the next round or the one after.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
@@ -12,7 +12,7 @@ faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, crash: n1, host: down}
   - {at: 4s, campaign: [n2, n3]}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.outages.system.longest: < 8s
-converge: {heal_at: 15s, within: 5s}
+liveness: {heal_at: 15s, within: 5s}

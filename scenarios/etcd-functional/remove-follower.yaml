@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: remove-follower
-about: A follower dies for good; it is removed, and a fourth server takes its place.
+description: A follower dies for good; it is removed, and a fourth server takes its place.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 4, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true, membership: single, voters: 3}
@@ -15,7 +15,7 @@ faults:
   - {at: 5s, members: {voters: n4}}
   # With n2 counted there would be no majority of three left; n1 and n4 are two of the three members.
   - {at: 8s, crash: n3, restart_after: 3s}
-reach: [detail.operations >= 100]
+preconditions: [detail.operations >= 100]
 expect:
   detail.elections: 1
   detail.outages.system.longest: < 500ms

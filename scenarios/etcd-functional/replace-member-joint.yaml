@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: replace-member-joint
-about: One server is exchanged for another in a single step, by joint consensus.
+description: One server is exchanged for another in a single step, by joint consensus.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 4, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true, membership: joint, voters: 3}
@@ -13,7 +13,7 @@ faults:
   - {at: 3s, members: {voters: n4, remove: n2}}
   - {at: 6s, crash: n2}
   - {at: 8s, crash: n3, restart_after: 3s}
-reach: [detail.operations >= 100]
+preconditions: [detail.operations >= 100]
 expect:
   # n1 and n4 are a majority of the new members.
   detail.elections: 1

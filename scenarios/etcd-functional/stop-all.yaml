@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: stop-all
-about: All servers are told to end and start again.
+description: All servers are told to end and start again.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, stop: all, restart_after: 3s}
-reach: [detail.elections >= 2]
+preconditions: [detail.elections >= 2]
 expect:
   detail.outages.no_majority: ">= 2900ms"
-converge: {heal_at: 15s, within: 5s}
+liveness: {heal_at: 15s, within: 5s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: stop-leader-until-snapshot
-about: The same with the server that led.
+description: The same with the server that led.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true, snapshot_entries: 50}
@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 30/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 2s, stop: leader, restart_after: 8s}
-reach: [leader_changes >= 1, detail.operations >= 200]
+preconditions: [leader_changes >= 1, detail.operations >= 200]
 expect:
   same_term: 0
-converge: {heal_at: 15s, within: 5s}
+liveness: {heal_at: 15s, within: 5s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: stop-leader
-about: The leader is told to end and hands over first; that takes round trips and no timeout.
+description: The leader is told to end and hands over first; that takes round trips and no timeout.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
@@ -11,8 +11,8 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, stop: leader, restart_after: 3s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # Two round trips of up to 2 ms and two writes of some milliseconds, instead of a timeout of a second.
   detail.outages.system.longest: < 100ms
-converge: {heal_at: 15s, within: 5s}
+liveness: {heal_at: 15s, within: 5s}

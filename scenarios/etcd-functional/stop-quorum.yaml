@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: stop-quorum
-about: A majority is told to end; there is no service until it is back.
+description: A majority is told to end; there is no service until it is back.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
@@ -11,8 +11,8 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, stop: majority, restart_after: 4s}
-reach: [detail.outages.system >= 1]
+preconditions: [detail.outages.system >= 1]
 expect:
   # For four seconds there is no majority, but for one in which a leader may wait for somebody to take over.
   detail.outages.no_majority: ">= 2900ms"
-converge: {heal_at: 15s, within: 5s}
+liveness: {heal_at: 15s, within: 5s}

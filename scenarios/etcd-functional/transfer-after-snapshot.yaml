@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: transfer-after-snapshot
-about: Leadership is to go to a server that needs a snapshot; an order that comes too early is given up, a later one is carried out.
+description: Leadership is to go to a server that needs a snapshot; an order that comes too early is given up, a later one is carried out.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true, snapshot_entries: 20}
@@ -14,8 +14,8 @@ faults:
   - {at: 8001ms, transfer: leader, to: n2}
   # The snapshot is sent again after two timeouts at the latest.
   - {at: 11s, transfer: leader, to: n2}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
   detail.outages.system.longest: < 500ms
-converge: {heal_at: 15s, within: 5s}
+liveness: {heal_at: 15s, within: 5s}

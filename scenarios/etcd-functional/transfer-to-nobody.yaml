@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: transfer-to-nobody
-about: Leadership is to go to the leader itself, and to a server that is down; the leader leads on.
+description: Leadership is to go to the leader itself, and to a server that is down; the leader leads on.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
@@ -13,9 +13,9 @@ faults:
   - {at: 2s, transfer: leader, to: n1}
   - {at: 3s, crash: n2, restart_after: 5s}
   - {at: 4s, transfer: leader, to: n2}
-reach: [detail.elections >= 1]
+preconditions: [detail.elections >= 1]
 expect:
   # It takes no commands while it waits for n2, for one timeout at most.
   leader_changes: 0
   detail.highest_term: 1
-converge: {heal_at: 15s, within: 5s}
+liveness: {heal_at: 15s, within: 5s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: transfer-twice
-about: A second order to transfer replaces the first, which came to nothing.
+description: A second order to transfer replaces the first, which came to nothing.
 duration: 20s
 # As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
@@ -13,8 +13,8 @@ faults:
   - {at: 3s, crash: n2, restart_after: 5s}
   - {at: 4s, transfer: leader, to: n2}
   - {at: 4500ms, transfer: leader, to: n3}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
   detail.highest_term: 2
-converge: {heal_at: 15s, within: 5s}
+liveness: {heal_at: 15s, within: 5s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: etcd-keep-alive-late-by-request
-about: The same, with sessions that count from when the request was sent and need no loop to end.
+description: The same, with sessions that count from when the request was sent and need no loop to end.
 duration: 25s
 protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, deadline: request}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -9,6 +9,6 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:
   - {when: {event: leader_elected}, delay: 9900ms, degrade: {from: servers, to: leader, latency: 1500ms}, for: 2s}
   - {when: {event: leader_elected}, delay: 10100ms, cut: {from: leader, to: servers}, for: 10s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0

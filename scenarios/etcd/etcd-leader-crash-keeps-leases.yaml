@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: etcd-leader-crash-keeps-leases
-about: The leader of etcd dies again and again, and the client that leads notices nothing; its lease outlives elections.
+description: The leader of etcd dies again and again, and the client that leads notices nothing; its lease outlives elections.
 duration: 40s
 protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:
   - {every: 8s, until: 35s, crash: service leader, restart_after: 4s}
-reach: [detail.leaderships >= 1]
+preconditions: [detail.leaderships >= 1]
 expect:
   leader_changes: 0
   detail.overlaps: 0

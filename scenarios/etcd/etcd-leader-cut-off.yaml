@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: etcd-leader-cut-off
-about: The leader of etcd is cut off with the client that leads; the other clients go on with the other members.
+description: The leader of etcd is cut off with the client that leads; the other clients go on with the other members.
 duration: 45s
 protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: external-store, rate: 10/s, fenced: false}
 faults:
   - {at: 12s, partition: [[leader, service leader], [others]], for: 25s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # The client hears no answer and gives up TTL and up to a second after the last one. The new etcd leader cannot
   # be there earlier than an election timeout after the cut, and lets the lease live for TTL and another one.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: etcd-lease-outlives-leaders-checkpointed
-about: The same where the leader replicates every two seconds what remains of the leases; the next leader goes on from there.
+description: The same where the leader replicates every two seconds what remains of the leases; the next leader goes on from there.
 duration: 150s
 protocol: {name: etcd, preset: etcd-3.5, nodes: 2, servers: 3, ttl: 20s, lease_checkpoint_interval: 2s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -10,7 +10,7 @@ faults:
   - {at: 20s, crash: leader}
   # Another leader every TTL / 2; the last but one change is at 140 s.
   - {every: 10s, first: 21s, pause: service leader, for: 4s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
   # Of ten seconds up to three go to an election, two to the last checkpoint (in whole seconds, rounded up), and one

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: etcd-lock-fenced
-about: The same with the create revision as a token that the store checks, as a transaction guarded by it would.
+description: The same with the create revision as a token that the store checks, as a transaction guarded by it would.
 duration: 40s
 protocol: {name: etcd, preset: etcd-3.4, recipe: mutex, nodes: 3, servers: 3, ttl: 2s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: external-store, rate: 10/s, work: 80ms, fenced: true}
 faults:
   - {every: 9s, until: 38s, jitter: 1s, pause: leader, for: 5s}
-reach: [leader_changes >= 2]
+preconditions: [leader_changes >= 2]
 expect:
   stale_writes: 0
   detail.writes.refused: ">= 1"

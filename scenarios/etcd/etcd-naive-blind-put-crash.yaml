@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: etcd-naive-blind-put-crash
-about: Contenders join one by one, so that one leads alone; then it dies, and those who were told of it all put their names.
+description: Contenders join one by one, so that one leads alone; then it dies, and those who were told of it all put their names.
 duration: 25s
 seed: 1  # in few others one is told so late that it finds the name of the next leader
 protocol: {name: etcd-naive-blind-put, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
@@ -11,6 +11,6 @@ faults:
   # n2 and n3 come when n1 leads.
   - {at: 0s, crash: [n2, n3], restart_after: 4s}
   - {at: 10s, crash: n1}
-reach: [detail.leaderships >= 2, detail.overlaps.longest >= 5s]
+preconditions: [detail.leaderships >= 2, detail.overlaps.longest >= 5s]
 expect:
   detail.violations.exclusive_leadership: ">= 0"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: etcd-queued-lease-expires-rechecked
-about: The same, with the look at the own key that Mutex.Lock has and Election.Campaign lacks.
+description: The same, with the look at the own key that Mutex.Lock has and Election.Campaign lacks.
 duration: 20s
 seed: 2  # that of the scenario without the look
 protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, hold_for: 15700ms, recheck_key: true}
@@ -9,6 +9,6 @@ network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:
   - {when: {event: leader_elected}, delay: 10010ms, partition: [[a follower], [others]], for: 5600ms}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0

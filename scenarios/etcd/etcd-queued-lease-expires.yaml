@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: etcd-queued-lease-expires
-about: A candidate's lease ends while it waits; when the leader resigns it wins all the same, beside the next in the queue.
+description: A candidate's lease ends while it waits; when the leader resigns it wins all the same, beside the next in the queue.
 duration: 20s
 seed: 2  # a follower is cut off that is the second in the queue and watches at another member than it keeps its lease alive
 # The leader resigns 15.7 s after it was elected.
@@ -13,6 +13,6 @@ faults:
   # over 5 to 5.5 s later, and the client, which counts from a reply and looks once a second, gives up after 6 s.
   - {when: {event: leader_elected}, delay: 10010ms, partition: [[a follower], [others]], for: 5600ms}
 # Campaign does not look for its own key when the wait is over, so that it leads beside the next in the queue.
-reach: [leader_changes >= 1, detail.overlaps >= 1]
+preconditions: [leader_changes >= 1, detail.overlaps >= 1]
 expect:
   same_term: 0

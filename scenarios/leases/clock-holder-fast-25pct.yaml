@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: clock-holder-fast-25pct
-about: The holder's clock is fast by 25%; it stops too early, which costs time and harms nobody.
+description: The holder's clock is fast by 25%; it stops too early, which costs time and harms nobody.
 duration: 18s
 protocol: {name: lock-server, ttl: 5s, poll_interval: 10ms, rate_bound: 1%}
 network: {latency: 1ms}
 faults:
   - {at: 2s, clock: {of: leader, rate: 25%}}
   - {at: 7s, isolate: leader, for: 8s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
   # From about 4.901 s x 0.8 = 3.921 s to 5 s after the last renewal nobody leads.

@@ -1,15 +1,15 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: clock-holder-slow-1pct
-about: The holder's clock is slow by 1%, which the lease is shortened for; cut off, it stops in time.
+description: The holder's clock is slow by 1%, which the lease is shortened for; cut off, it stops in time.
 duration: 18s
 protocol: {name: lock-server, ttl: 5s, poll_interval: 10ms, rate_bound: 1%}
 network: {latency: 1ms}
-grants: {clock_rate: 1%}
+must_tolerate: {clock_rate: 1%}
 faults:
   - {at: 2s, clock: {of: leader, rate: -1%}}
   - {at: 7s, isolate: leader, for: 8s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
   detail.overlaps: 0

@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: clock-holder-slow-25pct
-about: The holder's clock is slow by 25%; it leads for more than a second too long.
+description: The holder's clock is slow by 25%; it leads for more than a second too long.
 duration: 18s
 protocol: {name: lock-server, ttl: 5s, poll_interval: 10ms, rate_bound: 1%}
 network: {latency: 1ms}
 faults:
   - {at: 2s, clock: {of: leader, rate: -25%}}
   - {at: 7s, isolate: leader, for: 9s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: 1

@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: clock-holder-slow-5pct
-about: The holder's clock is slow by 5%, more than the 1% that the lease is shortened for; two lead.
+description: The holder's clock is slow by 5%, more than the 1% that the lease is shortened for; two lead.
 duration: 18s
 protocol: {name: lock-server, ttl: 5s, poll_interval: 10ms, rate_bound: 1%}
 network: {latency: 1ms}
 faults:
   - {at: 2s, clock: {of: leader, rate: -5%}}
   - {at: 7s, isolate: leader, for: 8s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: 1

@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: clock-server-fast-1pct
-about: The server's clock is fast by 1%, as much as the holder allows for.
+description: The server's clock is fast by 1%, as much as the holder allows for.
 duration: 18s
 protocol: {name: lock-server, ttl: 5s, poll_interval: 10ms, rate_bound: 1%}
 network: {latency: 1ms}
 clocks: {drift: {s1: 1%}}
 faults:
   - {at: 5s, isolate: leader, for: 8s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
   detail.overlaps: 0

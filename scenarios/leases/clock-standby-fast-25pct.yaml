@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: clock-standby-fast-25pct
-about: The clocks of the standbys are fast by 25%; they only ask more often, since the server decides.
+description: The clocks of the standbys are fast by 25%; they only ask more often, since the server decides.
 duration: 18s
 protocol: {name: lock-server, ttl: 5s, poll_interval: 10ms, rate_bound: 0.1%}
 network: {latency: 1ms}
 faults:
   - {at: 5s, clock: {of: followers, rate: 25%}}
   - {at: 5s, isolate: leader, for: 8s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
   detail.overlaps: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: config-updates-partition
-about: The publisher is cut off from the lock server, but not from its subscribers, who hardly notice.
+description: The publisher is cut off from the lock server, but not from its subscribers, who hardly notice.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,10 +9,10 @@ workload: {name: config-updates, interval: 250ms}
 faults:
   - {at: 8s, cut: {from: leader, to: s1}, for: 6s}
   - {at: 8s, cut: {from: s1, to: leader}, for: 6s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  detail.damage.duplicate_numbers: 0
-  detail.damage.older_after_newer: 0
+  detail.anomalies.duplicate_numbers: 0
+  detail.anomalies.older_after_newer: 0
   # Little more than the interval: the old publisher reaches its subscribers until its lease is over.
-  detail.damage.staleness.max: < 700ms
+  detail.anomalies.staleness.max: < 700ms

@@ -1,17 +1,17 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: database-primary-crash
-about: The primary dies; clients wait for the next one, and no update is lost.
+description: The primary dies; clients wait for the next one, and no update is lost.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: database-primary, rate: 40/s, work: 10ms}
 faults:
   - {at: 8s, crash: leader}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
   # Clients wait for the next leader. What was acknowledged stays; no update replaces one that was not read.
   stale_writes: 0
-  detail.damage.updates_overwritten: 0
+  detail.anomalies.updates_overwritten: 0
   failed_writes: "<= 40%"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: distributed-lock-partition
-about: The holder of a lock is cut off from the lock server; it leaves before a waiter enters.
+description: The holder of a lock is cut off from the lock server; it leaves before a waiter enters.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,9 +9,9 @@ workload: {name: distributed-lock, hold: [50ms, 150ms], resign: false}
 faults:
   - {at: 8s, cut: {from: leader, to: s1}, for: 6s}
   - {at: 8s, cut: {from: s1, to: leader}, for: 6s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
   # A holder whose lease ends leaves the section with nothing written.
-  detail.damage.two_in_critical_section: 0
-  detail.damage.hand_over.max: < 400ms
+  detail.anomalies.two_in_critical_section: 0
+  detail.anomalies.hand_over.max: < 400ms

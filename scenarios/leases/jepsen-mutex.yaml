@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: jepsen-mutex
-about: Jepsen's lock test, mutex; with pauses of 5 s and a TTL of 2 s two are in the critical section at once.
+description: Jepsen's lock test, mutex; with pauses of 5 s and a TTL of 2 s two are in the critical section at once.
 duration: 60s
 protocol: {name: lock-server, nodes: 5, ttl: 2s, poll_interval: 100ms, waiters: notify}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: distributed-lock, hold: [0s, 2s]}
 faults:
   - {every: 10s, until: 50s, pause: leader, for: 5s}
-reach: [leader_changes >= 10]
+preconditions: [leader_changes >= 10]
 expect:
   detail.violations: 0
   stale_writes: "> 0"
@@ -16,4 +16,4 @@ expect:
   lost_writes: "> 0"
   detail.violations.assumptions_broken: ">= 1"
   # A lock that is a lease excludes nobody who stands still inside.
-  detail.damage.two_in_critical_section: ">= 1"
+  detail.anomalies.two_in_critical_section: ">= 1"

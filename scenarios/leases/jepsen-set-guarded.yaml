@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: jepsen-set-guarded
-about: Jepsen's lock test, a set whose writes are guarded by the lock's version; nothing is lost.
+description: Jepsen's lock test, a set whose writes are guarded by the lock's version; nothing is lost.
 duration: 60s
 protocol: {name: lock-server, nodes: 5, ttl: 2s, poll_interval: 100ms, waiters: notify}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: distributed-lock, hold: [0s, 2s], fenced: true}
 faults:
   - {every: 10s, until: 50s, pause: leader, for: 5s}
-reach: [leader_changes >= 10, detail.overlaps >= 1]
+preconditions: [leader_changes >= 10, detail.overlaps >= 1]
 expect:
   detail.violations.stale_write: 0

@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: jepsen-set-unfenced
-about: Jepsen's lock test, a set in memory; who wakes up in the critical section writes over what others added.
+description: Jepsen's lock test, a set in memory; who wakes up in the critical section writes over what others added.
 duration: 60s
 protocol: {name: lock-server, nodes: 5, ttl: 2s, poll_interval: 100ms, waiters: notify}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: distributed-lock, hold: [0s, 2s]}
 faults:
   - {every: 10s, until: 50s, pause: leader, for: 5s}
-reach: [leader_changes >= 10, detail.overlaps >= 1]
+preconditions: [leader_changes >= 10, detail.overlaps >= 1]
 expect:
   detail.violations: 0
   stale_writes: "> 0"

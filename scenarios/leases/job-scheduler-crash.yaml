@@ -1,18 +1,18 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: job-scheduler-crash
-about: The scheduler dies; the next one starts late what was due meanwhile, and nothing twice.
+description: The scheduler dies; the next one starts late what was due meanwhile, and nothing twice.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: job-scheduler, interval: 250ms, late_after: 100ms}
 faults:
   - {at: 8s, crash: leader}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
   # Those that were due meanwhile are late, all of them at once; none runs twice, none is forgotten.
-  detail.damage.jobs_run_twice: 0
-  detail.damage.jobs_missed: 0
-  detail.damage.late_starts: [7, 14]
-  detail.damage.late_start.max: [1.7s, 3.4s]
+  detail.anomalies.jobs_run_twice: 0
+  detail.anomalies.jobs_missed: 0
+  detail.anomalies.late_starts: [7, 14]
+  detail.anomalies.late_start.max: [1.7s, 3.4s]

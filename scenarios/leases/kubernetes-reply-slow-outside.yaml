@@ -1,15 +1,15 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: kubernetes-reply-slow-outside
-about: The replies take 1.9 s, longer than the margin between the lease and the renew deadline; two lead.
+description: The replies take 1.9 s, longer than the margin between the lease and the renew deadline; two lead.
 duration: 32s
 protocol: {name: kubernetes, lease_duration: 3s, renew_deadline: 2s, retry_period: 100ms, request_timeout: 2s}
 network: {latency: 1ms}
 workload: {name: external-store, rate: 10/s}
 faults:
-  - {at: 10s, degrade: {from: s1, to: leader, latency: 1.9s}, for: 10s, about: slow replies}
+  - {at: 10s, degrade: {from: s1, to: leader, latency: 1.9s}, for: 10s, description: slow replies}
   - {at: 20s, isolate: leader, for: 8s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"

@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: kubernetes-standby-fast-100pct
-about: Kubernetes documents that it tolerates clocks of a ratio of about 1.5; at 2, two lead whatever the phase.
+description: Kubernetes documents that it tolerates clocks of a ratio of about 1.5; at 2, two lead whatever the phase.
 duration: 60s
 protocol: {name: kubernetes, preset: kubernetes-defaults, nodes: 2}
 network: {latency: 0ms}
 faults:
   - {at: 20s, clock: {of: followers, rate: 100%}}
   - {at: 30s, isolate: leader, for: 25s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: 1

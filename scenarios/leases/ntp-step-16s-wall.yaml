@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: ntp-step-16s-wall
-about: The same steps, but Kubernetes measures on wall clocks; a standby takes over at once, and the leader goes on.
+description: The same steps, but Kubernetes measures on wall clocks; a standby takes over at once, and the leader goes on.
 duration: 60s
 protocol: {name: kubernetes, preset: kubernetes-defaults, clock: wall, unsafe: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,7 +10,7 @@ faults:
   - {at: 30s, isolate: leader, for: 25s}
   - {at: 35s, clock: {of: followers, step: 16s}}
   - {at: 35s, clock: {of: leader, step: -16s}}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"

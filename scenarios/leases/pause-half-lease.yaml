@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: pause-half-lease
-about: The holder stands still for half a lease, just after its check; its lease outlasts that, and nobody is harmed.
+description: The holder stands still for half a lease, just after its check; its lease outlasts that, and nobody is harmed.
 duration: 30s
 protocol: {name: lock-server, ttl: 2s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ workload: {name: external-store, rate: 20/s, work: 45ms}
 faults:
   # The leader is at work for 45 ms of every 50 ms: most pauses lie between its check and its write.
   - {every: 4s, until: 25s, pause: leader, for: 1s}
-reach: [detail.writes.accepted >= 100]
+preconditions: [detail.writes.accepted >= 100]
 expect:
   # A lease is at most a third old (667 ms, and a round trip) when the pause begins.
   detail.violations.assumptions_broken: 0

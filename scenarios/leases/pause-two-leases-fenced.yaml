@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: pause-two-leases-fenced
-about: The same pauses, but the store remembers the highest fencing token and turns the late write away.
+description: The same pauses, but the store remembers the highest fencing token and turns the late write away.
 duration: 30s
 protocol: {name: lock-server, ttl: 2s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 20/s, work: 45ms, fenced: true}
 faults:
   - {every: 6s, until: 25s, pause: leader, for: 4s}
-reach: [leader_changes >= 2, detail.writes.refused >= 1]
+preconditions: [leader_changes >= 2, detail.writes.refused >= 1]
 expect:
   detail.violations: 0
   # Two lead, as before: a fence does not prevent that, only the harm.

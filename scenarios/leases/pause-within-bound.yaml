@@ -1,16 +1,16 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: pause-within-bound
-about: Pauses shorter than the bound that the lease is shortened by; the assumptions hold, and so does the lease.
+description: Pauses shorter than the bound that the lease is shortened by; the assumptions hold, and so does the lease.
 duration: 30s
 protocol: {name: lock-server, ttl: 2s, poll_interval: 20ms, renew_fraction: 0.2, pause_bound: 1s}
 network: {latency: {uniform: [1ms, 2ms]}}
 workload: {name: external-store, rate: 20/s, work: 45ms}
-grants: {pause: 1s}
+must_tolerate: {pause: 1s}
 faults:
   - {every: 3s, until: 25s, isolate: leader, for: 2s}
   - {every: 3s, first: 3.5s, until: 25s, pause: leader, for: 950ms}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
   detail.overlaps: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: rate-limiter-partition
-about: The rate limiter is cut off from the lock server; there are never two counters.
+description: The rate limiter is cut off from the lock server; there are never two counters.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,9 +9,9 @@ workload: {name: rate-limiter, limit: 5, window: 1s, rate: 20/s}
 faults:
   - {at: 8s, cut: {from: leader, to: s1}, for: 6s}
   - {at: 8s, cut: {from: s1, to: leader}, for: 6s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  detail.damage.admitted_over_limit: 0
-  detail.damage.refused_below_limit: < 3
+  detail.anomalies.admitted_over_limit: 0
+  detail.anomalies.refused_below_limit: < 3
   detail.overlaps: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: redlock-clock-jump
-about: The clocks of three Redis nodes run fast for a while; the lock ends there before its holder thinks so.
+description: The clocks of three Redis nodes run fast for a while; the lock ends there before its holder thinks so.
 duration: 20s
 protocol: {name: redlock, ttl: 10s, node_timeout: 20ms}
 network: {latency: 1ms}
@@ -9,7 +9,7 @@ workload: {name: external-store, rate: 20/s}
 faults:
   - {at: 5s, isolate: leader, for: 12s}
   - {at: 5s, clock: {of: [s1, s2, s3], rate: 500%}, for: 3s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   stale_writes: "> 0"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: redlock-restart-waits
-about: The same restart, but the node stays out until every lock that it may have forgotten is over.
+description: The same restart, but the node stays out until every lock that it may have forgotten is over.
 duration: 20s
 protocol: {name: redlock, ttl: 10s, persistence: none, restart_wait: true, node_timeout: 20ms}
 network: {latency: 1ms}
@@ -11,7 +11,7 @@ faults:
   - {at: 0s, partition: [[s4, s5], [others]], for: 5s}
   - {at: 5.2s, partition: [[leader], [others]], for: 4s}
   - {at: 5.3s, crash: s3, restart_after: 10ms}
-reach: [detail.writes.accepted >= 50]
+preconditions: [detail.writes.accepted >= 50]
 expect:
   detail.violations.assumptions_broken: 0
   detail.overlaps: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: redlock-restart
-about: A Redis node restarts without its data while it counts for the holder's majority; another one locks it too.
+description: A Redis node restarts without its data while it counts for the holder's majority; another one locks it too.
 duration: 20s
 protocol: {name: redlock, ttl: 10s, persistence: none, restart_wait: false, unsafe: true, node_timeout: 20ms}
 network: {latency: 1ms}
@@ -11,7 +11,7 @@ faults:
   - {at: 0s, partition: [[s4, s5], [others]], for: 5s}
   - {at: 5.2s, partition: [[leader], [others]], for: 4s}
   - {at: 5.3s, crash: s3, restart_after: 10ms}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   stale_writes: "> 0"

@@ -1,16 +1,16 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: redlock-slow-acquire
-about: It takes a client most of the lock's length to lock, and it does not take that off; another one locks too.
+description: It takes a client most of the lock's length to lock, and it does not take that off; another one locks too.
 duration: 8s
 protocol:
   {name: redlock, nodes: 2, ttl: 2s, node_timeout: 600ms, count_elapsed: false, renew_fraction: 0.9, unsafe: true}
 network: {latency: 1ms}
 workload: {name: external-store, rate: 20/s}
 faults:
-  - {at: 0s, degrade: {from: servers, to: n1, latency: 250ms}, for: 4s, about: slow replies}
+  - {at: 0s, degrade: {from: servers, to: n1, latency: 250ms}, for: 4s, description: slow replies}
   - {at: 0s, crash: n2, restart_after: 2.2s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   stale_writes: "> 0"

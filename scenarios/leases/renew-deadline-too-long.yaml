@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: renew-deadline-too-long
-about: The leader tries to renew for longer than its lease lasts; meanwhile it has a successor.
+description: The leader tries to renew for longer than its lease lasts; meanwhile it has a successor.
 duration: 60s
 protocol: {name: kubernetes, lease_duration: 15s, renew_deadline: 25s, retry_period: 2s, unsafe: true}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 5/s}
 faults:
   - {at: 25s, isolate: leader, for: 30s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   # A rule is broken: client-go refuses a renew deadline that is not shorter than the lease.

@@ -1,16 +1,16 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: renew-reply-late-from-send
-about: The same late replies, but the holder counts its lease from the send; nobody else leads meanwhile.
+description: The same late replies, but the holder counts its lease from the send; nobody else leads meanwhile.
 duration: 20s
 seed: 1  # in one of a hundred nobody leads when the leader is to be cut off
 protocol: {name: lock-server, ttl: 2s, poll_interval: 100ms, request_timeout: 3s}
 network: {latency: 1ms}
 workload: {name: external-store, rate: 20/s}
 faults:
-  - {at: 8s, degrade: {from: s1, to: leader, latency: 1.2s}, for: 2s, about: slow replies}
-  - {at: 10.1s, isolate: leader, for: 6s, about: from everybody but the store it writes to}
-reach: [leader_changes >= 1]
+  - {at: 8s, degrade: {from: s1, to: leader, latency: 1.2s}, for: 2s, description: slow replies}
+  - {at: 10.1s, isolate: leader, for: 6s, description: from everybody but the store it writes to}
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
   detail.overlaps: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: replica-fail-over-synchronous
-about: The same fail-over, but a commit waits for the replica; the lease survives its database.
+description: The same fail-over, but a commit waits for the replica; the lease survives its database.
 duration: 20s
 protocol:
   {name: database-row, nodes: 3, ttl: 6s, renew_interval: 2s, poll_interval: 250ms, replicas: 1, synchronous: true,
@@ -10,8 +10,8 @@ network: {latency: {uniform: [1ms, 2ms]}}
 workload: {name: database-primary, rate: 40/s, work: 10ms}
 faults:
   - {at: 3s, crash: s1}
-reach: [detail.operations.ok >= 300]
+preconditions: [detail.operations.ok >= 300]
 expect:
   detail.violations.assumptions_broken: 0
   detail.overlaps: 0
-  detail.damage: 0
+  detail.anomalies: 0

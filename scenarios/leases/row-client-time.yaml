@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: row-client-time
-about: Contenders compare the row's expiry with their own wall clocks; one that is 10 s ahead takes a lease that runs.
+description: Contenders compare the row's expiry with their own wall clocks; one that is 10 s ahead takes a lease that runs.
 duration: 20s
 protocol:
   {name: database-row, ttl: 3s, renew_interval: 1s, poll_interval: 250ms, time: client, unsafe: true}
@@ -9,7 +9,7 @@ network: {latency: {uniform: [1ms, 2ms]}}
 workload: {name: job-scheduler, interval: 500ms, late_after: 200ms}
 faults:
   - {at: 8s, clock: {of: followers, step: 10s}}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: row-select-then-update
-about: Contenders read the row, find it free and overwrite it; two that read it at the same time both have it.
+description: Contenders read the row, find it free and overwrite it; two that read it at the same time both have it.
 duration: 30s
 protocol:
   {name: database-row, nodes: 5, ttl: 2s, renew_interval: 500ms, poll_interval: 20ms, method: select-then-update, unsafe: true}
@@ -9,7 +9,7 @@ network: {latency: {uniform: [10ms, 20ms]}}
 workload: {name: external-store, rate: 20/s}
 faults:
   - {every: 4s, until: 25s, crash: leader, restart_after: 1s}
-reach: [leader_changes >= 2]
+preconditions: [leader_changes >= 2]
 expect:
   # Both wrote the next term: nobody can tell them apart.
   detail.violations.assumptions_broken: ">= 1"

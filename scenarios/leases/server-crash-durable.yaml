@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: server-crash-durable
-about: The lock server crashes and comes back with its table; the holder keeps its lock, and nobody notices.
+description: The lock server crashes and comes back with its table; the holder keeps its lock, and nobody notices.
 duration: 20s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ workload: {name: external-store, rate: 20/s}
 faults:
   - {at: 8s, crash: s1, restart_after: 500ms}
   - {at: 14s, crash: s1, restart_after: 500ms}
-reach: [detail.writes.accepted >= 100]
+preconditions: [detail.writes.accepted >= 100]
 expect:
   detail.violations.assumptions_broken: 0
   # A renewal is tried again while the lease lasts.

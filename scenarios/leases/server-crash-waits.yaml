@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: server-crash-waits
-about: The lock server forgets its table too, but waits out the longest lease before it grants anything.
+description: The lock server forgets its table too, but waits out the longest lease before it grants anything.
 duration: 20s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms, durable: token}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 20/s, fenced: true}
 faults:
   - {at: 8s, crash: s1, restart_after: 50ms}
-reach: [detail.elections >= 2]
+preconditions: [detail.elections >= 2]
 expect:
   detail.violations.assumptions_broken: 0
   detail.overlaps: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: wall-clock-back-holder
-about: A holder that counts on its wall clock, which is set back, leads for as much longer.
+description: A holder that counts on its wall clock, which is set back, leads for as much longer.
 duration: 20s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms, client_clock: wall, unsafe: true}
 network: {latency: 1ms}
@@ -9,7 +9,7 @@ workload: {name: external-store, rate: 20/s}
 faults:
   - {at: 8s, clock: {of: leader, step: -4s}}
   - {at: 8s, isolate: leader, for: 10s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"

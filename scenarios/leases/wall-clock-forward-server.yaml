@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: wall-clock-forward-server
-about: The server counts leases on its wall clock, which jumps ahead by a lease; it gives the lock away at once.
+description: The server counts leases on its wall clock, which jumps ahead by a lease; it gives the lock away at once.
 duration: 20s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms, server_clock: wall, unsafe: true}
 network: {latency: 1ms}
@@ -9,7 +9,7 @@ workload: {name: distributed-lock, hold: [1s, 1s]}
 faults:
   - {at: 8s, clock: {of: s1, step: 3s}}
   - {at: 12s, clock: {of: s1, step: 3s}}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   stale_writes: "> 0"
@@ -18,4 +18,4 @@ expect:
   detail.violations.assumptions_broken: ">= 1"
   detail.overlaps: ">= 1"
   # A holder whose section takes a second, and one that enters meanwhile.
-  detail.damage.two_in_critical_section: ">= 1"
+  detail.anomalies.two_in_critical_section: ">= 1"

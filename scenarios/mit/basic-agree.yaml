@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: basic-agree
-about: Three servers agree on what clients ask for, at the cost that the lab allows (TestBasicAgree, TestConcurrentStarts, TestCount).
+description: Three servers agree on what clients ask for, at the cost that the lab allows (TestBasicAgree, TestConcurrentStarts, TestCount).
 duration: 5s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
-reach: [detail.operations >= 60]
+preconditions: [detail.operations >= 60]
 expect:
   detail.elections: 1
   detail.operations.fail: 0

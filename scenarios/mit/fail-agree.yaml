@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: fail-agree
-about: A follower that was cut off catches up with what was committed meanwhile (TestFailAgree).
+description: A follower that was cut off catches up with what was committed meanwhile (TestFailAgree).
 duration: 9s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -9,8 +9,8 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 2s, isolate: a follower, for: 2s}
-reach: [detail.operations >= 60]
+preconditions: [detail.operations >= 60]
 expect:
   failed_writes: "<= 10%"
   detail.operations.fail: 0
-converge: {heal_at: 5s, within: 4s}
+liveness: {heal_at: 5s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: fail-no-agree
-about: Three of five are cut off; the leader takes commands that it cannot commit, and they are not lost silently (TestFailNoAgree).
+description: Three of five are cut off; the leader takes commands that it cannot commit, and they are not lost silently (TestFailNoAgree).
 duration: 9s
 protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -9,9 +9,9 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 2s, isolate: majority without the leader, for: 2s}
-reach: [detail.outages.system >= 2]
+preconditions: [detail.outages.system >= 2]
 expect:
   detail.outages.no_majority: ">= 1900ms"
   # Nobody was told of success.
   detail.operations.info: ">= 1"
-converge: {heal_at: 5s, within: 4s}
+liveness: {heal_at: 5s, within: 4s}

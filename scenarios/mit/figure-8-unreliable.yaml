@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: figure-8-unreliable
-about: The same with messages lost, late and far out of order, and leaders cut off instead of killed (TestFigure8Unreliable).
+description: The same with messages lost, late and far out of order, and leaders cut off instead of killed (TestFigure8Unreliable).
 duration: 22s
 protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 # Two thirds of the messages may be held back for up to 2.2 s.
@@ -10,7 +10,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {when: {event: leader_elected}, delay: 0ms, jitter: 300ms, times: 20, isolate: that node, for: 1s}
-reach: [detail.elections >= 4]
+preconditions: [detail.elections >= 4]
 expect:
   same_term: 0
-converge: {heal_at: 12s, within: 10s}
+liveness: {heal_at: 12s, within: 10s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: figure-8
-about: Leaders die right after they took a command, and servers come back in time for a quorum (TestFigure8).
+description: Leaders die right after they took a command, and servers come back in time for a quorum (TestFigure8).
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 40/s}
 faults:
   # Raft Figure 8: what an earlier term left behind must not be committed by counting copies.
   - {when: {event: leader_elected}, delay: 0ms, jitter: 150ms, times: 40, crash: that node, restart_after: 1200ms}
-reach: [detail.elections >= 8]
+preconditions: [detail.elections >= 8]
 expect:
   same_term: 0
-converge: {heal_at: 13s, within: 4s}
+liveness: {heal_at: 13s, within: 4s}

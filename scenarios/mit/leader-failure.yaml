@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: leader-failure
-about: The leader is cut off, then the next one; without a majority nothing is committed (TestLeaderFailure).
+description: The leader is cut off, then the next one; without a majority nothing is committed (TestLeaderFailure).
 duration: 14s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -9,8 +9,8 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {when: {event: leader_elected}, delay: 1500ms, times: 2, isolate: that node, for: 4s}
-reach: [leader_changes >= 1, detail.outages.system >= 2]
+preconditions: [leader_changes >= 1, detail.outages.system >= 2]
 expect:
   # From the second cut until the first heals.
   detail.outages.no_majority: ">= 1s"
-converge: {heal_at: 9s, within: 4s}
+liveness: {heal_at: 9s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: persist-all
-about: All servers are killed and restarted; what was committed is still there (TestPersist1).
+description: All servers are killed and restarted; what was committed is still there (TestPersist1).
 duration: 12s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -11,7 +11,7 @@ faults:
   - {at: 2s, crash: all, restart_after: 300ms}
   - {at: 4s, crash: leader, restart_after: 300ms}
   - {at: 6s, crash: a follower, restart_after: 300ms}
-reach: [detail.elections >= 3]
+preconditions: [detail.elections >= 3]
 expect:
   same_term: 0
-converge: {heal_at: 8s, within: 4s}
+liveness: {heal_at: 8s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: persist-partial
-about: Of five servers two are down at any time, in turn, and leaders restart (TestPersist2, TestPersist3).
+description: Of five servers two are down at any time, in turn, and leaders restart (TestPersist2, TestPersist3).
 duration: 13s
 protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -9,8 +9,8 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {every: 2s, first: 1s, until: 8s, crash: minority with the leader, restart_after: 1500ms}
-reach: [detail.elections >= 3]
+preconditions: [detail.elections >= 3]
 expect:
   # Three of five are always there.
   detail.outages.no_majority: 0s
-converge: {heal_at: 9s, within: 4s}
+liveness: {heal_at: 9s, within: 4s}

@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: quiet-election
-about: Three servers, nothing happens; one is elected and stays (TestInitialElection).
+description: Three servers, nothing happens; one is elected and stays (TestInitialElection).
 duration: 4s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
-reach: [detail.elections >= 1]
+preconditions: [detail.elections >= 1]
 expect:
   detail.elections: 1
   # Nothing disturbs it: no second candidate after the first election.

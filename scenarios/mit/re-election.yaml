@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: re-election
-about: The leader is cut off and comes back; then the two others are cut off, and come back (TestReElection).
+description: The leader is cut off and comes back; then the two others are cut off, and come back (TestReElection).
 duration: 11s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -9,10 +9,10 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 1s, isolate: leader, for: 2s}
-  - {at: 4s, partition: [[n1], [n2], [n3]], for: 2s, about: nobody has a quorum}
-reach: [leader_changes >= 1]
+  - {at: 4s, partition: [[n1], [n2], [n3]], for: 2s, description: nobody has a quorum}
+preconditions: [leader_changes >= 1]
 expect:
   # While all are alone nobody is elected: that outage, and nothing else of that length, is justified.
   detail.outages.no_majority: ">= 1900ms"
   detail.overlaps: ">= 1"
-converge: {heal_at: 6s, within: 4s}
+liveness: {heal_at: 6s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: rejoin
-about: A leader that was cut off with commands of its own comes back, while the next one is cut off (TestRejoin).
+description: A leader that was cut off with commands of its own comes back, while the next one is cut off (TestRejoin).
 duration: 11s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 2s, partition: [[leader, c1], [followers, c2]], for: 2s}
   - {at: 4s, isolate: leader, for: 2s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: ">= 1"
-converge: {heal_at: 7s, within: 4s}
+liveness: {heal_at: 7s, within: 4s}

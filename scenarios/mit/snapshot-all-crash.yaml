@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: snapshot-all-crash
-about: All servers die again and again, with snapshots on their disks (TestSnapshotAllCrash, TestSnapshotInit).
+description: All servers die again and again, with snapshots on their disks (TestSnapshotAllCrash, TestSnapshotInit).
 duration: 13s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms, snapshot_entries: 10}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 40/s}
 faults:
   - {every: 2s, first: 1s, until: 8s, crash: all, restart_after: 200ms}
-reach: [detail.elections >= 4]
+preconditions: [detail.elections >= 4]
 expect:
   same_term: 0
-converge: {heal_at: 9s, within: 4s}
+liveness: {heal_at: 9s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: snapshot-install-unreliable-crash
-about: The same with crashes, and messages lost and late (TestSnapshotInstallUnCrash).
+description: The same with crashes, and messages lost and late (TestSnapshotInstallUnCrash).
 duration: 14s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms, snapshot_entries: 10}
 # A tenth of the requests and of the answers is lost, the rest are late by up to 26 ms.
@@ -10,7 +10,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 40/s}
 faults:
   - {every: 3s, first: 1s, until: 8s, crash: a follower, restart_after: 1500ms}
-reach: [detail.operations >= 100]
+preconditions: [detail.operations >= 100]
 expect:
   same_term: 0
-converge: {heal_at: 9s, within: 4s}
+liveness: {heal_at: 9s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: snapshot-install
-about: A follower that was cut off lacks entries that are compacted already; it gets a snapshot (TestSnapshotInstall).
+description: A follower that was cut off lacks entries that are compacted already; it gets a snapshot (TestSnapshotInstall).
 duration: 13s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms, snapshot_entries: 10}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 40/s}
 faults:
   - {every: 3s, first: 1s, until: 8s, isolate: a follower, for: 1500ms}
-reach: [detail.operations >= 100]
+preconditions: [detail.operations >= 100]
 expect:
   failed_writes: "<= 5%"
-converge: {heal_at: 9s, within: 4s}
+liveness: {heal_at: 9s, within: 4s}

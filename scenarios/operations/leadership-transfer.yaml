@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: leadership-transfer
-about: Leadership is handed over on order, every 5 s; that costs a few round trips instead of an election timeout.
+description: Leadership is handed over on order, every 5 s; that costs a few round trips instead of an election timeout.
 duration: 30s
 protocol: {name: raft, nodes: 5, leadership_transfer: true, pre_vote: true, check_quorum: true, voter_stickiness: true}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: database-primary, rate: 50/s, clients: 2}
 faults:
   - {every: 5s, transfer: leader}
-reach: [leader_changes >= 4]
+preconditions: [leader_changes >= 4]
 expect:
   # The word, a request for votes, a vote, an entry and its acknowledgement: five messages of at most 5 ms, each of the
   # five transfers. The first election takes up to two timeouts (0.6 s) more.

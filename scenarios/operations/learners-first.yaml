@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: learners-first
-about: Two servers join as learners, get a vote when they have caught up, and then a voter is removed.
+description: Two servers join as learners, get a vote when they have caught up, and then a voter is removed.
 duration: 20s
 protocol: {name: raft, nodes: 5, voters: 3, membership: single, pre_vote: true, check_quorum: true, voter_stickiness: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,7 +11,7 @@ faults:
   - {at: 8s, members: {voters: [n4, n5]}}
   - {at: 12s, members: {remove: a follower}}
   - {at: 15s, crash: a follower, restart_after: 3s}
-reach: [detail.operations.ok >= 500]
+preconditions: [detail.operations.ok >= 500]
 expect:
   # Nothing of this concerns the leader.
   leader_changes: 0

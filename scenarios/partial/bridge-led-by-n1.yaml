@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: bridge-led-by-n1
-about: Two halves see each other through n3 only; servers that do not hear the leader depose it again and again.
+description: Two halves see each other through n3 only; servers that do not hear the leader depose it again and again.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,9 +10,9 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, bridge: n3, for: 10s}
-reach: [detail.elections >= 2]
+preconditions: [detail.elections >= 2]
 expect:
   # The other half campaigns within 300 ms, and n3 passes the term on.
   detail.highest_term: ">= 2"
   detail.outages.no_majority: 0s
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: bridge-led-by-n3-both
-about: Two halves see each other through n3 only, and the leader is in the middle; with pre-vote and CheckQuorum nobody minds.
+description: Two halves see each other through n3 only, and the leader is in the middle; with pre-vote and CheckQuorum nobody minds.
 duration: 18s
 # As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, pre_vote: true, check_quorum: true, voter_stickiness: true}
@@ -11,10 +11,10 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n3}
   - {at: 3s, bridge: n3, for: 10s}
-reach: [detail.elections >= 1]
+preconditions: [detail.elections >= 1]
 expect:
   # Its half and n3 are the leader's majority.
   # Whoever hears the leader refuses, and the rest are too few.
   detail.elections: 1
   detail.highest_term: 1
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: bridge-led-by-n3
-about: Two halves see each other through n3 only, which leads; all hear it and nothing happens.
+description: Two halves see each other through n3 only, which leads; all hear it and nothing happens.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,8 +10,8 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n3}
   - {at: 3s, bridge: n3, for: 10s}
-reach: [detail.elections >= 1]
+preconditions: [detail.elections >= 1]
 expect:
   detail.elections: 1
   detail.highest_term: 1
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: chain-both
-about: Of three servers the leader and a follower lose each other; nobody is disturbed.
+description: Of three servers the leader and a follower lose each other; nobody is disturbed.
 duration: 27s
 # As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
 protocol: {name: raft, nodes: 3, election_timeout: [500ms, 1s], heartbeat_interval: 100ms, pre_vote: true, check_quorum: true, voter_stickiness: true}
@@ -10,9 +10,9 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 2s, partition: [[n1], [n3]], for: 20s, about: n2 hears both}
-reach: [detail.elections >= 1]
+  - {at: 2s, partition: [[n1], [n3]], for: 20s, description: n2 hears both}
+preconditions: [detail.elections >= 1]
 expect:
   detail.elections: 1
   detail.highest_term: 1
-converge: {heal_at: 23s, within: 4s}
+liveness: {heal_at: 23s, within: 4s}

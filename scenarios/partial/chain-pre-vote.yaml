@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: chain-pre-vote
-about: Of three servers the leader and a follower lose each other; the one in the middle hears the leader and refuses.
+description: Of three servers the leader and a follower lose each other; the one in the middle hears the leader and refuses.
 duration: 27s
 protocol: {name: raft, nodes: 3, election_timeout: [500ms, 1s], heartbeat_interval: 100ms, pre_vote: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,10 +9,10 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 2s, partition: [[n1], [n3]], for: 20s, about: n2 hears both}
-reach: [detail.elections >= 1]
+  - {at: 2s, partition: [[n1], [n3]], for: 20s, description: n2 hears both}
+preconditions: [detail.elections >= 1]
 expect:
   # Nothing happens, not even when the cut heals.
   detail.elections: 1
   detail.highest_term: 1
-converge: {heal_at: 23s, within: 4s}
+liveness: {heal_at: 23s, within: 4s}

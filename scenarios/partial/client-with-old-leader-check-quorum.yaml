@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: client-with-old-leader-check-quorum
-about: The same, and the old leader misses its quorum; two lead for a moment only.
+description: The same, and the old leader misses its quorum; two lead for a moment only.
 duration: 18s
 # As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, check_quorum: true, voter_stickiness: true}
@@ -11,9 +11,9 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, partition: [[n1, clients], [n2, n3, n4, n5]], for: 10s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # It steps down within two timeouts of 150 ms.
   detail.overlaps.longest: < 300ms
   failed_writes: ">= 40%"
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

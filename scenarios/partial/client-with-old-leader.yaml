@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: client-with-old-leader
-about: The clients reach the old leader only, which lost the others; no write is acknowledged meanwhile.
+description: The clients reach the old leader only, which lost the others; no write is acknowledged meanwhile.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,11 +10,11 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, partition: [[n1, clients], [n2, n3, n4, n5]], for: 10s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # The others elect a leader of their own; n1 thinks that it leads until the cut heals.
   detail.overlaps: ">= 1"
   detail.overlaps.longest: ">= 9s"
   # 10 of 18 s, and what was left waiting.
   failed_writes: ">= 40%"
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: constrained-both
-about: The only server with a quorum lacks entries that its voters have; Raft with both is down as long as Raft without.
+description: The only server with a quorum lacks entries that its voters have; Raft with both is down as long as Raft without.
 duration: 27s
 # As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
 protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms, pre_vote: true, check_quorum: true, voter_stickiness: true}
@@ -13,11 +13,11 @@ faults:
   # 300 ms are less than the shortest timeout less a heartbeat: n2 falls behind and does not campaign yet.
   - {at: 1700ms, cut: {from: n1, to: n2}, for: 20300ms}
   - {at: 1700ms, cut: {from: n2, to: n1}, for: 20300ms}
-  - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 20s, about: all but the leader hear n2 that lacks entries}
-reach: [detail.outages.system >= 1]
+  - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 20s, description: all but the leader hear n2 that lacks entries}
+preconditions: [detail.outages.system >= 1]
 expect:
   # Howard and Abraham conclude that pre-vote and CheckQuorum make Raft live; Omni-Paxos shows this case.
   # Only n2 has a quorum, and only the others have the log; Raft elects nobody who lacks either (Raft §5.4.1).
   # 95 % of the 20 s.
   detail.outages.system.longest: ">= 19s"
-converge: {heal_at: 23s, within: 4s}
+liveness: {heal_at: 23s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: constrained-pre-vote
-about: The only server with a quorum lacks entries that its voters have; that voters are asked first changes nothing, and nobody can be elected until the cut heals.
+description: The only server with a quorum lacks entries that its voters have; that voters are asked first changes nothing, and nobody can be elected until the cut heals.
 duration: 27s
 protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms, pre_vote: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,10 +12,10 @@ faults:
   # 300 ms are less than the shortest timeout less a heartbeat: n2 falls behind and does not campaign yet.
   - {at: 1700ms, cut: {from: n1, to: n2}, for: 20300ms}
   - {at: 1700ms, cut: {from: n2, to: n1}, for: 20300ms}
-  - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 20s, about: all but the leader hear n2 that lacks entries}
-reach: [detail.outages.system >= 1]
+  - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 20s, description: all but the leader hear n2 that lacks entries}
+preconditions: [detail.outages.system >= 1]
 expect:
   # Only n2 has a quorum, and only the others have the log; Raft elects nobody who lacks either (Raft §5.4.1).
   # 95 % of the 20 s.
   detail.outages.system.longest: ">= 19s"
-converge: {heal_at: 23s, within: 4s}
+liveness: {heal_at: 23s, within: 4s}

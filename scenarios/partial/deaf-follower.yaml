@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: deaf-follower
-about: A follower hears nobody and is heard; its terms depose one leader after the other.
+description: A follower hears nobody and is heard; its terms depose one leader after the other.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,8 +10,8 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, isolate: n2, direction: in, for: 10s}
-reach: [detail.elections >= 5]
+preconditions: [detail.elections >= 5]
 expect:
   # A term for every 150 to 300 ms of its own, and those of the elections that answer it.
   detail.highest_term: ">= 33"
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

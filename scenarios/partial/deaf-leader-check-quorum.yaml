@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: deaf-leader-check-quorum
-about: The leader is heard and hears nobody; it misses its quorum and steps down.
+description: The leader is heard and hears nobody; it misses its quorum and steps down.
 duration: 18s
 # As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, check_quorum: true, voter_stickiness: true}
@@ -11,8 +11,8 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, isolate: n1, direction: in, for: 10s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # It steps down within two timeouts of 150 ms, and another is elected within two more rounds of 300 ms.
   detail.outages.system.longest: < 1s
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: deaf-leader
-about: The leader is heard and hears nobody; its heartbeats keep everybody from replacing it.
+description: The leader is heard and hears nobody; its heartbeats keep everybody from replacing it.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,9 +10,9 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, isolate: n1, direction: in, for: 10s}
-reach: [detail.outages.system >= 1]
+preconditions: [detail.outages.system >= 1]
 expect:
   # Followers never time out, and nothing is acknowledged.
   leader_changes: 0
   detail.outages.system.longest: ">= 9500ms"
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: failed-switch-pre-vote
-about: The same switch, and servers ask before they campaign; nobody is disturbed.
+description: The same switch, and servers ask before they campaign; nobody is disturbed.
 duration: 75s
 # etcd's defaults of 2020: ticks of 100 ms, ten without a heartbeat, no pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true}
@@ -11,9 +11,9 @@ workload: {name: database-primary, rate: 10/s}
 faults:
   - {at: 0s, campaign: n3}
   - {at: 5s, partition: [[n1], [n3]], for: 60s}
-reach: [detail.elections >= 1]
+preconditions: [detail.elections >= 1]
 expect:
   # Whoever hears the leader refuses, and the rest are too few.
   detail.elections: 1
   detail.highest_term: 1
-converge: {heal_at: 66s, within: 8s}
+liveness: {heal_at: 66s, within: 8s}

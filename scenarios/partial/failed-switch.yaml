@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: failed-switch
-about: A switch stops forwarding between the leader and one of two followers (Cloudflare, 2020); the leader is deposed.
+description: A switch stops forwarding between the leader and one of two followers (Cloudflare, 2020); the leader is deposed.
 duration: 75s
 # etcd's defaults of 2020: ticks of 100 ms, ten without a heartbeat, no pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1}
@@ -11,8 +11,8 @@ workload: {name: database-primary, rate: 10/s}
 faults:
   - {at: 0s, campaign: n3}
   - {at: 5s, partition: [[n1], [n3]], for: 60s}
-reach: [detail.elections >= 2]
+preconditions: [detail.elections >= 2]
 expect:
   # Each is over soon: the server in the middle helps whoever asks.
   detail.outages.system.longest: < 8s
-converge: {heal_at: 66s, within: 8s}
+liveness: {heal_at: 66s, within: 8s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: flapping-follower-both
-about: The same link with pre-vote and CheckQuorum; nobody else lost the leader.
+description: The same link with pre-vote and CheckQuorum; nobody else lost the leader.
 duration: 18s
 # As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, pre_vote: true, check_quorum: true, voter_stickiness: true}
@@ -11,9 +11,9 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, flap: {between: [n1, n2], up: 150ms, down: 400ms}, for: 10s}
-reach: [detail.elections >= 1]
+preconditions: [detail.elections >= 1]
 expect:
   # Whoever hears the leader refuses, and the rest are too few.
   detail.elections: 1
   detail.highest_term: 1
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: flapping-follower
-about: The link between the leader and a follower comes and goes; the leader is deposed until one leads that does not need it.
+description: The link between the leader and a follower comes and goes; the leader is deposed until one leads that does not need it.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,9 +10,9 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, flap: {between: [n1, n2], up: 150ms, down: 400ms}, for: 10s}
-reach: [detail.elections >= 2]
+preconditions: [detail.elections >= 2]
 expect:
   # 18 times it is down for longer than any timeout: the first of them deposes n1.
   leader_changes: ">= 1"
   detail.highest_term: ">= 2"
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

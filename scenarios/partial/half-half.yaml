@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: half-half
-about: Of four servers two are on either side; nobody leads, and nothing is committed twice.
+description: Of four servers two are on either side; nobody leads, and nothing is committed twice.
 duration: 18s
 protocol: {name: raft, nodes: 4, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,8 +9,8 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 3s, partition: [[n1, n2], [n3, n4]], for: 10s}
-reach: [detail.outages.system >= 1]
+preconditions: [detail.outages.system >= 1]
 expect:
   # Half is no majority: 10 s without service, for which nobody is to blame.
   detail.outages.no_majority: ">= 9900ms"
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

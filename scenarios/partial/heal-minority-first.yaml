@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: heal-minority-first
-about: Nobody hears anybody; first the links of a minority heal and later the rest; the logs become one.
+description: Nobody hears anybody; first the links of a minority heal and later the rest; the logs become one.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,10 +9,10 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 2s, partition: [[n1, n2], [n3], [n4], [n5]], for: 5s, about: two and three times one}
-  - {at: 7s, partition: [[n1, n2], [n3, n4], [n5]], for: 5s, about: two and two and one}
-reach: [detail.outages.system >= 1]
+  - {at: 2s, partition: [[n1, n2], [n3], [n4], [n5]], for: 5s, description: two and three times one}
+  - {at: 7s, partition: [[n1, n2], [n3, n4], [n5]], for: 5s, description: two and two and one}
+preconditions: [detail.outages.system >= 1]
 expect:
   # Without a majority on any side, 10 s.
   detail.outages.no_majority: ">= 9900ms"
-converge: {heal_at: 13s, within: 4s}
+liveness: {heal_at: 13s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: hub-crash
-about: All servers hear one only, which leads in the end and then dies; there is no quorum until the links heal.
+description: All servers hear one only, which leads in the end and then dies; there is no quorum until the links heal.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,8 +11,8 @@ faults:
   - {at: 0s, campaign: n1}
   - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 11s}
   - {at: 6s, crash: n2, restart_after: 7s}
-reach: [leader_changes >= 1, detail.outages.system >= 2]
+preconditions: [leader_changes >= 1, detail.outages.system >= 2]
 expect:
   # From the crash to the heal, 7 s, nobody hears a second server.
   detail.outages.no_majority: ">= 6900ms"
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: kubernetes-api-cut-off
-about: "The API server that the leader talks to is cut off behind it: renewals fail, and the leader stops within twelve seconds, before the others may take over."
+description: "The API server that the leader talks to is cut off behind it: renewals fail, and the leader stops within twelve seconds, before the others may take over."
 duration: 90s
 protocol: {name: kubernetes, nodes: 3}
 network: {latency: 1ms}
 faults:
   - {at: 30s, partition: [[leader], [servers]], for: 50s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # client-go: the deadline of 10 s begins 2 s after the last success; the lease lasts 15 s for those who watch it.
   detail.overlaps: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: mute-leader
-about: The leader hears all and nobody hears it; it is replaced and knows at once.
+description: The leader hears all and nobody hears it; it is replaced and knows at once.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,9 +10,9 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, isolate: n1, direction: out, for: 10s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # The others time out within 300 ms; the new leader's first message reaches the old one within 5 ms of its election.
   detail.overlaps.longest: < 100ms
   detail.outages.system.longest: < 2s
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: one-leaf-both
-about: One of five servers is down and the leader reaches one follower only; the leader misses its quorum and steps down, and then pre-votes are granted.
+description: One of five servers is down and the leader reaches one follower only; the leader misses its quorum and steps down, and then pre-votes are granted.
 duration: 27s
 # As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
 protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms, pre_vote: true, check_quorum: true, voter_stickiness: true}
@@ -13,10 +13,10 @@ faults:
   - {at: 1s, crash: n5, host: down}
   # n1, n2 and n3 hear each other, n2 hears the leader as well.
   - {at: 2s, partition: [[n4], [n1, n3]], for: 20s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # Howard and Abraham, 2020, second example.
   # Omni-Paxos, Table 1 and its artifact: recovery within 8 election timeouts, of 500 ms.
   # In one run of some hundred, split votes make it twice as long.
   detail.outages.system.longest: < 8s
-converge: {heal_at: 23s, within: 4s}
+liveness: {heal_at: 23s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: one-leaf-pre-vote
-about: One of five servers is down and the leader reaches one follower only; that follower hears the leader and refuses, so that the others lack its vote until the cut heals.
+description: One of five servers is down and the leader reaches one follower only; that follower hears the leader and refuses, so that the others lack its vote until the cut heals.
 duration: 27s
 protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms, pre_vote: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,11 +12,11 @@ faults:
   - {at: 1s, crash: n5, host: down}
   # n1, n2 and n3 hear each other, n2 hears the leader as well.
   - {at: 2s, partition: [[n4], [n1, n3]], for: 20s}
-reach: [detail.outages.system >= 1]
+preconditions: [detail.outages.system >= 1]
 expect:
   # Howard and Abraham, 2020, second example.
   # 95 % of the 20 s.
   detail.outages.system.longest: ">= 19s"
   leader_changes: 0
   detail.elections: 1
-converge: {heal_at: 23s, within: 4s}
+liveness: {heal_at: 23s, within: 4s}

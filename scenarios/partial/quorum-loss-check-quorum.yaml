@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: quorum-loss-check-quorum
-about: The leader and everybody else hear one follower only; the leader misses its quorum and steps down, and the one in the middle is elected.
+description: The leader and everybody else hear one follower only; the leader misses its quorum and steps down, and the one in the middle is elected.
 duration: 27s
 # As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
 protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms, check_quorum: true, voter_stickiness: true}
@@ -10,11 +10,11 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 20s, about: all hear n2 and nobody else}
+  - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 20s, description: all hear n2 and nobody else}
 # Nobody but n2 can lead now.
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # Omni-Paxos, Table 1 and its artifact: recovery within 8 election timeouts, of 500 ms.
   # In one run of some hundred, split votes make it twice as long.
   detail.outages.system.longest: < 8s
-converge: {heal_at: 23s, within: 4s}
+liveness: {heal_at: 23s, within: 4s}

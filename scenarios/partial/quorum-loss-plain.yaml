@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: quorum-loss-plain
-about: The leader and everybody else hear one follower only; somebody's timeout deposes the leader, until the one in the middle is elected.
+description: The leader and everybody else hear one follower only; somebody's timeout deposes the leader, until the one in the middle is elected.
 duration: 27s
 protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,11 +9,11 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 20s, about: all hear n2 and nobody else}
+  - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 20s, description: all hear n2 and nobody else}
 # Nobody but n2 can lead now.
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # Omni-Paxos, Table 1 and its artifact: recovery within 8 election timeouts, of 500 ms.
   # In one run of some hundred, split votes make it twice as long.
   detail.outages.system.longest: < 8s
-converge: {heal_at: 23s, within: 4s}
+liveness: {heal_at: 23s, within: 4s}

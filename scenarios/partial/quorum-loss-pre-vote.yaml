@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: quorum-loss-pre-vote
-about: The leader and everybody else hear one follower only; that one hears the leader, refuses and never asks, so that nobody leads until the cut heals.
+description: The leader and everybody else hear one follower only; that one hears the leader, refuses and never asks, so that nobody leads until the cut heals.
 duration: 27s
 protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms, pre_vote: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,8 +9,8 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 20s, about: all hear n2 and nobody else}
-reach: [detail.outages.system >= 1]
+  - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 20s, description: all hear n2 and nobody else}
+preconditions: [detail.outages.system >= 1]
 expect:
   # 95 % of the 20 s.
   detail.outages.system.longest: ">= 19s"
@@ -18,4 +18,4 @@ expect:
   # be faster than its heartbeat: in four seeds of a hundred.
   leader_changes: "<= 1"
   detail.elections: "<= 2"
-converge: {heal_at: 23s, within: 4s}
+liveness: {heal_at: 23s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: ring-both
-about: Every server sees a majority and no two the same; with pre-vote and CheckQuorum the leader stays.
+description: Every server sees a majority and no two the same; with pre-vote and CheckQuorum the leader stays.
 duration: 18s
 # As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, pre_vote: true, check_quorum: true, voter_stickiness: true}
@@ -10,9 +10,9 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 3s, ring: true, for: 10s}
-reach: [detail.elections >= 1]
+preconditions: [detail.elections >= 1]
 expect:
   # The leader keeps its neighbours; the two others find one voter each that does not hear it, themselves.
   detail.elections: 1
   leader_changes: 0
-converge: {heal_at: 14s, within: 4s}
+liveness: {heal_at: 14s, within: 4s}

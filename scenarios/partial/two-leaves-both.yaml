@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: two-leaves-both
-about: Two servers hang on different members of a clique, whose leader one of them does not hear; nobody is disturbed.
+description: Two servers hang on different members of a clique, whose leader one of them does not hear; nobody is disturbed.
 duration: 27s
 # As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
 protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms, pre_vote: true, check_quorum: true, voter_stickiness: true}
@@ -14,9 +14,9 @@ faults:
   - {at: 2s, partition: [[n4], [n1, n3, n5]], for: 20s}
   - {at: 2s, cut: {from: n5, to: [n1, n2]}, for: 20s}
   - {at: 2s, cut: {from: [n1, n2], to: n5}, for: 20s}
-reach: [detail.elections >= 1]
+preconditions: [detail.elections >= 1]
 expect:
   # Howard and Abraham, 2020, first example.
   detail.elections: 1
   detail.highest_term: 1
-converge: {heal_at: 23s, within: 4s}
+liveness: {heal_at: 23s, within: 4s}

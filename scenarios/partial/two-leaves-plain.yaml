@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: two-leaves-plain
-about: Two servers hang on different members of a clique, whose leader one of them does not hear; whoever leads, one of the two campaigns, so that no leader is stable.
+description: Two servers hang on different members of a clique, whose leader one of them does not hear; whoever leads, one of the two campaigns, so that no leader is stable.
 duration: 27s
 protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -13,10 +13,10 @@ faults:
   - {at: 2s, partition: [[n4], [n1, n3, n5]], for: 20s}
   - {at: 2s, cut: {from: n5, to: [n1, n2]}, for: 20s}
   - {at: 2s, cut: {from: [n1, n2], to: n5}, for: 20s}
-reach: [detail.elections >= 2]
+preconditions: [detail.elections >= 2]
 expect:
   # Howard and Abraham, 2020, first example.
   # Whoever of the clique leads, n4 or n5 does not hear it and campaigns within 1 s, but the term is passed on.
   detail.highest_term: ">= 15"
   detail.outages.no_majority: 0s
-converge: {heal_at: 23s, within: 4s}
+liveness: {heal_at: 23s, within: 4s}

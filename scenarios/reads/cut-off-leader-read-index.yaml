@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: cut-off-leader-read-index
-about: A leader that is cut off answers no read, since no majority confirms that it leads.
+description: A leader that is cut off answers no read, since no majority confirms that it leads.
 duration: 12s
 protocol:
   name: raft
@@ -15,7 +15,7 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: database-primary, rate: 60/s, clients: 2, reads: 70%, keys: 1}
 faults:
   - {at: 5s, partition: [[leader, c1], [others, c2]], for: 4s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # It still thinks that it leads for up to 11 ticks while another one leads, but what it says of that harms nobody.
   detail.overlaps.longest: < 1.15s

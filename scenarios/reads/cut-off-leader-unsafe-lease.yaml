@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: cut-off-leader-unsafe-lease
-about: A leader that is cut off goes on answering reads until CheckQuorum ends it, although all clocks agree (etcd's lease read).
+description: A leader that is cut off goes on answering reads until CheckQuorum ends it, although all clocks agree (etcd's lease read).
 duration: 12s
 protocol:
   name: raft
@@ -15,7 +15,7 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: database-primary, rate: 60/s, clients: 2, reads: 70%, keys: 1}
 faults:
   - {at: 5s, partition: [[leader, c1], [others, c2]], for: 4s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # Deposed one election timeout (10 ticks) after the cut at the earliest, it steps down after two at the latest: it may
   # think that it leads, and answer what is stale, for 11 ticks (2 x 10 less 9, since a follower's first tick may come at once).

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: preferred-but-hopeless
-about: >-
+description: >-
   A server was cut off while it was removed and added again, and campaigns among the members of long ago. The only one
   that can win has a lower priority, and is elected all the same.
 duration: 30s
@@ -14,7 +14,7 @@ faults:
   - {at: 6s, crash: [n2, n3]}
   # From here on nothing commits without n1, until 8 s, when it comes back at a higher term and deposes n4.
   - {at: 7s, members: {voters: n1}}
-reach: [detail.leaderships >= 3, detail.outages.system >= 2]
+preconditions: [detail.leaderships >= 3, detail.outages.system >= 2]
 expect:
   # n1 asks n2 and n3, so that n4 hears its terms only by campaigning, and is elected when its next timeout is shorter than
   # what is left of n1's. Of timeouts U(0.15, 0.3) s it is in one round of nine; of one that is always 0.15 s longer than

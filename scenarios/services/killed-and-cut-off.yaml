@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: killed-and-cut-off
-about: The leader is killed, then cut off from all others; somebody else must lead, and the old one must stop.
+description: The leader is killed, then cut off from all others; somebody else must lead, and the old one must stop.
 duration: 120s
 protocol: {name: zookeeper}
 network: {latency: {uniform: [1ms, 5ms]}, loss: 0.1%}
@@ -10,5 +10,5 @@ workload: {name: external-store, rate: 20/s, work: 10ms}
 faults:
   - {at: 15s..20s, crash: leader, restart_after: 5s}
   - {at: 50s..55s, isolate: leader, for: 40s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect: {stale_writes: 0}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: answer-clock-drift
-about: "The classic answer to drift is a lease and synchronised clocks: with a clock beyond the bound there are two holders."
+description: "The classic answer to drift is a lease and synchronised clocks: with a clock beyond the bound there are two holders."
 duration: 90s
 protocol: {name: lock-server, nodes: 3, ttl: 10s, rate_bound: 1%}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,7 +10,7 @@ workload: {name: external-store, rate: 10/s, work: 20ms}
 faults:
   - {at: 5s, clock: {of: leader, rate: -25%}}
   - {at: 15s..19s, partition: [[leader], [others]], for: 70s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # No bug: the bound of 1 % was broken, and this is reported so.
   detail.violations: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: answer-leader-crash
-about: "The classic answer to a leader crash is a fast election: how fast, and what is written meanwhile."
+description: "The classic answer to a leader crash is a fast election: how fast, and what is written meanwhile."
 duration: 90s
 protocol: {name: raft, nodes: 3}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: external-store, rate: 10/s, work: 20ms}
 faults:
   - {at: 15s..25s, crash: leader}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # Who is dead writes nothing late.
   stale_writes: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: answer-network-partition
-about: "The classic answer to a partition is the rule of the majority: it elects one, and does not stop the other's writes."
+description: "The classic answer to a partition is the rule of the majority: it elects one, and does not stop the other's writes."
 duration: 90s
 protocol: {name: raft, nodes: 3}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: external-store, rate: 10/s, work: 20ms}
 faults:
   - {at: 15s..19s, partition: [[leader], [others]], for: 70s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # The majority rule holds: no term has two leaders.
   same_term: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: leader-crash-stop
-about: The same trial, which ends as soon as the second leader is elected.
+description: The same trial, which ends as soon as the second leader is elected.
 duration: 2s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,6 +9,6 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 1s, crash: leader}
 stop_when: {event: leader_elected, nth: 2}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.election.elected.longest: < 1s

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: frozen-vms
-about: >-
+description: >-
   Three Kubernetes controllers on virtual machines that freeze twice a month each, in a zone that is cut off
   three times a year. Now and then two of them act at once.
 duration: 1h                     # of a plain run; leadersim year simulates a year
@@ -10,8 +10,8 @@ network: {latency: {uniform: [0.5ms, 2ms]}}
 clocks: {drift: {uniform: [-200ppm, 200ppm]}}
 workload: {name: external-store, rate: 1/s, work: 50ms}
 faults:
-  - {rate: 24/year, pause: each contender, for: {uniform: [5s, 40s]}, about: VM freezes}
-  - {rate: 3/year, isolate: a contender, for: {lognormal: {median: 1min, p99: 10min}}, about: zone cut off}
-reach: [startup_time < 1min]
+  - {rate: 24/year, pause: each contender, for: {uniform: [5s, 40s]}, description: VM freezes}
+  - {rate: 3/year, isolate: a contender, for: {lognormal: {median: 1min, p99: 10min}}, description: zone cut off}
+preconditions: [startup_time < 1min]
 expect:
   downtime: 0s                   # an hour without a fault, as most are

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-connection-loss-after-create
-about: The server dies when it has created a candidate's node, before it says so; the candidate must find that node again.
+description: The server dies when it has created a candidate's node, before it says so; the candidate must find that node again.
 duration: 60s
 protocol: {name: zookeeper, preset: zookeeper-3.8, nodes: 5, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -9,7 +9,7 @@ faults:
   # The service leader applies a transaction first.
   - {when: {event: znode_created, nth: 2}, crash: that node, restart_after: 5s}
   - {at: 30s, crash: leader, restart_after: 15s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
   # A second node of the same candidate would block the queue for as long as that candidate lives.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-crash-during-hand-over
-about: The ensemble's leader dies before the dead client's session is over; its successor gives every session its full time again.
+description: The ensemble's leader dies before the dead client's session is over; its successor gives every session its full time again.
 duration: 40s
 protocol: {name: zookeeper, preset: zookeeper-3.8, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -10,7 +10,7 @@ faults:
   - {at: 12s, crash: leader, restart_after: 25s}
   # The session has 2.6 s at least.
   - {at: 14s, crash: service leader, restart_after: 5s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
   # 2 s until then, the election of 0.3 s to 0.6 s, and 4 s rounded up to the grid of 2 s.

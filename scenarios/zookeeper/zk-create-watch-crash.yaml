@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-create-watch-crash
-about: The same with one rule more (whoever is notified creates the node first) under the same crash. One of them leads.
+description: The same with one rule more (whoever is notified creates the node first) under the same crash. One of them leads.
 duration: 30s
 protocol: {name: zk-create-watch, preset: zookeeper-3.8, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 workload: {name: external-store, rate: 20/s}
 faults:
   - {at: 12s, crash: leader}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-ensemble-leader-crash
-about: The ensemble's leader is killed. Followers see the reset at once, so that tickTime does not matter.
+description: The ensemble's leader is killed. Followers see the reset at once, so that tickTime does not matter.
 duration: 40s
 protocol: {name: zookeeper-ensemble, preset: zookeeper-3.8}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 12s, crash: leader, restart_after: 5s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
   # finalizeWait, one retry of the connection, five steps of a cold leader; rarely a second round of votes.

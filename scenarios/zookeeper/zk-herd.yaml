@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-herd
-about: Sixty contenders watch the same list; one that goes wakes them all.
+description: Sixty contenders watch the same list; one that goes wakes them all.
 duration: 20s
 protocol: {name: zookeeper, preset: zookeeper-3.8, nodes: 60, recipe: herd, session_timeout: 10s}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
   - {at: 6s, crash: leader}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
   # Sixty enter one by one, and each entry and the exit tell all who wait: 60 x 60 / 2 events, as many looks.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-kazoo-paused
-about: The leader of kazoo's election stands still for longer than its session. Nothing stops its function when it runs again.
+description: The leader of kazoo's election stands still for longer than its session. Nothing stops its function when it runs again.
 duration: 40s
 protocol: {name: zookeeper, preset: zookeeper-3.8, recipe: kazoo, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: external-store, rate: 20/s, fenced: true}
 faults:
   - {at: 12s, pause: leader, for: 8s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # From the end of the session (2.6 s to 6 s after the pause began) to the end of the run.
   detail.overlaps.total: ["> 20s", "< 26s"]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-lagging-server
-about: A server falls behind, and all clients turn to it; it sends away those who have seen more than it has.
+description: A server falls behind, and all clients turn to it; it sends away those who have seen more than it has.
 duration: 60s
 protocol: {name: zookeeper, preset: zookeeper-3.8, nodes: 4, session_timeout: 20s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -15,6 +15,6 @@ faults:
   - {at: 16s, crash: n2, restart_after: 2s}
   - {at: 24s, cut: {from: contenders, to: [s2, s3]}, for: 5s}
   - {at: 26s, crash: leader, restart_after: 5s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-leader-left-alone-long
-about: The same with a session that is longer than initLimit; obeying Disconnected is enough.
+description: The same with a session that is longer than initLimit; obeying Disconnected is enough.
 duration: 60s
 # 26 s are more than initLimit and two ticks, 24 s.
 protocol: {name: zookeeper, preset: zookeeper-3.8, nodes: 2, sync_limit: 2, session_timeout: 26s, reconnect_delay: [0s, 100ms]}
@@ -18,6 +18,6 @@ faults:
   - {at: 23s, cut: {from: s3, to: [s1, s2]}, for: 37s}
   - {at: 23s, cut: {from: [s1, s2], to: s3}, for: 37s}
   - {at: 23001ms, crash: [s1, s2], restart_after: 1s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-leader-left-alone
-about: The leader of the ensemble has lost everybody, but one that it was bringing up to date counts for initLimit ticks; so long it serves its clients.
+description: The leader of the ensemble has lost everybody, but one that it was bringing up to date counts for initLimit ticks; so long it serves its clients.
 duration: 60s
 # 12 s are more than twice syncLimit, and less than initLimit, ten ticks.
 protocol: {name: zookeeper, preset: zookeeper-3.8, nodes: 2, sync_limit: 2, session_timeout: 12s, reconnect_delay: [0s, 100ms]}
@@ -18,7 +18,7 @@ faults:
   - {at: 23s, cut: {from: s3, to: [s1, s2]}, for: 37s}
   - {at: 23s, cut: {from: [s1, s2], to: s3}, for: 37s}
   - {at: 23001ms, crash: [s1, s2], restart_after: 1s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   # s3 heard s2 between 21 s and 22.5 s, and gives up 20 s later, at the end of a tick of 2 s: between 41 s and 45 s.
   # The others have a leader by 25 s, which ends n1's session after 12 s and less than a tick: by 39 s.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-long-session
-about: With a session longer than a server takes to notice that it is cut off, obeying Disconnected is enough.
+description: With a session longer than a server takes to notice that it is cut off, obeying Disconnected is enough.
 duration: 90s
 # More than twice syncLimit: s3 drops s1 after five ticks, and s1 misses s3 after as many.
 protocol: {name: zookeeper, preset: zookeeper-3.8, session_timeout: 26s}
@@ -13,6 +13,6 @@ faults:
   - {at: 0s, crash: [n2, n3], restart_after: 22s}
   - {at: 30s, cut: {from: s1, to: [s2, s3]}, for: 50s}
   - {at: 30s, cut: {from: [s2, s3], to: s1}, for: 50s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0

@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-naive-create-crash
-about: The tutorials' version under a plain crash of the leader. Both who watched take themselves for the leader.
+description: The tutorials' version under a plain crash of the leader. Both who watched take themselves for the leader.
 duration: 30s
 protocol: {name: zk-naive-create, preset: zookeeper-3.8, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 workload: {name: external-store, rate: 20/s}
 faults:
   - {at: 12s, crash: leader}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   same_term: ">= 1"
   detail.violations: ">= 1"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-predecessor-gap
-about: Predecessors die one after the other while those behind them look; a node that is gone by then is no reason to wait.
+description: Predecessors die one after the other while those behind them look; a node that is gone by then is no reason to wait.
 duration: 60s
 # Far clients: a second passes between getChildren and the arrival of exists. The sessions of the two that die
 # end a tick apart, the second within that second.
@@ -14,7 +14,7 @@ network:
 faults:
   - {at: 20s, crash: a follower, restart_after: 30s}
   - {at: 22s, crash: leader, restart_after: 30s}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
   # The session, a tick, and two looks of 1.1 s each behind each of at most three nodes.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-rolling-restart
-about: All servers are restarted one after the other; sessions move, and the leadership stays where it is.
+description: All servers are restarted one after the other; sessions move, and the leadership stays where it is.
 duration: 60s
 protocol: {name: zookeeper, preset: zookeeper-3.8, session_timeout: 10s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -11,7 +11,7 @@ faults:
   - {at: 27s, crash: s2, restart_after: 2s}
   - {at: 39s, crash: s3, restart_after: 2s}
 # Whoever leads is Disconnected now and then, and leads on in the same term when it has a server again.
-reach: [detail.leaderships >= 2]
+preconditions: [detail.leaderships >= 2]
 expect:
   detail.overlaps: 0
   leader_changes: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: zk-session-expiry-while-paused
-about: The leading client stands still for longer than its session; it wakes up as a leader, and only the fence stops it.
+description: The leading client stands still for longer than its session; it wakes up as a leader, and only the fence stops it.
 duration: 40s
 protocol: {name: zookeeper, preset: zookeeper-3.8, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -9,6 +9,6 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: external-store, rate: 20/s, fenced: true}
 faults:
   - {at: 12s, pause: leader, for: 12s}
-reach: [leader_changes >= 1, detail.overlaps >= 1]
+preconditions: [leader_changes >= 1, detail.overlaps >= 1]
 expect:
   stale_writes: 0

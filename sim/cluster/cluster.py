@@ -45,10 +45,10 @@ class Cluster:
         seeded = scenario.tie_break == "seeded"
         self.load = RunLimits(self.seed.key("tie break") if seeded else 0)
         self.kernel = Kernel(self._keys(self.load.count))
-        weighed = any(each.metric == "detail.bytes" for each in (*scenario.reach, *scenario.expect))
+        weighed = any(each.metric == "detail.bytes" for each in (*scenario.preconditions, *scenario.expect))
         self.costs = Costs(weigh=weighed or level in ("summary", "full"))
         self.trace = Trace(self.kernel, level, digest or self.costs.weigh)
-        self.tally = OperationTally(scenario.bound_ns)
+        self.tally = OperationTally(scenario.client_timeout_ns)
         self.nodes: dict[str, Node] = {}
         self.network: Network
         self.effects_accepted = 0
@@ -87,7 +87,7 @@ class Cluster:
         self.network = Network(self.trace, self.nodes, layout.link, self.seed, self.costs, first)
         numbering = None if self.protocol.ordered_terms else AcquisitionOrder()
         MemberWatch(self.trace)
-        self.watch = LeaderEvents(self.trace, self.nodes, scenario.bound_ns, group, numbering)
+        self.watch = LeaderEvents(self.trace, self.nodes, scenario.client_timeout_ns, group, numbering)
         for name, node in self.nodes.items():
             node.network = self.network
             node.contends = name not in group.servers or name in group.contenders
@@ -174,7 +174,7 @@ class Cluster:
                 group.servers,
                 group.clients,
                 group.resources,
-                scenario.bound_ns,
+                scenario.client_timeout_ns,
                 self.protocol.independent_servers,
             )
         )

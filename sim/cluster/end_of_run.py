@@ -37,7 +37,9 @@ class End:
         elif world.now >= self._latest_ns:
             world.stop("no leader")
         else:
-            world.kernel.call_at(min(self._latest_ns, world.now + world.scenario.bound_ns), self.look)
+            world.kernel.call_at(
+                min(self._latest_ns, world.now + world.scenario.client_timeout_ns), self.look
+            )
 
     def _has_leader(self) -> bool:
         milestones = self._world.trace.milestones

@@ -54,7 +54,7 @@ class Bound:
 
 def bounds_of(cluster: World) -> tuple[Bound, ...]:
     """Return the bounds of a cluster's protocol and scenario."""
-    assumed, granted = cluster.protocol.assumed(cluster.parameters), cluster.scenario.grants
+    assumed, granted = cluster.protocol.assumed(cluster.parameters), cluster.scenario.must_tolerate
     rate = None if assumed.clock_rate_ppm is None else assumed.clock_rate_ppm * PPB_PER_PPM
     return (
         Bound("clock_rate", "the clock of {} was off by", rate, granted.clock_rate_ppb),

@@ -1,11 +1,11 @@
-"""The second phase of a run (`converge`): everything is healed, and then the cluster must recover."""
+"""The second phase of a run (`liveness`): everything is healed, and then the cluster must recover."""
 
 from __future__ import annotations
 
 from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults.network import around
-from sim.scenario.model import Converge
+from sim.scenario.model import Liveness
 from sim.schema.selectors import Moment, Nodes, Selector, resolve
 from sim.trace.records import Led, Served
 
@@ -13,11 +13,11 @@ from sim.trace.records import Led, Served
 class Convergence:
     """Restarts everybody, and judges what comes of it where a majority of the servers lives."""
 
-    def __init__(self, world: World, converge: Converge) -> None:
+    def __init__(self, world: World, liveness: Liveness) -> None:
         self._world = world
-        self._converge = converge
-        self._begin_ns = converge.heal_at_ns + converge.settle_ns
-        self._long_ns = converge.within_ns // 2
+        self._liveness = liveness
+        self._begin_ns = liveness.heal_at_ns + liveness.settle_ns
+        self._long_ns = liveness.within_ns // 2
         self._served = False  # a leader has, since everything was healed
         self._due, self._by = 0, ""  # the last index that was committed long before the end, and by whom
         self._term = 0  # in which it was
@@ -31,13 +31,13 @@ class Convergence:
 
     def judge(self) -> Steps:
         """Restart everybody; a leader must serve within the time that the scenario says."""
-        world, converge = self._world, self._converge
-        if converge.settle_ns:
+        world, liveness = self._world, self._liveness
+        if liveness.settle_ns:
             for node in world.nodes.values():
                 node.start()
-            yield world.kernel.timeout(converge.settle_ns)
-        dead = self._resolve(converge.without)
-        cut_off = self._resolve(converge.cut_off, dead)
+            yield world.kernel.timeout(liveness.settle_ns)
+        dead = self._resolve(liveness.without)
+        cut_off = self._resolve(liveness.cut_off, dead)
         self._away = dead + cut_off
         world.network.cut(self, around(cut_off, tuple(world.nodes), "both"), "drop")
         for name, node in world.nodes.items():
@@ -54,7 +54,7 @@ class Convergence:
             "effect", lambda _, node, term, accepted, fenced: self._serves(node, term, accepted)
         )
         # The end of the run, which may be the same instant, must not come first.
-        yield world.kernel.timeout(min(converge.within_ns, world.scenario.duration_ns - 1 - world.now))
+        yield world.kernel.timeout(min(liveness.within_ns, world.scenario.duration_ns - 1 - world.now))
         if not self._can_recover():
             return
         # Without clients a leader commits once, when it is elected, and that may have been before.
@@ -65,8 +65,8 @@ class Convergence:
         self._look_behind()
         self._look_at_changes()
         self._look_at_cut_off()
-        if converge.steady_ns is not None:
-            self._watch_leader(world.now + converge.steady_ns)
+        if liveness.steady_ns is not None:
+            self._watch_leader(world.now + liveness.steady_ns)
 
     def _can_recover(self) -> bool:
         """Return whether a contender is there, and a majority of those whom any server takes for voters."""

@@ -132,7 +132,7 @@ def _too_late(fault: Fault, context: Context) -> list[Mistake]:
     """Return what is wrong with a fault that would never happen."""
     limit, name = context.duration_ns or DURATION_MAX_NS, "the end of the run"
     if context.heal_at_ns is not None and context.heal_at_ns < limit:
-        limit, name = context.heal_at_ns, "converge.heal_at, when all faults end"
+        limit, name = context.heal_at_ns, "liveness.heal_at, when all faults end"
     key, start = fault.first_time
     wrong: list[Mistake] = []
     if start >= limit:

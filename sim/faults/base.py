@@ -112,7 +112,7 @@ class Fault(Model):
     stream: Annotated[int, Field(ge=0, le=10**6)] | None = Field(
         None, description="which random numbers it draws (default: its place in the list, from 0)"
     )
-    about: str = Field("", description="why; shown in results")
+    description: str = Field("", description="why; shown in results")
     for_: Lasting | None = Field(None, alias="for", description="for how long (default: until healed)")
 
     name: ClassVar[str]

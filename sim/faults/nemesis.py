@@ -32,8 +32,8 @@ class Nemesis:
         if scenario.stop_when is not None:
             stream = world.seed.stream("stop when")
             scenario.stop_when.watch(world, stream, lambda node: world.stop("stop_when"))
-        if scenario.converge is not None:
-            self._env.task(self._heal(Convergence(world, scenario.converge), scenario.converge.heal_at_ns))
+        if scenario.liveness is not None:
+            self._env.task(self._heal(Convergence(world, scenario.liveness), scenario.liveness.heal_at_ns))
 
     def _schedule(self, index: int, fault: Fault, stream: Stream) -> None:
         begin = partial(self._begin, index, fault, stream)
@@ -80,12 +80,12 @@ class Nemesis:
 
     def _apply(self, index: int, fault: Fault, stream: Stream, event_node: str) -> Steps:
         """Begin a fault, and end it when its time is over."""
-        world, converge = self._world, self._scenario.converge
-        if world.now > self._scenario.duration_ns or (converge and world.now >= converge.heal_at_ns):
+        world, liveness = self._world, self._scenario.liveness
+        if world.now > self._scenario.duration_ns or (liveness and world.now >= liveness.heal_at_ns):
             return
         groups = resolve_all(fault.selectors, Moment(world, stream, event_node))
         on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all)
-        world.trace.milestone(FaultStarted(world.now, index, fault.name, on.targets, fault.about))
+        world.trace.milestone(FaultStarted(world.now, index, fault.name, on.targets, fault.description))
         if fault.lasts:
             self._ongoing[on] = None
         steps = fault.begin(on)

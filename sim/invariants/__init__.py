@@ -49,12 +49,12 @@ PROMISED: tuple[type[Invariant], ...] = (
 )
 
 ELSEWHERE = {
-    "convergence": "Soon after everything was healed (`converge`), a leader serves.",
+    "convergence": "Soon after everything was healed (`liveness`), a leader serves.",
     "lasting_split": "Long after everything was healed, no two nodes still think that they lead.",
     "left_behind": "Long after everything was healed, every member has what was committed.",
     "unfinished_change": "Long after everything was healed, no change of members is still under way.",
-    "step_down": "A leader that is cut off for long stops leading (`converge: cut_off`), where promised.",
-    "stability": "Where nothing happens any more, the leader stays the same (`converge: steady`).",
+    "step_down": "A leader that is cut off for long stops leading (`liveness: cut_off`), where promised.",
+    "stability": "Where nothing happens any more, the leader stays the same (`liveness: steady`).",
     "linearizability": (
         "Clients' answers fit one order of all commands, in which each takes effect between its question and "
         "its answer (Herlihy and Wing, 1990)."

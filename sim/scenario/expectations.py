@@ -1,4 +1,4 @@
-"""`reach:` and `expect:`: metrics and what they must be, with units that fit."""
+"""`preconditions:` and `expect:`: metrics and what they must be, with units that fit."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Annotated, Any
 
 from protocols.api import SECOND
 from sim.metrics import DETAIL, METRICS, VIOLATION_PREFIX
+from sim.renames import rename_hint
 from sim.schema import quantities
 from sim.schema.base import Context, nearest, together
 from sim.schema.quantities import Written, found
@@ -28,7 +29,7 @@ def _count(value: Any) -> float:
 
 _UNITS: dict[str, tuple[Callable[[Any], float], str]] = {
     "seconds": (lambda value: quantities.duration(value) / SECOND, "a duration such as < 1s"),
-    "share": (quantities.share, "a share such as >= 95%"),
+    "fraction": (quantities.share, "a percentage such as >= 95%"),
     "count": (_count, "an integer such as 0 or >= 1"),
     "per_second": (
         lambda value: 0.0 if value in ("0/s", "0/min", "0/h") else quantities.rate(value).per_second,
@@ -78,13 +79,13 @@ def _conditions(metric: str, written: Any, line: int) -> Iterator[Condition]:
         ahead = metric if metric.startswith(DETAIL) else DETAIL + metric
         inner = sorted(name for name in METRICS if name == ahead or name.startswith(f"{ahead}."))
         hint = f"; there is {', '.join(inner)}" if 0 < len(inner) <= 12 else nearest(metric, METRICS)
-        raise ValueError(f"unknown metric '{metric}'{hint}")
+        raise ValueError(f"unknown metric '{metric}'{rename_hint('metric', metric) or hint}")
     for operator, value, text in _wanted(written, unit):
         yield Condition(metric, operator, value, text, line)
 
 
 def conditions(text: Any, line: int = 0) -> tuple[Condition, ...]:
-    """Return the conditions in a line such as `availability >= 99%`, as `reach:` has them.
+    """Return the conditions in a line such as `availability >= 99%`, as `preconditions:` has them.
 
     Raises:
         ValueError: it is none; the message says what was found and what was expected.
@@ -95,14 +96,14 @@ def conditions(text: Any, line: int = 0) -> tuple[Condition, ...]:
     return tuple(_conditions(match[1], match[2].strip(), line))
 
 
-def _reach(written: Any, context: Context) -> tuple[Condition, ...]:
+def _preconditions(written: Any, context: Context) -> tuple[Condition, ...]:
     if not isinstance(written, tuple):
         raise ValueError(f"found {found(written)}, expected a list such as [leader_changes >= 1]")
     read: list[Condition] = []
     with together() as at:
         for index, text in enumerate(written):
             with at(index):
-                read += conditions(text, context.document.line(("reach", index)))
+                read += conditions(text, context.document.line(("preconditions", index)))
     return tuple(read)
 
 
@@ -143,6 +144,6 @@ def _expect_schema() -> dict[str, Any]:
     return {"anyOf": [{"const": SAFETY}, by_metric]}
 
 
-_REACH_SCHEMA = {"type": "array", "items": {"type": "string", "pattern": _LINE.pattern}}
+_PRECONDITIONS_SCHEMA = {"type": "array", "items": {"type": "string", "pattern": _LINE.pattern}}
 Expect = Annotated[tuple[Condition, ...], Written(_expect, _expect_schema)]
-Reach = Annotated[tuple[Condition, ...], Written(_reach, lambda: _REACH_SCHEMA)]
+Preconditions = Annotated[tuple[Condition, ...], Written(_preconditions, lambda: _PRECONDITIONS_SCHEMA)]

@@ -14,7 +14,8 @@ from protocols import registry as protocols
 from sim.errors import Problem, ScenarioError
 from sim.files import read_file
 from sim.scenario.components import known_keys, specification
-from sim.scenario.model import Scenario
+from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
+from sim.scenario.upgrade import upgrade
 from sim.schema import yaml_document as documents
 from sim.schema.base import Context, nearest, together
 from sim.schema.quantities import found
@@ -83,6 +84,9 @@ def from_dict(
 
 
 def _build(document: Document, trust: Trust, overrides: Sequence[str], protocol: str | None) -> Scenario:
+    upgraded = upgrade(document)
+    if "name" not in document.values:
+        document.values = {"name": _default_name(document.name), **document.values}
     _spell_out(document)
     dropped = () if protocol is None else _switch(document, protocol, trust)
     for argument in overrides:
@@ -100,8 +104,15 @@ def _build(document: Document, trust: Trust, overrides: Sequence[str], protocol:
     scenario._dropped = dropped
     scenario._source = document.name
     scenario._needs_trust = trust.used
+    scenario._upgraded = upgraded
     scenario._written = document.values
     return scenario
+
+
+def _default_name(source: str) -> str:
+    """Return a valid scenario name for a file: `Leader_Crash.yaml` gives `leader-crash`."""
+    stem = "" if source.startswith("<") else FilePath(source).stem
+    return re.sub("[^a-z0-9]+", "-", stem.lower()).lstrip("-")[:NAME_MAX].rstrip("-") or DEFAULT_NAME
 
 
 def _spell_out(document: Document) -> None:

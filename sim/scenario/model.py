@@ -12,18 +12,20 @@ from sim.faults import Fault, FaultField, check_occurrences, conflicts
 from sim.faults.triggers import Trigger
 from sim.scenario import validation
 from sim.scenario.components import Protocol, Workload
-from sim.scenario.expectations import Expect, Reach
+from sim.scenario.expectations import Expect, Preconditions
 from sim.scenario.hardware import Clocks, Disk, Nodes
+from sim.scenario.upgrade import VERSION
 from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
 from sim.schema.links import Network
 from sim.schema.quantities import written_duration
 from sim.schema.selectors import Someone
 
-VERSION = 1
+DEFAULT_NAME = "scenario"
+NAME_MAX = 100
 INITIAL_ENTRIES_MAX = 10_000_000
 
 
-class Converge(Model):
+class Liveness(Model):
     """The second phase: everything is healed and restarted, and a leader must serve in time."""
 
     within_ns: PositiveDuration = Field(
@@ -49,7 +51,7 @@ class Initial(Model):
     shuffle: bool = Field(False, description="which server has which log is drawn from the seed")
 
 
-class Grants(Model):
+class MustTolerate(Model):
     """Bounds within which the protocol must be safe, also where it assumes less.
 
     A violation beyond them is broken beyond the assumptions, if the protocol assumes less.
@@ -69,14 +71,18 @@ class Scenario(Model):
     model_config = ConfigDict(title="leadersim scenario")
 
     schema_version: int = Field(
-        alias="schema", description="version of this format: 1", json_schema_extra={"const": 1}
+        VERSION,
+        alias="schema",
+        description="version of the file format",
+        json_schema_extra={"const": VERSION},
     )
     name: str = Field(
+        DEFAULT_NAME,
         pattern=r"^[a-z0-9]+(-[a-z0-9]+)*$",
-        max_length=100,
+        max_length=NAME_MAX,
         description="words in lower case, joined by hyphens",
     )
-    about: str = Field("", description="what happens, and what it shows")
+    description: str = Field("", description="what happens, and what it shows")
     duration_ns: PositiveDuration = Field(alias="duration", description="length of the run")
     seed: Annotated[int, Field(ge=0, lt=1 << 64)] = Field(1, description="what all randomness comes from")
     protocol: Protocol = Field(description="who elects a leader, and how: a name and its parameters")
@@ -86,22 +92,22 @@ class Scenario(Model):
     disk: Disk = Field({}, validate_default=True, description="what disks are like")
     initial: Initial | None = Field(None, description="what is on the disks at the start (default: nothing)")
     nodes: Nodes = Field({}, validate_default=True, description="what processors are like")
-    converge: Converge | None = Field(None, description="second phase: heal everything, a leader must serve")
+    liveness: Liveness | None = Field(None, description="second phase: heal everything, a leader must serve")
     faults: tuple[FaultField, ...] = Field((), description="what goes wrong: one timing and one action each")
     stop_when: Trigger | None = Field(None, description="the run ends when this happens")
-    bound_ns: PositiveDuration = Field(
+    client_timeout_ns: PositiveDuration = Field(
         "1s",
         validate_default=True,
-        alias="bound",
+        alias="client_timeout",
         description="the system is available if commands commit in it",
     )
     tie_break: Literal["fifo", "seeded"] = Field(
         "fifo", description="order of simultaneous events: as they were made, or drawn from the seed"
     )
-    grants: Grants = Field(
+    must_tolerate: MustTolerate = Field(
         {}, validate_default=True, description="bounds within which the protocol must be safe"
     )
-    reach: Reach = Field(
+    preconditions: Preconditions = Field(
         (), validate_default=True, description="what must happen for the run to mean anything"
     )
     expect: Expect = Field({}, validate_default=True, description="what must come out: metric -> condition")
@@ -109,6 +115,7 @@ class Scenario(Model):
     _dropped: tuple[str, ...] = PrivateAttr(())
     _source: str = PrivateAttr("")
     _needs_trust: bool = PrivateAttr(False)
+    _upgraded: bool = PrivateAttr(False)
     _written: dict[str, Any] = PrivateAttr({})
 
     @field_validator("schema_version")
@@ -128,9 +135,9 @@ class Scenario(Model):
         info.context.duration_ns = value
         return value
 
-    @field_validator("converge")
+    @field_validator("liveness")
     @classmethod
-    def _inside_the_run(cls, value: Converge | None, info: ValidationInfo[Context]) -> Converge | None:
+    def _inside_the_run(cls, value: Liveness | None, info: ValidationInfo[Context]) -> Liveness | None:
         duration = info.context.duration_ns
         if value is None or duration is None:
             return value
@@ -200,6 +207,11 @@ class Scenario(Model):
     def source(self) -> str:
         """The file that it came from, as it was named."""
         return self._source
+
+    @property
+    def upgraded(self) -> bool:
+        """Whether the source declared `schema: 1` and was converted to the current format on loading."""
+        return self._upgraded
 
     @property
     def needs_trust(self) -> bool:

@@ -24,6 +24,7 @@ from pydantic import (
 from pydantic.functional_validators import ModelWrapValidatorHandler
 from pydantic_core import CoreSchema, InitErrorDetails, PydanticCustomError, core_schema
 
+from sim.renames import current_name, rename_hint
 from sim.schema import quantities
 from sim.schema.quantities import SHARED as SHARED
 from sim.schema.quantities import found
@@ -188,7 +189,9 @@ def _message(shape: type[Model], each: Mapping[str, Any]) -> str:
     if kind == "missing":
         return "this key is missing"
     if kind == "extra_forbidden":
-        return f"unknown key '{where[-1]}'{nearest(str(where[-1]), fields_by_key)}"
+        key = str(where[-1])
+        was_renamed = current_name("key", key) in fields_by_key
+        return f"unknown key '{key}'{rename_hint('key', key) if was_renamed else nearest(key, fields_by_key)}"
     if kind == "too_short":
         expected = f"at least {each['ctx']['min_length']}"
     elif kind == "string_pattern_mismatch":

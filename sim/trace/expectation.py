@@ -1,4 +1,4 @@
-"""`expect:` and `reach:` lines as data: a metric, and what it must be."""
+"""`expect:` and `preconditions:` lines as data: a metric, and what it must be."""
 
 from __future__ import annotations
 

@@ -23,7 +23,7 @@ from sim.files import write_whole
 from sim.trace.records import BY_KIND, Record, as_dict
 
 FORMAT = "leadersim-trace"
-VERSION = 1
+VERSION = 2
 _BATCH = 512
 _ROWS = 50_000
 _CONTROL = re.compile(rb"(?<!\\)(?:\\\\)*\\u00(?:[01]|7[fF]|[89])")  # as JSON writes it
@@ -172,7 +172,10 @@ def _check_header(path: Path, header: Any) -> None:
     if not isinstance(header, dict) or header.get("format") != FORMAT:
         raise TraceError(f"{path}:1: not a leadersim trace")
     if str(header.get("version")) != str(VERSION):
-        raise TraceError(f"{path}:1: trace version {header.get('version')}; this reader knows {VERSION}")
+        raise TraceError(
+            f"{path}:1: trace version {header.get('version')}; this leadersim reads version {VERSION}. "
+            "Run the scenario again with --out to renew it"
+        )
 
 
 def _record(path: Path, number: int, row: Any) -> Record:

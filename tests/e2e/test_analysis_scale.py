@@ -64,7 +64,7 @@ def values(name: str, kind: pa.DataType, seeds: Any, part: int, rng: Any) -> Any
 def write(folder: Path) -> None:
     """Write a sweep of the size."""
     rng = np.random.default_rng(1)
-    (folder / "sweep.json").write_text(json.dumps({"format": "leadersim-sweep", "version": 1}))
+    (folder / "sweep.json").write_text(json.dumps({"format": "leadersim-sweep", "version": 2}))
     for table, rows in SIZES.items():
         (folder / table).mkdir()
         for part in range(PARTS):

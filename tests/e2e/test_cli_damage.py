@@ -37,7 +37,7 @@ def test_json_has_damage_bounds_and_blame() -> None:
 def test_granted_pause_makes_it_a_failure() -> None:
     """The same run, in a world that is said to have such pauses: the protocol does not fit it."""
     done = leadersim(
-        "run", "scenarios/leases/pause-two-leases-fenced.yaml", "--set", "grants.pause=4s", "--json"
+        "run", "scenarios/leases/pause-two-leases-fenced.yaml", "--set", "must_tolerate.pause=4s", "--json"
     )
 
     assert done.returncode == 1
@@ -50,7 +50,7 @@ def test_workloads_are_listed_with_what_they_measure() -> None:
     listed = {each["name"]: each for each in json.loads(done.stdout)}
 
     assert set(listed) >= {"database-primary", "job-scheduler", "distributed-lock", "config-updates"}
-    assert "detail.damage.jobs_run_twice" in listed["job-scheduler"]["metrics"]
+    assert "detail.anomalies.jobs_run_twice" in listed["job-scheduler"]["metrics"]
     interval = next(each for each in listed["job-scheduler"]["parameters"] if each["name"] == "interval")
     assert (interval["default"], interval["unit"]) == ("500ms", "duration")
 

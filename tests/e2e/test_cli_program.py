@@ -15,14 +15,14 @@ from tests.support.paths import ROOT
 from tests.support.program import leadersim
 
 TOY = """\
-schema: 1
+schema: 2
 name: toy
-about: The leader is killed.
+description: The leader is killed.
 duration: 2s
 protocol: {name: raft, nodes: 3}
 faults:
   - {at: 1s, crash: leader}
-reach: [leader_changes >= 1]
+preconditions: [leader_changes >= 1]
 expect:
   same_term: 0
 """
@@ -104,7 +104,7 @@ def test_json_and_files_agree(toy: Path, tmp_path: Path) -> None:
     printed = json.loads(done.stdout)
     written = json.loads((out / "result.json").read_text())
     assert set(written) - set(printed) == {
-        "about", "drawn", "expect", "leadersim", "level", "reach", "replay", "sums",
+        "description", "drawn", "expect", "leadersim", "level", "preconditions", "replay", "sums",
     }  # fmt: skip
     assert printed == {name: written[name] for name in printed}
     assert printed["digest"] == json.loads(leadersim("run", toy, "--json", "--seed", "3").stdout)["digest"]
@@ -207,7 +207,7 @@ def test_interrupt_ends_with_what_is_done() -> None:
 
 def test_terminal_without_the_symbols_gets_others(toy: Path) -> None:
     """An ASCII terminal shows ASCII; text that it cannot show does not crash it."""
-    done = started("run", toy, "-v", "--set", "about=Führer\u2014los", PYTHONIOENCODING="ascii")
+    done = started("run", toy, "-v", "--set", "description=Führer\u2014los", PYTHONIOENCODING="ascii")
 
     assert done.returncode == 0
     assert done.stdout.isascii()

@@ -11,9 +11,9 @@ import pytest
 from tests.support import program
 
 TOY = """\
-schema: 1
+schema: 2
 name: toy
-about: The leader is killed.
+description: The leader is killed.
 duration: 1s
 protocol: {name: raft, nodes: 3, heartbeat_interval: 20ms, election_timeout: [150ms, 300ms]}
 network: {latency: {uniform: [1ms, 20ms]}}

@@ -31,7 +31,7 @@ for name in ("pthread_sigmask", "setitimer", "SIGHUP", "SIGALRM", "SIGVTALRM"):
     vars(signal).pop(name, None)
 """
 TOY = """\
-schema: 1
+schema: 2
 name: toy
 duration: 2s
 protocol: {name: raft, nodes: 3}

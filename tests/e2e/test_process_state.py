@@ -31,7 +31,7 @@ class Cycle:
     def __init__(self):
         self.itself = self
 
-TOY = dict(schema=1, name="toy", duration="2s", protocol="raft", faults=[dict(at="1s", crash="leader")])
+TOY = dict(schema=2, name="toy", duration="2s", protocol="raft", faults=[dict(at="1s", crash="leader")])
 YEARLY = TOY | dict(protocol="kubernetes", faults=[dict(rate="2/year", crash="leader", restart_after="1s")])
 CALLS = (
     "leadersim.run(TOY, trace='full').write('out')",

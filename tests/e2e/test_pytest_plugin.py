@@ -15,9 +15,9 @@ from tests.support.paths import ROOT
 
 ALONE = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
 GOOD = """\
-schema: 1
+schema: 2
 name: toy
-about: The leader is killed.
+description: The leader is killed.
 duration: 2s
 seed: 4
 protocol: {name: raft, nodes: 3}
@@ -27,7 +27,7 @@ expect:
   same_term: 0
 """
 SLOW = GOOD + "  detail.election.elected.longest: < 1ms\n"
-UNREACHED = GOOD + "reach: [leader_changes >= 9]\n"
+UNREACHED = GOOD + "preconditions: [leader_changes >= 9]\n"
 WRONG = GOOD.replace("nodes: 3", "nods: 3")
 
 

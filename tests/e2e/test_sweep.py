@@ -20,9 +20,9 @@ from tests.support.paths import ROOT
 from tests.support.program import leadersim
 
 TOY = """\
-schema: 1
+schema: 2
 name: toy
-about: The leader is killed.
+description: The leader is killed.
 duration: 1s
 protocol: {name: raft, nodes: 3}
 faults:
@@ -253,7 +253,7 @@ def test_directory_of_another_sweep_is_not_resumed(toy: Path, tmp_path: Path) ->
 def test_exit_code_is_the_worst_verdict(toy: Path) -> None:
     """0 pass, 1 fail, 3 inconclusive; a replay command for what did not pass."""
     late = leadersim("run", toy, "--seeds", "2", "--set", "expect={detail.election.elected.longest: < 1ms}")
-    unreached = leadersim("run", toy, "--seeds", "2", "--set", "reach=[leader_changes >= 9]")
+    unreached = leadersim("run", toy, "--seeds", "2", "--set", "preconditions=[leader_changes >= 9]")
 
     assert leadersim("run", toy, "--seeds", "2").returncode == 0
     assert (late.returncode, unreached.returncode) == (1, 3)

@@ -20,7 +20,7 @@ from leadersim.sweeps import sweep
 print("imported", flush=True)
 leadersim.sweeps.SERIAL_S = 0.0  # so that even a short sweep uses workers
 SCENARIO = {
-    "schema": 1, "name": "toy", "about": "The leader is killed.", "duration": "1s",
+    "schema": 2, "name": "toy", "description": "The leader is killed.", "duration": "1s",
     "protocol": {"name": "raft", "nodes": 3}, "faults": [{"at": "500ms", "crash": "leader"}],
 }
 

@@ -11,14 +11,14 @@ from tests.support.paths import ROOT
 from tests.support.program import ALWAYS_WORKERS, COMMAND, python, script
 
 SCENARIO = """\
-schema: 1
+schema: 2
 name: theirs
 duration: 2s
 protocol: {name: raft, nodes: 3}
 faults: [{at: 1s, crash: leader}]
 """
 YEARLY = """\
-schema: 1
+schema: 2
 name: theirs
 duration: 1h
 protocol: {name: kubernetes}
@@ -61,7 +61,7 @@ def executed(folder: Path) -> list[str]:
     "arguments",
     [
         "run s.yaml --seeds 8 --jobs 2",
-        "run s.yaml --seeds 8 --jobs 2 -o out --set about=see:this",
+        "run s.yaml --seeds 8 --jobs 2 -o out --set description=see:this",
         "tune s.yaml --vary protocol.nodes=3,5 --seeds 100 --jobs 2",
         "year year.yaml --jobs 2 --most 20",
         "hunt bully --worlds 4 --jobs 2",

@@ -25,7 +25,7 @@ from sim.errors import UserError
 
 KILLS = int(os.environ.get("KILLS", "60"))
 TOY: dict[str, Any] = {
-    "schema": 1, "name": "toy", "about": "A toy.", "duration": "300ms", "protocol": {"name": "raft"},
+    "schema": 2, "name": "toy", "description": "A toy.", "duration": "300ms", "protocol": {"name": "raft"},
     "faults": [{"at": "200ms", "crash": "leader"}],
 }  # fmt: skip
 REFUSED = 2

@@ -11,9 +11,9 @@ SLOW = {"name": "raft", "election_timeout": ("10s", "20s"), "heartbeat_interval"
 def story(faults: list[dict[str, Any]], duration: str, **parts: Any) -> dict[str, Any]:
     """Return a scenario on a network that takes 2 ms each way; `parts` replace its keys."""
     return {
-        "schema": 1,
+        "schema": 2,
         "name": "story",
-        "about": "A story.",
+        "description": "A story.",
         "duration": duration,
         "protocol": {**SLOW, **parts.pop("protocol", {})},
         "network": {"latency": "2ms"},

@@ -94,7 +94,7 @@ def test_scenarios_are_valid(page: Path, shown: Shown) -> None:
     text = page.read_text("utf-8")
     write_files(text)
     for language, content in BLOCK.findall(text):
-        if language == "yaml" and "schema: 1\n" in content:
+        if language == "yaml" and "schema: 2\n" in content:
             Path("shown.yaml").write_text(content, "utf-8")
             load("shown.yaml")
 

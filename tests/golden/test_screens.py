@@ -19,9 +19,9 @@ SCREENS = Path(__file__).parent / "screens"
 TERMINAL = Look(watched=True)
 
 FREEZE = """
-schema: 1
+schema: 2
 name: k8s-freeze
-about: The leader is paused for longer than its lease.
+description: The leader is paused for longer than its lease.
 duration: 120s
 protocol: {name: kubernetes, nodes: 2}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -60,9 +60,9 @@ def test_run_that_fails(golden: Golden, freeze: str) -> None:
 
 
 QUICK = """
-schema: 1
+schema: 2
 name: leader-dies
-about: The leader is killed.
+description: The leader is killed.
 duration: 8s
 protocol: {name: raft, nodes: 3}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -45,8 +45,8 @@ def test_the_page_does_what_it_says(scenario: str) -> None:
 
 def test_a_fault_that_ends_before_its_process_cleans_up(scenario: str) -> None:
     """When its time is over, and also at the end of the run: never later, when Python collects it."""
-    shorter = run(scenario, overrides=["faults.0.for=500ms", "reach=[]"])
-    cut_off = run(scenario, overrides=["duration=5500ms", "reach=[]"])
+    shorter = run(scenario, overrides=["faults.0.for=500ms", "preconditions=[]"])
+    cut_off = run(scenario, overrides=["duration=5500ms", "preconditions=[]"])
 
     assert [(r.at_ns, r.node) for r in shorter.records if type(r) is Started and r.at_ns] == [
         (5 * S + S // 2, "n1")
@@ -61,7 +61,9 @@ def test_a_fault_may_be_over_at_once(scenario: str) -> None:
         "class Jump(Fault):\n    at_once = 'happens'\n    nodes: Targets\n\n"
         "    def begin(self, on):\n        for node in on.nodes:\n            node.clock.step(1000)\n"
     )
-    result = run(scenario, overrides=["faults.0={at: 5s, name: quick_faults:Jump, nodes: n1}", "reach=[]"])
+    result = run(
+        scenario, overrides=["faults.0={at: 5s, name: quick_faults:Jump, nodes: n1}", "preconditions=[]"]
+    )
 
     assert [r.at_ns for r in result.records if type(r) in (FaultStarted, FaultEnded)] == [5 * S, 5 * S]
 

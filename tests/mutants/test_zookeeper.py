@@ -173,9 +173,9 @@ UNSAFE: dict[str, Mutant] = {
 }
 
 TROUBLE: dict[str, Any] = {
-    "schema": 1,
+    "schema": 2,
     "name": "trouble",
-    "about": "Crashes of all kinds around every change of leader.",
+    "description": "Crashes of all kinds around every change of leader.",
     "duration": "12s",
     "protocol": {
         "name": "zookeeper-ensemble",
@@ -201,14 +201,14 @@ TROUBLE: dict[str, Any] = {
 CALM: dict[str, Any] = {
     **TROUBLE,
     "name": "calm",
-    "about": "A leader dies for good, once.",
+    "description": "A leader dies for good, once.",
     "faults": [{"at": "3s", "crash": "leader"}],
 }
 
 LAG: dict[str, Any] = {
     **TROUBLE,
     "name": "lag",
-    "about": "All start again, and the server with the highest number has the oldest history.",
+    "description": "All start again, and the server with the highest number has the oldest history.",
     # A server that was elected and cannot lead gives up after initLimit ticks, two seconds.
     "duration": "7s",
     "faults": [
@@ -220,7 +220,7 @@ LAG: dict[str, Any] = {
 SESSIONS: dict[str, Any] = {
     **TROUBLE,
     "name": "sessions",
-    "about": "The leading client dies and comes back.",
+    "description": "The leading client dies and comes back.",
     "protocol": {
         **TROUBLE["protocol"],
         "name": "zookeeper",
@@ -235,7 +235,7 @@ SESSIONS: dict[str, Any] = {
 CUT_OFF: dict[str, Any] = {
     **SESSIONS,
     "name": "cut-off",
-    "about": "The leading client hears from no server until its session is over.",
+    "description": "The leading client hears from no server until its session is over.",
     "protocol": {**SESSIONS["protocol"], "session_timeout": "3s"},
     "faults": [{"at": "4s", "isolate": "leader", "for": "6s"}],
 }
@@ -243,7 +243,7 @@ CUT_OFF: dict[str, Any] = {
 JUMP: dict[str, Any] = {
     **SESSIONS,
     "name": "jump",
-    "about": "Wall clocks jump, and nothing else happens.",
+    "description": "Wall clocks jump, and nothing else happens.",
     "faults": [{"at": "5s", "clock": {"of": "servers", "step": "60s"}}],
 }
 

@@ -12,9 +12,9 @@ from sim.scenario import Scenario, from_dict, loads
 from sim.schema.quantities import DURATIONS, duration, written_duration
 
 VALID = """\
-schema: 1
+schema: 2
 name: sample
-about: Something of everything.
+description: Something of everything.
 duration: 30s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms]}
 workload: {name: database-primary, rate: 100/s}
@@ -25,14 +25,14 @@ network:
   links: [{from: n1, to: [n2, n3], latency: 5ms}]
 clocks: {drift: {n1: 100ppm}, drift_model: {piecewise: [{at: 1s, rate: 5%}]}, ntp: {every: 64s}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
-converge: {heal_at: 25s, within: 5s}
+liveness: {heal_at: 25s, within: 5s}
 faults:
   - {at: 10s, crash: leader, restart_after: 5s}
   - {at: 20s, partition: [[leader], [others]], for: 3s}
   - {every: 3s, pause: a follower, for: 1s}
   - {when: {event: saving, node: n2}, crash: that node}
   - {at: 5s, disk: {of: n1, stall: true}, for: 1s}
-reach: [leader_changes >= 2]
+preconditions: [leader_changes >= 2]
 expect: {same_term: 0, detail.election.elected.longest: < 1s, leader_changes: 1..3}
 """
 LINES = VALID.splitlines(keepends=True)
@@ -169,7 +169,7 @@ def test_shuffled_lines(lines: list[str], keep: int) -> None:
             "clocks.drift_model",
             "disk.fsync",
             "disk.fsync.empirical",
-            "converge",
+            "liveness",
             "faults",
             "faults.0",
             "faults.1.partition",
@@ -179,8 +179,8 @@ def test_shuffled_lines(lines: list[str], keep: int) -> None:
             "stop_when",
             "expect",
             "expect.leader_changes",
-            "reach",
-            "reach.0",
+            "preconditions",
+            "preconditions.0",
             "x",
             "",
             "0",
@@ -199,7 +199,7 @@ def test_overrides(path: str, value: str) -> None:
         [
             "schema",
             "name",
-            "about",
+            "description",
             "duration",
             "seed",
             "protocol",
@@ -208,13 +208,13 @@ def test_overrides(path: str, value: str) -> None:
             "clocks",
             "disk",
             "nodes",
-            "converge",
+            "liveness",
             "faults",
             "stop_when",
-            "bound",
+            "client_timeout",
             "tie_break",
-            "grants",
-            "reach",
+            "must_tolerate",
+            "preconditions",
             "expect",
             "other",
         ]
@@ -224,9 +224,9 @@ def test_overrides(path: str, value: str) -> None:
 def test_mappings_with_any_value(key: str, value: object) -> None:
     """`from_dict` may be given anything, too."""
     sample = {
-        "schema": 1,
+        "schema": 2,
         "name": "sample",
-        "about": "x",
+        "description": "x",
         "duration": "30s",
         "protocol": {"name": "raft"},
         key: value,

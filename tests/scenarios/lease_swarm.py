@@ -34,9 +34,9 @@ def lease_swarm(seed: int, protocols: tuple[str, ...], fenced: bool = True) -> E
     """Return the scenario of that seed, a mapping for `sim.run.run`; protocols take turns."""
     draws = Seed(seed).stream("lease swarm")
     return {
-        "schema": 1,
+        "schema": 2,
         "name": f"lease-swarm-{seed}",
-        "about": "Everything is drawn from the seed.",
+        "description": "Everything is drawn from the seed.",
         "duration": "7s",
         "protocol": _protocol(draws, protocols[seed % len(protocols)]),
         "workload": _workload(draws, fenced),

@@ -116,7 +116,7 @@ def test_kubernetes_frozen_for_20_s() -> None:
     early = float(np.mean(calculated < 20))  # replaced before it woke up
 
     assert same([run.losses.iloc[0]["length_s"] for run in runs], np.minimum(calculated, 20), besides=0.2)
-    damaged = [float(run.metrics["two_leaders"] or 0) for run in runs if run.metrics["stale_writes"]]
+    damaged = [float(run.metrics["split_brain_time"] or 0) for run in runs if run.metrics["stale_writes"]]
     assert len(damaged) == pytest.approx(early * RUNS, abs=3 * (RUNS * early * (1 - early)) ** 0.5)
     assert np.median(damaged) == pytest.approx(10, abs=0.5)
 
@@ -145,7 +145,7 @@ def test_same_crash(protocol: str) -> None:
         "kubernetes": kubernetes(15),
     }
     scenario = {
-        "schema": 1, "name": "crash", "duration": "60s", "network": {"latency": "1ms"},
+        "schema": 2, "name": "crash", "duration": "60s", "network": {"latency": "1ms"},
         "protocol": {"name": protocol, "nodes": 5 if protocol == "raft" else 2},
         "faults": [{"at": "20s..30s", "crash": "leader"}],
     }  # fmt: skip

@@ -21,9 +21,9 @@ RATES = (-0.25, -0.05, -0.01, -0.001, 0.001, 0.01, 0.05, 0.25)
 def scenario(of: str, rate: float) -> dict[str, Any]:
     """Return a run in which the clocks of `of` are off by `rate`, from before the last renewals."""
     return {
-        "schema": 1,
+        "schema": 2,
         "name": "clocks",
-        "about": "One clock is wrong.",
+        "description": "One clock is wrong.",
         "duration": "20s",
         "protocol": {
             "name": "lock-server",

@@ -56,8 +56,8 @@ def test_scenario_file_has_what_a_reader_needs(name: str) -> None:
 
     assert text.splitlines()[0] == MODELINE
     assert scenario.name == Path(name).stem
-    assert scenario.about.endswith(".")
-    assert len(scenario.reach) >= 1
+    assert scenario.description.endswith(".")
+    assert len(scenario.preconditions) >= 1
 
 
 @pytest.mark.slow
@@ -109,7 +109,7 @@ def test_leader_crash_behaves_as_designed() -> None:
 
     assert [fault.name for fault in scenario.faults] == ["crash", "partition"]
     assert scenario.duration_ns == 30_000_000_000
-    assert [condition.metric for condition in scenario.reach] == ["leader_changes"]
+    assert [condition.metric for condition in scenario.preconditions] == ["leader_changes"]
     assert [condition.metric for condition in scenario.expect] == [
         "detail.election.elected.longest",
         "failed_writes",

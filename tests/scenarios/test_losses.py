@@ -25,9 +25,9 @@ def kubernetes(**fault: Any) -> Callable[[int], dict[str, Any]]:
     The fault strikes at another phase of the timers in each run.
     """
     return lambda seed: {
-        "schema": 1,
+        "schema": 2,
         "name": "kubernetes",
-        "about": "The holder of a Kubernetes lease fails.",
+        "description": "The holder of a Kubernetes lease fails.",
         "duration": "90s",
         "protocol": {"name": "kubernetes", "preset": "kubernetes-defaults", "nodes": 3},
         "network": {"latency": "1ms"},
@@ -101,7 +101,7 @@ def test_a_planned_hand_over_costs_a_few_messages(name: str, count: int) -> None
 def test_a_frozen_holder_is_a_second_leader_only_when_it_wakes_up() -> None:
     """It tries to renew for 10 s before it gives up, and writes five times a second meanwhile."""
     for result in results("kubernetes, holder frozen"):
-        assert result.metrics["two_leaders"] == pytest.approx(10, abs=2)
+        assert result.metrics["split_brain_time"] == pytest.approx(10, abs=2)
         assert result.metrics["stale_writes"] == pytest.approx(50, abs=10)
         assert result.metrics["split_brain_incidents"] == 1
 
@@ -109,4 +109,4 @@ def test_a_frozen_holder_is_a_second_leader_only_when_it_wakes_up() -> None:
 @pytest.mark.parametrize("name", ["kubernetes, holder dies", "kubernetes, holder cut off", "leader-crash"])
 def test_there_are_no_two_leaders_without_a_pause(name: str) -> None:
     """A lease holder stops in time; an old leader of Raft commits nothing."""
-    assert {result.metrics["two_leaders"] for result in results(name)} == {0}
+    assert {result.metrics["split_brain_time"] for result in results(name)} == {0}

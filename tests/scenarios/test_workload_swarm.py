@@ -64,9 +64,9 @@ def swarm(seed: int, fenced: bool) -> dict[str, Any]:
         "duplicate": "3%" if draw.chance(0.3) else "0%",
     }
     return {
-        "schema": 1,
+        "schema": 2,
         "name": f"workload-swarm-{seed}",
-        "about": "Everything is drawn from the seed.",
+        "description": "Everything is drawn from the seed.",
         "duration": "15s",
         "protocol": {"name": protocol, **QUICK.get(protocol, {})},
         "network": network,

@@ -46,9 +46,9 @@ HARMS = {
 def scenario(protocol: str, job: str, fenced: bool, *faults: dict[str, Any], **parts: Any) -> dict[str, Any]:
     """Return a scenario of a few seconds."""
     return {
-        "schema": 1,
+        "schema": 2,
         "name": "workload",
-        "about": "A workload on a protocol.",
+        "description": "A workload on a protocol.",
         "duration": "8s",
         "protocol": {"name": protocol, **QUICK.get(protocol, {})},
         "network": {"latency": {"uniform": ["1ms", "3ms"]}},
@@ -114,8 +114,8 @@ def test_holder_that_resigns_hands_the_lock_over(protocol: str) -> None:
     result = run(described, seed=2)
 
     assert (result.metrics["leader_changes"] or 0) >= 3
-    assert (result.metrics["detail.damage"], result.metrics["detail.violations"]) == (0, 0)
-    assert 0 < (result.metrics["detail.damage.hand_over.mean"] or 0) < 5
+    assert (result.metrics["detail.anomalies"], result.metrics["detail.violations"]) == (0, 0)
+    assert 0 < (result.metrics["detail.anomalies.hand_over.mean"] or 0) < 5
 
 
 def test_all_harms_are_documented_and_belong_to_a_workload() -> None:

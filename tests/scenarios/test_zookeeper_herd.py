@@ -26,9 +26,9 @@ def change(recipe: str, contenders: int) -> tuple[int, int]:
         told["after" if service.host.now() >= CRASH_NS else "before"] += 1
 
     scenario: dict[str, Any] = {
-        "schema": 1,
+        "schema": 2,
         "name": "herd",
-        "about": "The leader is killed when all have entered.",
+        "description": "The leader is killed when all have entered.",
         "duration": "25s",
         "protocol": {"name": "zookeeper", "preset": "zookeeper-3.8", "nodes": contenders, "recipe": recipe},
         "network": {"latency": {"uniform": ["200us", "1ms"]}},
@@ -45,9 +45,9 @@ def two_leaders(recipe: str, seed: int) -> Any:
     No promise may be broken.
     """
     scenario: dict[str, Any] = {
-        "schema": 1,
+        "schema": 2,
         "name": "news",
-        "about": "The news of the one who joins is the last thing that the leader hears.",
+        "description": "The news of the one who joins is the last thing that the leader hears.",
         "duration": "40s",
         "protocol": {"name": "zookeeper", "preset": "zookeeper-3.8", "recipe": recipe},
         "network": {"latency": "1ms"},
@@ -59,7 +59,7 @@ def two_leaders(recipe: str, seed: int) -> Any:
     }
     result = run(scenario, seed=seed)
     assert result.verdict.status == "pass"
-    return result.metrics["two_leaders"]
+    return result.metrics["split_brain_time"]
 
 
 def test_news_keep_a_leader_connected_that_no_server_hears() -> None:

@@ -34,6 +34,10 @@ def test_garbage_between_runs_goes_too() -> None:
     """Reading a scenario leaves some. In a long series of runs it filled gigabytes."""
     for seed in range(100):
         _ = [Knot() for _ in range(2500)]
-        run("trials/leader-crash-stop", seed=seed, overrides=["duration=20ms", "faults=[]", "reach=[]"])
+        run(
+            "trials/leader-crash-stop",
+            seed=seed,
+            overrides=["duration=20ms", "faults=[]", "preconditions=[]"],
+        )
 
     assert sum(isinstance(each, Knot) for each in gc.get_objects()) < 200_000

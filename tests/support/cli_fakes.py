@@ -43,7 +43,7 @@ class FakeScenario:
     """What the command line reads of a scenario."""
 
     name: str = "toy"
-    about: str = "A toy."
+    description: str = "A toy."
     seed: int = 7
     protocol: FakeProtocol = field(default_factory=FakeProtocol)
     dropped: tuple[str, ...] = ()
@@ -92,7 +92,7 @@ def result(
     records: list[Record] | None = None,
     *,
     seed: int = 7,
-    reach: tuple[Condition, ...] = (),
+    preconditions: tuple[Condition, ...] = (),
     expect: tuple[Condition, ...] = (),
     scenario: Any = None,
     drawn: dict[str, str] | None = None,
@@ -109,7 +109,7 @@ def result(
         costs=Costs(messages=1234),
         effects_accepted=0,
         drawn=drawn or {},
-        reach=reach,
+        preconditions=preconditions,
         expect=expect,
         scenario=scenario or FakeScenario(),  # type: ignore[arg-type]
     )
@@ -136,7 +136,7 @@ def failing(scenario: Any, seed: int) -> Result:
 
 def inconclusive(scenario: Any, seed: int) -> Result:
     """Return a run that had one change of leader where two were to be reached."""
-    return result(seed=seed, reach=(TWO_CHANGES,), scenario=scenario)
+    return result(seed=seed, preconditions=(TWO_CHANGES,), scenario=scenario)
 
 
 Execute = Callable[[Any, int], Result]

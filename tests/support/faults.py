@@ -15,9 +15,9 @@ from sim.scenario import from_dict
 def scenario(faults: Sequence[dict[str, Any]] = (), **parts: Any) -> dict[str, Any]:
     """Return a scenario of three Raft servers on a network that takes 1 ms; `parts` replace its keys."""
     return {
-        "schema": 1,
+        "schema": 2,
         "name": "small-world",
-        "about": "A world for a test.",
+        "description": "A world for a test.",
         "duration": "10s",
         "protocol": {"name": "raft", "nodes": 3},
         "faults": list(faults),

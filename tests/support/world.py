@@ -198,7 +198,13 @@ def probes(world: World, nodes: int, blocks: dict[str, Any]) -> Topology:
     )
     spec = ProtocolSpec("probe", "does nothing", NoParameters, (role,), lambda _: ())
     usual = from_dict(
-        {"schema": 1, "name": "test", "about": "Probes.", "duration": "10s", "protocol": {"name": "raft"}}
+        {
+            "schema": 2,
+            "name": "test",
+            "description": "Probes.",
+            "duration": "10s",
+            "protocol": {"name": "raft"},
+        }
     )
     update = {
         name: getattr(usual, name).model_copy(update=value) if isinstance(value, dict) else value

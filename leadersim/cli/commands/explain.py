@@ -278,5 +278,5 @@ class Told:
         else:
             shown = run(world, seed=world["seed"], trace="full")
         advice = [_advice(each) for each in self.found.hardships if self.found.symptom.is_bug]
-        shown.about = " ".join((self.answer(), self.paragraph(), *advice))
+        shown.description = " ".join((self.answer(), self.paragraph(), *advice))
         return shown

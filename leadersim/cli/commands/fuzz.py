@@ -152,9 +152,9 @@ def _screen(hunted: FuzzResult, file: Path | None) -> str:
     finding = hunted.find.finding
     trust = " --trust" if ":" in hunted.protocol else ""  # a scenario runs no code by itself
     what = "An exception" if finding.property == "exception" else f"{finding.property} is broken"
-    about = hunted.scenario["about"].partition(": ")[2]
+    about = hunted.scenario["description"].partition(": ")[2]
     # Without a file the screen is the only copy, so it shows every key.
-    hidden = ("schema", "name", "about", "expect") if file else ()
+    hidden = ("schema", "name", "description", "expect") if file else ()
     shown = {key: value for key, value in hunted.scenario.items() if key not in hidden}
     name = quoted([str(file)]) if file else "FILE"
     return (

@@ -63,7 +63,7 @@ def play(
     flags: dict[str, Any] = {"paths": (scenario,), "protocols": protocols, "overrides": changes, "vary": ()}
     trusted = Request.of(None, None, trust, **flags).trusted
     playground = Playground(file, changes, next(iter(protocols), None), trusted)
-    say(f"{playground.own.name}: {playground.own.about}")  # its mistakes are told here, not on the page
+    say(f"{playground.own.name}: {playground.own.description}")  # its mistakes are told here, not on the page
     with _listening(partial(Server, playground, secrets.token_urlsafe(16)), port) as server:
         address = f"{server.address}#{'&'.join(filter(None, (found, f'token={server.token}')))}"
         say(f"{address}\nCtrl-C ends it.")

@@ -224,7 +224,12 @@ def _scenarios() -> list[dict[str, Any]]:
     loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     found = {library: (file, yaml.load(file.read_text("utf-8"), loader)) for library, file in names().items()}
     return [
-        {"name": told["name"], "summary": _one_line(told["about"]), "library": library, "file": str(file)}
+        {
+            "name": told["name"],
+            "summary": _one_line(told["description"]),
+            "library": library,
+            "file": str(file),
+        }
         for library, (file, told) in found.items()
     ]
 

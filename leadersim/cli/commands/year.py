@@ -32,12 +32,12 @@ LABELS = {
     "losses": ("leader lost", "losses of the leader"),
     "downtime": ("without a leader", "time without a leader"),
     "split_brain_incidents": ("two at once", "times with two leaders"),
-    "two_leaders": ("two leaders for", "time with two leaders"),
+    "split_brain_time": ("two leaders for", "time with two leaders"),
     "stale_writes": ("stale writes", "stale writes"),
     "lost_writes": ("lost writes", "lost writes"),
 }
-SHORT = {"downtime": "no leader", "two_leaders": "two leaders"}
-TIMES = ("downtime", "two_leaders")
+SHORT = {"downtime": "no leader", "split_brain_time": "two leaders"}
+TIMES = ("downtime", "split_brain_time")
 CAUSE_WIDTH = 14
 HALVED, ENDED = -0.45, -0.99
 SEVERAL_MATTER = 0.1
@@ -191,7 +191,7 @@ def answer(found: Year) -> Iterator[str]:
     figures = found.figures
     two, stale, lost = (figures[name] for name in ("split_brain_incidents", "stale_writes", "lost_writes"))
     if two.hits:
-        length = amount("two_leaders", figures["two_leaders"].mean)
+        length = amount("split_brain_time", figures["split_brain_time"].mean)
         yield f"Two leaders act at the same time {often(two.mean)}, for {length} in all."
     writes = [f"{amount(each.name, each.mean)} {_told(each.name)}" for each in (stale, lost) if each.hits]
     if writes:
@@ -304,12 +304,12 @@ Tried = Sequence[tuple["Mitigation", dict[str, "Change | None"]]]
 
 def halve_screen(found: Year, tried: Tried, command: str) -> str:
     """Return which single setting helps most against the worst harm, and how each changes the figures."""
-    harms = [*found.incidents.harms, "lost_writes", "stale_writes", "two_leaders", "downtime"]
+    harms = [*found.incidents.harms, "lost_writes", "stale_writes", "split_brain_time", "downtime"]
     names = [name for name in harms if found.figures[name].hits]
     if not names or not tried:
         return "There is nothing to improve.\n" if not names else "There is no single setting to try.\n"
     lines, best = _advice(names[0], tried)
-    shown = [name for name in ("downtime", "two_leaders", "stale_writes", *names) if name in names]
+    shown = [name for name in ("downtime", "split_brain_time", "stale_writes", *names) if name in names]
     head = ("the same incidents with", *(SHORT.get(name, _label(name)) for name in dict.fromkeys(shown)))
     rows = [
         (each.setting, *(_changed(changes[name]) for name in dict.fromkeys(shown))) for each, changes in tried
@@ -381,7 +381,7 @@ def _about(row: Row) -> str:
     hit = {"leader": ", on the leader", "a follower": ", on a follower"}.get(row["who"], "")
     done = {
         "downtime": "{} without a leader",
-        "two_leaders": "two leaders for {}",
+        "split_brain_time": "two leaders for {}",
         "stale_writes": "{} stale writes",
         "lost_writes": "{} lost writes",
     }

@@ -21,6 +21,7 @@ from typing import Any, TextIO
 import click
 
 from sim.metrics import METRICS
+from sim.renames import rename_hint
 
 
 class Exit(IntEnum):
@@ -121,7 +122,7 @@ def known_metric(name: str) -> str:
     if name not in METRICS:
         near = get_close_matches(name, METRICS, 1)
         hint = f"did you mean {near[0]}?" if near else "see leadersim show metrics"
-        raise click.BadParameter(f"unknown metric {name!r}; {hint}")
+        raise click.BadParameter(f"unknown metric {name!r}" + (rename_hint("metric", name) or f"; {hint}"))
     return name
 
 

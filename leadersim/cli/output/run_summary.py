@@ -102,7 +102,7 @@ def _all_events(result: Result, look: Look) -> Parts:
 
 def _header(result: Result, look: Look) -> Parts:
     yield Text.assemble((result.name, "bold"), f"   {result.protocol}, seed {result.seed}")
-    about = " ".join(result.scenario.about.split()) if result.scenario else ""
+    about = " ".join(result.scenario.description.split()) if result.scenario else ""
     if about:
         yield Text(about)
     yield from (Text(line, "dim") for line in (*_drawn(result.drawn), *_fence(result.scenario)))
@@ -193,11 +193,11 @@ def _assumptions(result: Result, look: Look) -> Parts:
 
 def _conditions(result: Result, look: Look) -> Parts:
     verdict = result.verdict
-    if not verdict.reach and not verdict.expectations:
+    if not verdict.preconditions and not verdict.expectations:
         return
     yield Text("Expectations", "bold")
     table = Table(box=None, show_header=False, padding=(0, 1, 0, 1))
-    for label, outcomes in (("reach", verdict.reach), ("expect", verdict.expectations)):
+    for label, outcomes in (("preconditions", verdict.preconditions), ("expect", verdict.expectations)):
         for outcome in outcomes:
             condition = outcome.condition
             found = measured(condition.metric, outcome.measured, outcome.at_least)
@@ -259,7 +259,7 @@ def _reasons(result: Result) -> list[str]:
     """Return what decided the verdict; violations of one property are one reason, with its first evidence."""
     verdict = result.verdict
     if verdict.status == "pass":
-        conditions = [outcome.condition.metric for outcome in (*verdict.reach, *verdict.expectations)]
+        conditions = [outcome.condition.metric for outcome in (*verdict.preconditions, *verdict.expectations)]
         checks = len(conditions) + sum(
             name not in conditions and result.metrics[name] is not None for name in ALWAYS
         )
@@ -324,11 +324,11 @@ _PLANS: tuple[tuple[str, list[str], str, str], ...] = (
     (
         "Details: elections (in `expect:` they are detail.elections and so on)",
         [f"election.{name}" for name in ELECTED], "shortest longest",
-        "elections elections.unfinished split_votes unforced_changes leaderships highest_term",
+        "elections elections.not_recovered split_votes unforced_changes leaderships highest_term",
     ),
     ("Phases of an election, means", [], "", " ".join(f"election.{phase}" for phase in PHASES)),
     ("Two leaders", ["overlaps"], " longest total", "writes.accepted writes.refused"),
-    ("Damage", [], "", " ".join(f"damage.{name}" for name in DAMAGE)),
+    ("Damage", [], "", " ".join(f"anomalies.{name}" for name in DAMAGE)),
     (
         "Outages", [f"outages.{view}" for view in VIEWS], " longest total",
         "outages.with_majority outages.no_majority",

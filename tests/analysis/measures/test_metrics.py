@@ -39,7 +39,7 @@ EVENTS: list[Record] = [
 
 SECONDS = {
     "failover_time": 17, "election_time": 13, "recovery_time": 17, "startup_time": 10, "downtime": 27,
-    "two_leaders": 0,
+    "split_brain_time": 0,
     "detail.election.detection": 4, "detail.election.candidacy": 3, "detail.election.votes": 2.5,
     "detail.election.first_service": 4,
     "detail.overlaps.total": 17, "detail.overlaps.longest": 17,
@@ -53,7 +53,7 @@ SECONDS = {
 NUMBERS = {
     "availability": 0.7, "split_brain_incidents": 0, "lost_writes": 2, "same_term": 0, "failed_writes": 0.6,
     "messages_per_second": 5e8,
-    "detail.elections": 3, "detail.elections.unfinished": 1, "detail.split_votes": 1,
+    "detail.elections": 3, "detail.elections.not_recovered": 1, "detail.split_votes": 1,
     "leader_changes": 1, "detail.unforced_changes": 0, "detail.leaderships": 2, "detail.highest_term": 3,
     "detail.overlaps": 1, "detail.writes.accepted": 7, "detail.writes.refused": 1,
     "detail.outages.system": 3, "detail.outages.leadership": 2, "detail.outages.client": 1,
@@ -122,7 +122,7 @@ def test_all_names_of_the_catalogue_and_the_violated_properties_are_there() -> N
 def test_a_metric_has_the_type_of_its_unit() -> None:
     """Counts and bytes are int, never None (but damage is, without a store); others float or None."""
     for name, value in measured().items():
-        if name.startswith("detail.damage") or name == "stale_writes":
+        if name.startswith("detail.anomalies") or name == "stale_writes":
             assert value is None
             continue
         unit = METRICS[name].unit if name in METRICS else "count"
@@ -139,14 +139,14 @@ def test_a_run_in_which_nothing_happened() -> None:
         "detail.outages.client.longest",
         "detail.outages.client.total",
         "detail.bytes",  # nobody asked the messages for their sizes
-        *(name for name in METRICS if name.startswith("detail.damage")),  # no workload
+        *(name for name in METRICS if name.startswith("detail.anomalies")),  # no workload
         *("failover_time", "election_time", "recovery_time", "handover_time", "startup_time"),
         *("stale_writes", "lost_writes", "failed_writes"),
     }
     assert (found["downtime"], found["availability"]) == (1e-7, 0)
     assert (
         found["detail.elections"],
-        found["detail.elections.unfinished"],
+        found["detail.elections.not_recovered"],
         found["detail.highest_term"],
     ) == (
         1,

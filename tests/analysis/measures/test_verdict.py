@@ -19,9 +19,11 @@ def line(text: str) -> Condition:
     return Condition(metric, operator, float(value), f"{operator} {value}")
 
 
-def verdict(*events: Record, reach: str = "", expect: str = "") -> Verdict:
+def verdict(*events: Record, preconditions: str = "", expect: str = "") -> Verdict:
     """Return the verdict on a run in which a serves; conditions are separated by commas."""
-    reached, expected = ([line(text) for text in lines.split(",") if text] for lines in (reach, expect))
+    reached, expected = (
+        [line(text) for text in lines.split(",") if text] for lines in (preconditions, expect)
+    )
     return judge(run(recorded(*SERVICE, *events)), reached, expected)
 
 
@@ -32,7 +34,7 @@ def violated(name: str, outside: str = "") -> Violated:
 
 def test_all_that_was_asked_for_holds() -> None:
     """Pass, with what was measured."""
-    found = verdict(reach="detail.leaderships >= 1", expect="detail.elections == 1")
+    found = verdict(preconditions="detail.leaderships >= 1", expect="detail.elections == 1")
 
     assert found == Verdict(
         "pass",
@@ -53,14 +55,14 @@ def test_an_expectation_that_does_not_hold_fails() -> None:
 
 def test_what_was_never_reached_is_inconclusive() -> None:
     """Unless the run failed already."""
-    missed = verdict(reach="leader_changes >= 1", expect="detail.elections == 1")
+    missed = verdict(preconditions="leader_changes >= 1", expect="detail.elections == 1")
 
     assert (missed.status, missed.reasons) == (
         "inconclusive",
         ("never reached leader_changes >= 1: measured 0",),
     )
-    assert verdict(reach="leader_changes >= 1", expect="detail.elections == 2").status == "fail"
-    assert verdict(reach="detail.latency.p50 < 1").status == "inconclusive"
+    assert verdict(preconditions="leader_changes >= 1", expect="detail.elections == 2").status == "fail"
+    assert verdict(preconditions="detail.latency.p50 < 1").status == "inconclusive"
 
 
 def test_an_expectation_that_compared_nothing_is_inconclusive() -> None:
@@ -110,7 +112,7 @@ def test_a_violation_that_is_demanded_does_not_fail(name: str, metric: str) -> N
 def test_safety_forgives_only_what_nobody_can_promise(broken: str, status: str) -> None:
     """A store without a fence takes late writes from every protocol; the run need not measure anything."""
     protocol = {"name": "raft", "nodes": 3}
-    scenario = {"schema": 1, "name": "x", "duration": "1s", "protocol": protocol, "expect": "safety"}
+    scenario = {"schema": 2, "name": "x", "duration": "1s", "protocol": protocol, "expect": "safety"}
     events = recorded(*SERVICE, violated(broken))
 
     assert judge(run(events), [], from_dict(scenario).expect).status == status

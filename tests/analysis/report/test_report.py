@@ -109,7 +109,13 @@ def test_report_opens_on_the_story() -> None:
 def test_the_election_that_broke_a_promise_is_magnified() -> None:
     """Three are elected: at the start, after a crash, and beside a leader that stands still."""
     faults = [{"at": "5s", "crash": "leader"}, {"at": "40s", "pause": "leader", "for": "30s"}]
-    world = {"schema": 1, "name": "third", "about": "Three leaders.", "duration": "80s", "faults": faults}
+    world = {
+        "schema": 2,
+        "name": "third",
+        "description": "Three leaders.",
+        "duration": "80s",
+        "faults": faults,
+    }
     found = run({**world, "protocol": {"name": "kubernetes", "nodes": 3}})
 
     assert [each.property for each in found.violations] == ["exclusive_leadership"]

@@ -79,7 +79,7 @@ def test_run_from_files_is_the_one_that_was_written(
     assert isinstance(found, list)
 
     for before, after in zip(results, found, strict=True):
-        assert len(after.verdict.reach) == 1
+        assert len(after.verdict.preconditions) == 1
         assert after.verdict == before.verdict
         assert after.as_dict() == before.as_dict()
         after.write(tmp_path)
@@ -167,8 +167,11 @@ def test_damage_of_a_sweep_is_named_with_its_file(tmp_path: Path) -> None:
     part.parent.rmdir()
     assert _problem(out) == f"{out}: a sweep without the table elections"
     description = out / "sweep.json"
-    description.write_text(json.dumps(json.loads(description.read_text()) | {"version": 2}))
-    assert _problem(out) == f"{description}: version 2; this reader knows 1"
+    description.write_text(json.dumps(json.loads(description.read_text()) | {"version": 1}))
+    assert _problem(out) == (
+        f"{description}: sweep version 1; this leadersim reads version 2. "
+        "Run the sweep again with a new --out folder to renew it"
+    )
     description.write_text("[]")
     assert _problem(out) == f"{description}: not the description of a sweep"
 

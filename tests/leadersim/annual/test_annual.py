@@ -27,7 +27,7 @@ from sim.scenario import Scenario, from_dict, load
 
 S = 1_000_000_000
 FREEZE = {
-    "rate": "24/year", "pause": "each contender", "for": {"uniform": ["5s", "40s"]}, "about": "freeze",
+    "rate": "24/year", "pause": "each contender", "for": {"uniform": ["5s", "40s"]}, "description": "freeze",
 }  # fmt: skip
 
 
@@ -35,9 +35,9 @@ def scenario(*faults: dict[str, Any], **parts: Any) -> Scenario:
     """Return three Kubernetes contenders that write to a store once a second."""
     return from_dict(
         {
-            "schema": 1,
+            "schema": 2,
             "name": "frozen",
-            "about": "x",
+            "description": "x",
             "duration": "1h",
             "protocol": {"name": "kubernetes", "nodes": 3},
             "workload": {"name": "external-store", "rate": "1/s"},
@@ -148,7 +148,7 @@ class Toy(Year):
                 harm = (length - lease) * hit + 10 * rare
                 values = {name: 0.0 for name in self.incidents.figures}
                 sample.add(
-                    share, values | {"downtime": harm, "two_leaders": float(hit), "losses": float(rare)}
+                    share, values | {"downtime": harm, "split_brain_time": float(hit), "losses": float(rare)}
                 )
 
 
@@ -169,7 +169,7 @@ def test_intervals_hold_as_often_as_they_say() -> None:
     hit = (10 / 35) * 0.5 + 15 / 35
     harm = (1 / 35) * (10**3 / 60 + sum(length - 20 for length in _between(25, 40)) * 15 / 1000)
     truth = {
-        "two_leaders": each * hit,
+        "split_brain_time": each * hit,
         "downtime": each * harm + 2 * each * 0.02 * 10,
         "losses": 2 * each * 0.02,
     }
@@ -252,7 +252,7 @@ def test_an_incident_is_a_scenario_that_replays_identically(tmp_path: Path) -> N
     assert result.digest == simulate(made, row["seed"]).digest
     assert result.metrics["stale_writes"] == row["stale_writes"] > 0
     assert result.metrics["downtime"] == pytest.approx(row["downtime"])
-    assert result.metrics["two_leaders"] == pytest.approx(row["two_leaders"])
+    assert result.metrics["split_brain_time"] == pytest.approx(row["split_brain_time"])
 
 
 def _lists(value: Any) -> Any:

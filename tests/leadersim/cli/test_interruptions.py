@@ -22,7 +22,7 @@ from sim.errors import UserError
 from tests.leadersim.fuzzing.test_fuzzing import NOT_FINISHED
 from tests.support.program import leadersim
 
-TOY = "schema: 1\nname: toy\nduration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n"
+TOY = "schema: 2\nname: toy\nduration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n"
 
 
 @pytest.fixture(autouse=True)

@@ -80,7 +80,7 @@ def test_every_width_works(width: int) -> None:
 def test_header_names_the_run_and_what_was_drawn() -> None:
     """Scenario, protocol and seed, what it is about, and what the seed decided before the start."""
     drawn = {"n1 clock drift": "+12 ppm", "n2 clock drift": "-3 ppm", "n1 clock offset": "+5 ms"}
-    lines = shown(result(drawn=drawn, scenario=FakeScenario(about="The leader\nis killed.")))
+    lines = shown(result(drawn=drawn, scenario=FakeScenario(description="The leader\nis killed.")))
 
     assert lines[2:6] == [
         "toy   raft, seed 7",
@@ -106,9 +106,9 @@ def test_expectations_are_shown_with_what_was_measured() -> None:
         Condition("detail.election.elected.longest", "<", 1.0, "< 1s"),
         Condition("detail.latency.p50", "<", 1.0, "< 1s"),
     )
-    lines = [" ".join(line.split()) for line in shown(result(reach=(TWO_CHANGES,), expect=expect))]
+    lines = [" ".join(line.split()) for line in shown(result(preconditions=(TWO_CHANGES,), expect=expect))]
 
-    assert "reach leader_changes >= 2 1 FAILED" in lines
+    assert "preconditions leader_changes >= 2 1 FAILED" in lines
     assert "expect detail.violations == 0 0 ok" in lines
     assert "expect detail.election.elected.longest < 1s 2s FAILED" in lines
     assert "expect detail.latency.p50 < 1s not measured UNDECIDED" in lines

@@ -84,7 +84,7 @@ def test_protocols_are_listed_for_people(capsys: Capture) -> None:
 def example(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
     """Let one file be the only example."""
     file = tmp_path / "toy.yaml"
-    file.write_text("name: toy\nabout: >\n  A leader\n  is paused.\n")
+    file.write_text("name: toy\ndescription: >\n  A leader\n  is paused.\n")
     monkeypatch.setattr("sim.scenario.loading.names", lambda: {"basics/toy": file})
     return file
 

@@ -19,9 +19,9 @@ from sim.scenario import from_dict, loads
 from tests.support.paths import ROOT
 
 TOY = {
-    "schema": 1,
+    "schema": 2,
     "name": "toy",
-    "about": "x",
+    "description": "x",
     "duration": "1s",
     "protocol": {"name": "raft", "nodes": 3},
     "workload": {"name": "database-primary"},
@@ -45,23 +45,23 @@ def test_nothing_controls_a_terminal_or_a_log(text: str, shown: str) -> None:
     assert harmless(text) == shown
 
 
-@pytest.mark.parametrize("about", ["\x1b[31mred", "\x00", "\x9b1m", "\u202eabc", "a\u2066b"])
-def test_texts_of_scenarios_are_printable(about: str) -> None:
+@pytest.mark.parametrize("description", ["\x1b[31mred", "\x00", "\x9b1m", "\u202eabc", "a\u2066b"])
+def test_texts_of_scenarios_are_printable(description: str) -> None:
     """Also those that YAML writes as an escape, and those of a mapping."""
-    text = json.dumps(TOY | {"about": about})
+    text = json.dumps(TOY | {"description": description})
 
     with pytest.raises(
-        ScenarioError, match=(found := r"about: found the character U\+\w{4}, expected printable")
+        ScenarioError, match=(found := r"description: found the character U\+\w{4}, expected printable")
     ):
         loads(text)
     with pytest.raises(ScenarioError, match=found):
-        from_dict(TOY | {"about": about})
+        from_dict(TOY | {"description": description})
 
 
 def test_the_command_guards_its_output(tmp_path: Path) -> None:
     """The whole program, in a folder with a file whose name is a command."""
-    (tmp_path / "x\n::error::no\x1b[2J.yaml").write_text("schema: 1\n", encoding="utf-8")
-    (tmp_path / "good.yaml").write_text(json.dumps(TOY | {"about": "::error::no"}), encoding="utf-8")
+    (tmp_path / "x\n::error::no\x1b[2J.yaml").write_text("schema: 2\n", encoding="utf-8")
+    (tmp_path / "good.yaml").write_text(json.dumps(TOY | {"description": "::error::no"}), encoding="utf-8")
     environment = os.environ | {"PYTHONPATH": str(ROOT)}
 
     for arguments in (["."], ["good.yaml", "-v"], ["::error::no"], ["good.yaml", "--set", "\n::error::no=1"]):

@@ -38,7 +38,7 @@ def run(capsys: pytest.CaptureFixture[str]) -> Run:
 @pytest.fixture
 def file(tmp_path: Path) -> str:
     path = tmp_path / "frozen.yaml"
-    parts = {"schema": 1, "name": "frozen", "about": "x", "duration": "1h", "faults": [FREEZE]}
+    parts = {"schema": 2, "name": "frozen", "description": "x", "duration": "1h", "faults": [FREEZE]}
     cluster = {"protocol": {"name": "kubernetes"}, "workload": {"name": "external-store", "rate": "1/s"}}
     path.write_text(yaml.safe_dump(parts | cluster), "utf-8")
     return str(path)
@@ -113,7 +113,7 @@ def test_a_table_that_a_fault_names_is_read_beside_the_scenario(tmp_path: Path) 
     """The working directory is another one, in which the scenario may read nothing."""
     (tmp_path / "fsync.csv").write_text("fsync_ms\n1\n2\n")
     fault = {"rate": "2/year", "disk": {"of": "leader", "fsync": {"empirical": "fsync.csv"}}, "for": "1s"}
-    parts = {"schema": 1, "name": "slow", "duration": "1h", "protocol": "kubernetes", "faults": [fault]}
+    parts = {"schema": 2, "name": "slow", "duration": "1h", "protocol": "kubernetes", "faults": [fault]}
     (tmp_path / "slow.yaml").write_text(yaml.safe_dump(parts))
 
     assert status(["year", str(tmp_path / "slow.yaml"), "--show", "1", "-o", str(tmp_path / "1.yaml")]) == 0

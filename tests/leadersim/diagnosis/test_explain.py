@@ -24,9 +24,9 @@ from protocols.raft.server import Raft
 from tests.mutants.leases import RenewTimeCompared
 
 INCIDENT = """
-schema: 1
+schema: 2
 name: frozen
-about: A pause of 40 s, then a cut of 12 s.
+description: A pause of 40 s, then a cut of 12 s.
 duration: 160s
 protocol: {name: kubernetes}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -71,9 +71,9 @@ def test_leaving_a_fault_out_ends_no_other_one(incident: str, capsys: pytest.Cap
 
 
 SPLIT_VOTE = """
-schema: 1
+schema: 2
 name: split-vote
-about: One fail-over in ten takes more than one election. The cut is over long before.
+description: One fail-over in ten takes more than one election. The cut is over long before.
 duration: 5s
 protocol: {name: raft, nodes: 3}
 network: {latency: {uniform: [5ms, 20ms]}}
@@ -156,7 +156,7 @@ def test_a_bug_is_told_with_what_it_needs(
     needs: str,
 ) -> None:
     monkeypatch.setitem(registry._registered, "slip", spec)
-    head = "schema: 1\nname: slip\nabout: A slip.\nduration: 5s\nprotocol: {name: slip, nodes: 3}\n"
+    head = "schema: 2\nname: slip\ndescription: A slip.\nduration: 5s\nprotocol: {name: slip, nodes: 3}\n"
     idle = "network: {duplicate: 10%}\n"
 
     assert [each["name"] for each in explained(head + idle + world, capsys)["needs"]] == [needs]

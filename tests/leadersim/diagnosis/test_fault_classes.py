@@ -14,9 +14,9 @@ from sim.scenario import from_dict
 from sim.trace.records import ClockChanged, Crashed, Message, Paused, Saved, Synced
 
 ROUGH: dict[str, Any] = {
-    "schema": 1,
+    "schema": 2,
     "name": "rough",
-    "about": "Every hardship, as a block and as a fault.",
+    "description": "Every hardship, as a block and as a fault.",
     "duration": "4s",
     "protocol": {"name": "raft", "nodes": 3},
     "network": {

@@ -145,7 +145,7 @@ def test_some_worlds_are_left_to_chance() -> None:
 def test_a_cluster_that_must_recover_has_a_network_and_disks_to_do_so() -> None:
     """Votes are saved long before an election is given up, and commands before the next ones come."""
     worlds = Worlds("raft")
-    recovering = [world for world in map(worlds.world, range(200)) if "converge" in world]
+    recovering = [world for world in map(worlds.world, range(200)) if "liveness" in world]
     assert {world["network"].get("loss", "0%") for world in recovering} == {"0%", "1%"}
     slow = [world for world in recovering if world["disk"] and "workload" in world]
     assert len(slow) > 10
@@ -305,7 +305,7 @@ def test_a_minority_that_crashes_gets_smaller_with_the_cluster() -> None:
 def test_faults_draw_what_they_drew_when_another_one_is_taken_away() -> None:
     """Else a rare failure would vanish with a fault that has no part in it."""
     crash = {"rate": "5/s", "crash": "a server", "restart_after": {"uniform": ["1ms", "900ms"]}}
-    world = {**LARGE, "schema": 1, "name": "a", "about": "b", "duration": "5s"}
+    world = {**LARGE, "schema": 2, "name": "a", "description": "b", "duration": "5s"}
     world["faults"] = [{"at": "1s", "heal": True}, {"at": "2s", "heal": True}, crash]
 
     def crashes(world: dict[str, Any]) -> list[Any]:
@@ -317,9 +317,9 @@ def test_faults_draw_what_they_drew_when_another_one_is_taken_away() -> None:
 def test_a_healed_cluster_without_a_leader_gets_more_steps() -> None:
     """Its contenders poll in vain, and that uses the steps up."""
     world = {
-        "schema": 1, "name": "busy", "about": "The leader dies, and no lease ever ends.", "seed": 1,
+        "schema": 2, "name": "busy", "description": "The leader dies, and no lease ever ends.", "seed": 1,
         "duration": "601s", "protocol": {"name": corpus()["K09"].protocol},
-        "converge": {"heal_at": "10s", "within": "590s", "without": "leader"},
+        "liveness": {"heal_at": "10s", "within": "590s", "without": "leader"},
     }  # fmt: skip
 
     # Two contenders ask every 3.2 s on average, in three steps or four: 1,100 to 1,500 in all.
@@ -340,11 +340,11 @@ def test_places_can_be_changed_and_taken_away() -> None:
 def test_a_cluster_that_never_recovers_is_found_in_a_busy_world() -> None:
     """It gets much longer before that counts, and as many more steps as that takes."""
     world = {
-        "schema": 1, "name": "stuck", "about": "The leader dies, and no lease ever ends.", "seed": 1,
+        "schema": 2, "name": "stuck", "description": "The leader dies, and no lease ever ends.", "seed": 1,
         "duration": "2500s", "protocol": {"name": corpus()["K09"].protocol},
         "faults": [{"at": "20s..21s", "crash": "leader"}],
         "workload": {"name": "external-store", "rate": "60/min", "fenced": True},
-        "converge": {"heal_at": "60000000us", "within": "2400s"},
+        "liveness": {"heal_at": "60000000us", "within": "2400s"},
     }  # fmt: skip
     right = {**world, "protocol": {"name": "kubernetes"}}
 
@@ -359,12 +359,12 @@ def test_a_cluster_that_never_recovers_is_found_in_a_busy_world() -> None:
 def test_a_cluster_that_waits_for_its_longest_timer_is_no_find() -> None:
     """ZooKeeper: a leader whose only follower dies while it connects waits for initLimit, here 20 s."""
     world = {
-        "schema": 1, "name": "init-limit", "about": "A follower dies just before its leader leads.",
+        "schema": 2, "name": "init-limit", "description": "A follower dies just before its leader leads.",
         "seed": 1000123, "duration": "2010000us", "protocol": {"name": "zookeeper-ensemble", "nodes": 2},
         "network": {"latency": "2ms"}, "disk": {"fsync": "7ms"},
         "faults": [{"when": {"event": "saving", "nth": 2, "record": "current_epoch"}, "times": 1,
                     "crash": "that node", "restart_after": "300ms"}],
-        "converge": {"heal_at": "1000000us", "within": "1000000us"},
+        "liveness": {"heal_at": "1000000us", "within": "1000000us"},
     }  # fmt: skip
 
     assert trial(world) is not None
@@ -384,11 +384,11 @@ def test_rehearsal_tells_how_long_a_leader_takes_to_replace() -> None:
 def test_a_quick_guess_that_does_not_hold_is_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
     """Without its fault this world only seems to fail: with patience it recovers."""
     fault, slow = {"at": "1s", "crash": "leader"}, Finding("convergence", "no leader", duration("7s"))
-    world = scenario([fault], seed=1, converge={"heal_at": "3s", "within": "4s"})
+    world = scenario([fault], seed=1, liveness={"heal_at": "3s", "within": "4s"})
     monkeypatch.setattr(fuzzing, "trial", lambda world, steps: slow)
 
     def judged(world: dict[str, Any], surely: bool) -> tuple[Finding | None, None]:
-        return slow if not surely or (world["faults"] and "converge" in world) else None, None
+        return slow if not surely or (world["faults"] and "liveness" in world) else None, None
 
     monkeypatch.setattr(fuzzing, "hunted", judged)
 
@@ -397,7 +397,7 @@ def test_a_quick_guess_that_does_not_hold_is_dropped(monkeypatch: pytest.MonkeyP
 
 def test_a_quick_guess_takes_no_hopeless_world_for_a_find() -> None:
     """No election fits into a millisecond, with faults or without. Such a guess would be dropped whole."""
-    world = scenario([], seed=1, converge={"heal_at": "1ms", "within": "1ms"})
+    world = scenario([], seed=1, liveness={"heal_at": "1ms", "within": "1ms"})
 
     assert trial(world) is not None
     assert hunted(world, surely=False)[0] is None

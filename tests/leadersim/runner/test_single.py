@@ -28,7 +28,7 @@ def test_scenario_that_is_none_is_refused() -> None:
     with pytest.raises(ScenarioError, match="leader-crash"):
         run("leader-crush")
     with pytest.raises(ScenarioError, match="duration"):
-        run({"schema": 1, "name": "x", "about": "Nothing.", "protocol": {"name": "raft"}})
+        run({"schema": 2, "name": "x", "description": "Nothing.", "protocol": {"name": "raft"}})
 
 
 def test_seed_is_the_scenarios_own_unless_given() -> None:
@@ -78,10 +78,10 @@ def test_levels_keep_more_and_more() -> None:
 
 
 def test_result_carries_what_the_scenario_asks_for() -> None:
-    asked = {**CRASH, "reach": ["leader_changes >= 1"], "expect": {"leader_changes": 5}}
+    asked = {**CRASH, "preconditions": ["leader_changes >= 1"], "expect": {"leader_changes": 5}}
     result = run(asked)
 
-    assert [condition.metric for condition in result.reach] == ["leader_changes"]
+    assert [condition.metric for condition in result.preconditions] == ["leader_changes"]
     assert result.verdict.status == "fail"
     assert result.metrics["leader_changes"] == 1
 

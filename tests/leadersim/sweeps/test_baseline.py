@@ -125,8 +125,9 @@ def test_a_baseline_comes_back_as_it_was(tmp_path: Path) -> None:
         ("", "not a baseline"),
         ("{}", "leadersim run --save-baseline makes one"),
         ('{"format": "leadersim-baseline", "version": 9}', "version 9"),
-        ('{"format": "leadersim-baseline", "version": 2, "cells": [{}]}', "damaged"),
-        ('{"format": "leadersim-baseline", "version": 2}', "damaged"),
+        ('{"format": "leadersim-baseline", "version": 2}', "--save-baseline to renew it"),
+        ('{"format": "leadersim-baseline", "version": 3, "cells": [{}]}', "damaged"),
+        ('{"format": "leadersim-baseline", "version": 3}', "damaged"),
     ],
 )
 def test_other_files_are_refused(text: str, message: str, tmp_path: Path) -> None:

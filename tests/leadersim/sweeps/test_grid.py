@@ -12,9 +12,9 @@ from leadersim.sweeps.grid import cells, split_vary
 from sim.errors import ScenarioError, UserError
 
 TOY = {
-    "schema": 1,
+    "schema": 2,
     "name": "toy",
-    "about": "Nothing happens.",
+    "description": "Nothing happens.",
     "duration": "1s",
     "protocol": {"name": "raft", "nodes": 3},
 }

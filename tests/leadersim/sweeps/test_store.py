@@ -22,9 +22,9 @@ from sim.metrics import METRICS
 from sim.scenario import from_dict
 
 TOY: dict[str, Any] = {
-    "schema": 1,
+    "schema": 2,
     "name": "toy",
-    "about": "The leader is cut off and comes back.",
+    "description": "The leader is cut off and comes back.",
     "duration": "3s",
     "protocol": {"name": "raft", "nodes": 3},
     "workload": {"name": "database-primary", "rate": "50/s"},

@@ -82,9 +82,9 @@ def test_long_batches_end_a_session_of_etcd(batch_delay: str, is_lost: bool) -> 
 
 
 def test_redlock_promises_no_holder_without_its_quorum() -> None:
-    converge = {"heal_at": "1s", "within": "8s", "without": "s1"}
+    liveness = {"heal_at": "1s", "within": "8s", "without": "s1"}
     protocol = {"name": "redlock", "servers": 3, "quorum": 3, "ttl": "1s"}
-    cluster = at(world(protocol=protocol, converge=converge), 9900)
+    cluster = at(world(protocol=protocol, liveness=liveness), 9900)
 
     assert cluster.leader() is None
     assert of(cluster, Violated) == []

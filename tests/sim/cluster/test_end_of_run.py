@@ -16,9 +16,9 @@ from sim.trace.records import FaultStarted
 def ended(*faults: dict[str, Any], **more: Any) -> tuple[str, float, leadersim.Result]:
     """Return why and when a run of five seconds ended, and its result."""
     described = {
-        "schema": 1,
+        "schema": 2,
         "name": "ending",
-        "about": "The leader is lost shortly before the end.",
+        "description": "The leader is lost shortly before the end.",
         "duration": "5s",
         "protocol": {"name": "raft", "nodes": 3, "election_timeout": ["1s", "2s"]},
         "network": {"latency": "1ms"},

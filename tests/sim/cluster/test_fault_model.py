@@ -107,8 +107,8 @@ def test_clocks_and_pauses_of_others_are_no_excuse() -> None:
 def test_what_the_scenario_grants_is_no_excuse() -> None:
     """A protocol that tolerates less than its scenario grants does not fit: the verdict is to say so."""
     pause = {"at": "5s", "pause": "n1", "for": "1s"}
-    outside, granted = judged(lock(pause, grants={"pause": "1s"}), 9000)
-    beyond, _ = judged(lock(pause, grants={"pause": "900ms"}), 9000)
+    outside, granted = judged(lock(pause, must_tolerate={"pause": "1s"}), 9000)
+    beyond, _ = judged(lock(pause, must_tolerate={"pause": "900ms"}), 9000)
 
     assert outside == ""
     assert granted.endswith("lock-server tolerates 200ms, 1s are granted (800ms too much)")
@@ -122,7 +122,7 @@ def test_protocol_that_assumes_nothing_has_no_excuse() -> None:
         {"at": "5s", "pause": "n1", "for": "3s"},
     ]
 
-    assert judged(world(faults, grants={"clock_rate": "1%", "pause": "1s"}), 9000) == ("", "")
+    assert judged(world(faults, must_tolerate={"clock_rate": "1%", "pause": "1s"}), 9000) == ("", "")
 
 
 @pytest.mark.parametrize(
@@ -165,7 +165,7 @@ def test_delays_are_measured_where_somebody_speaks_of_them() -> None:
 
 @pytest.mark.parametrize("level", ["off", "digest", "full"])
 def test_delays_are_measured_at_every_trace_level(level: Any) -> None:
-    result = run(scenario(grants={"delay": "10ms"}), trace=level)
+    result = run(scenario(must_tolerate={"delay": "10ms"}), trace=level)
 
     assert [record for record in result.records if type(record) is BoundMeasured] == [
         BoundMeasured(10 * SECOND, "delay", None, 10 * MS, MS, of_delay(result))
@@ -179,7 +179,7 @@ def of_delay(result: Result) -> str:
 
 def test_timing_of_messages_changes_nothing() -> None:
     """The same run, but for what is written at its end."""
-    timed, plain = run(scenario(grants={"delay": "10ms"})), run(scenario())
+    timed, plain = run(scenario(must_tolerate={"delay": "10ms"})), run(scenario())
 
     assert [r for r in timed.records if type(r) is not BoundMeasured] == plain.records
 
@@ -216,7 +216,7 @@ def broken_lock(**parts: Any) -> Result:
 
 def test_verdict_tells_a_bug_from_what_is_outside() -> None:
     """Outside its envelope a lease may break; where the scenario grants the pause, it must not."""
-    outside, inside = broken_lock(), broken_lock(grants={"pause": "6s"})
+    outside, inside = broken_lock(), broken_lock(must_tolerate={"pause": "6s"})
 
     assert outside.verdict.status == "pass"
     assert [found.property for found in outside.violations] == ["exclusive_leadership"]
@@ -250,7 +250,7 @@ def forgetful(crashes: int) -> Result:
     """Return a run of Viewstamped Replication in which so many of three members lose their memory."""
     faults = [{"at": "2s", "crash": ["n1", "n2", "n3"][:crashes], "restart_after": "100ms"}]
     protocol = {"name": "viewstamped-replication", "nodes": 3}
-    return run(scenario(faults, protocol=protocol, converge={"heal_at": "3s", "within": "6s"}))
+    return run(scenario(faults, protocol=protocol, liveness={"heal_at": "3s", "within": "6s"}))
 
 
 def test_more_nodes_down_than_the_protocol_tolerates() -> None:

@@ -24,7 +24,7 @@ def test_converge_ends_every_fault_and_starts_every_process() -> None:
         {"at": "1s", "pause": "n3", "for": "8s"},
         {"every": "100ms", "first": "2s", "crash": "n2", "restart_after": "1s"},
     ]
-    cluster = at(world(faults, converge={"heal_at": "5s", "within": "3s"}), 5100)
+    cluster = at(world(faults, liveness={"heal_at": "5s", "within": "3s"}), 5100)
 
     assert [(node.up, node.paused) for node in cluster.nodes.values()] == [(True, False)] * 3
     assert not cluster.network.is_cut("n1", "n2")
@@ -40,7 +40,7 @@ def test_converge_revives_what_died_of_a_full_disk() -> None:
         {"at": "1s", "disk": {"of": "all", "full": True}, "for": "2s"},
         {"at": "2s", "crash": "leader"},
     ]
-    cluster = world(faults, converge={"heal_at": "5s", "within": "3s"})
+    cluster = world(faults, liveness={"heal_at": "5s", "within": "3s"})
 
     assert [node.up for node in at(cluster, 4999).nodes.values()] == [False] * 3
     assert [node.up for node in at(cluster, 5001).nodes.values()] == [True] * 3
@@ -52,8 +52,8 @@ def test_converge_revives_what_died_of_a_full_disk() -> None:
 )
 def test_who_is_not_healed_stays_dead(dead: str, count: int, leads: bool) -> None:
     """A majority is enough to lead; nothing is promised without one."""
-    converge = {"heal_at": "3s", "within": "3s", "without": dead}
-    cluster = at(world(protocol={"name": "raft", "nodes": 5}, converge=converge), 9900)
+    liveness = {"heal_at": "3s", "within": "3s", "without": dead}
+    cluster = at(world(protocol={"name": "raft", "nodes": 5}, liveness=liveness), 9900)
 
     assert [node.up for node in cluster.nodes.values()].count(False) == count
     assert (of(cluster, Led)[-1].at_ns > 3 * SECOND) == leads
@@ -62,7 +62,7 @@ def test_who_is_not_healed_stays_dead(dead: str, count: int, leads: bool) -> Non
 
 def test_trigger_during_convergence_does_nothing() -> None:
     fault = {"when": {"event": "leader_elected"}, "crash": "that node", "delay": "2900ms"}
-    cluster = at(world([fault], converge={"heal_at": "3s", "within": "3s"}), 10_000)
+    cluster = at(world([fault], liveness={"heal_at": "3s", "within": "3s"}), 10_000)
 
     assert of(cluster, Crashed) == []
 
@@ -73,7 +73,7 @@ Break = Callable[[Cluster], None]
 def converged(until: str, broken: Break | None = None, **parts: Any) -> list[str]:
     """Return the violations of a run whose phase of convergence lasts from 3 s to `until`."""
     within = int(until.removesuffix("s")) - 3
-    cluster = world(converge={"heal_at": "3s", "within": f"{within}s"}, **parts)
+    cluster = world(liveness={"heal_at": "3s", "within": f"{within}s"}, **parts)
     cluster.kernel.call_at(10 * SECOND, lambda _: cluster.stop("duration"))
     if broken is not None:
         broken(at(cluster, 3001))
@@ -138,7 +138,7 @@ def test_two_leaders_long_after_the_heal_are_a_violation() -> None:
 
 def test_a_second_leader_of_a_moment_is_none() -> None:
     """It began just before the time was over: Bully has such ones where messages are lost."""
-    cluster = world(converge={"heal_at": "3s", "within": "5s"})
+    cluster = world(liveness={"heal_at": "3s", "within": "5s"})
     follower = next(node for node in at(cluster, 7900).nodes.values() if node.name != cluster.leader())
     assert follower.host is not None
     follower.host.lead(1)
@@ -172,7 +172,7 @@ def test_a_member_that_lacks_what_was_committed_is_left_behind(
 @pytest.mark.parametrize(("crash_ms", "violated"), [(7000, ["stability"]), (9500, [])])
 def test_leader_that_stops_without_a_reason_is_a_violation(crash_ms: int, violated: list[str]) -> None:
     """Within the time in which it must be steady."""
-    cluster = world(converge={"heal_at": "3s", "within": "3s", "steady": "3s"})
+    cluster = world(liveness={"heal_at": "3s", "within": "3s", "steady": "3s"})
     cluster.kernel.call_at(
         crash_ms * 1_000_000, lambda _: cluster.nodes[cluster.leader() or ""].disbelieve("a whim")
     )
@@ -186,8 +186,8 @@ def violations(faults: list[dict[str, Any]], protocol: dict[str, Any], **ending:
     clients: dict[str, Any] = {}
     if protocol["name"] == "raft":
         clients["workload"] = {"name": "database-primary", "rate": "20/s"}
-    converge = {"heal_at": "3s", "within": "4s", **ending}
-    cluster = at(world(faults, protocol=protocol, converge=converge, **clients), 9900)
+    liveness = {"heal_at": "3s", "within": "4s", **ending}
+    cluster = at(world(faults, protocol=protocol, liveness=liveness, **clients), 9900)
     return [record.property for record in of(cluster, Violated)]
 
 
@@ -272,8 +272,8 @@ def test_a_lock_promises_no_holder_where_its_servers_promise_no_leader() -> None
 
 
 def test_one_follower_stays_dead_and_another_is_cut_off() -> None:
-    converge = {"heal_at": "3s", "within": "3s", "without": "a follower", "cut_off": "another follower"}
-    cluster = at(world(converge=converge), 3001)
+    liveness = {"heal_at": "3s", "within": "3s", "without": "a follower", "cut_off": "another follower"}
+    cluster = at(world(liveness=liveness), 3001)
     leader = cluster.leader() or ""
 
     assert [node.up for name, node in cluster.nodes.items() if cluster.network.is_cut(leader, name)] == [True]
@@ -281,8 +281,8 @@ def test_one_follower_stays_dead_and_another_is_cut_off() -> None:
 
 def test_a_cluster_settles_before_its_leader_dies() -> None:
     """At the heal there is none, as all are down."""
-    converge = {"heal_at": "3s", "settle": "2s", "within": "3s", "without": "leader"}
-    cluster = at(world([{"at": "1s", "crash": "all"}], converge=converge), 9900)
+    liveness = {"heal_at": "3s", "settle": "2s", "within": "3s", "without": "leader"}
+    cluster = at(world([{"at": "1s", "crash": "all"}], liveness=liveness), 9900)
 
     assert [record.at_ns for record in of(cluster, Crashed)] == [SECOND] * 3 + [5 * SECOND]
     assert of(cluster, Violated) == []

@@ -185,7 +185,7 @@ def test_a_process_is_asked_for_its_own_predicate(process: type[Idle], expected:
 def test_a_raft_leader_with_every_switch_can_be_asked_whether_it_leads() -> None:
     """`leads` is the predicate of a process, not a property of the server that hosts a service."""
     switches = ["protocol.pre_vote=true", "protocol.check_quorum=true"]
-    short = ["duration=2s", "faults=[]", "reach=[]", "expect={}"]
+    short = ["duration=2s", "faults=[]", "preconditions=[]", "expect={}"]
     result = run("external-store-unfenced", overrides=[*switches, *short])
 
     assert result.effects_accepted > 0

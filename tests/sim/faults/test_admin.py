@@ -11,7 +11,7 @@ from sim.scenario import from_dict, loads
 from sim.trace.records import Crashed, FaultStarted, Led
 from tests.support.faults import at, of, times_ms, world
 
-HEAD = "schema: 1\nname: x\nabout: x\nduration: 5s\n"
+HEAD = "schema: 2\nname: x\ndescription: x\nduration: 5s\n"
 
 TRANSFER: dict[str, Any] = {"name": "raft", "nodes": 3, "leadership_transfer": True}
 
@@ -106,7 +106,7 @@ def test_what_does_not_end_in_time_is_killed() -> None:
 
 def problem(fault: dict[str, Any]) -> str:
     scenario = {
-        "schema": 1, "name": "x", "about": "x", "duration": "5s", "protocol": {"name": "raft"},
+        "schema": 2, "name": "x", "description": "x", "duration": "5s", "protocol": {"name": "raft"},
         "faults": [fault],
     }  # fmt: skip
     with pytest.raises(ScenarioError) as caught:

@@ -18,9 +18,9 @@ LOCKS = ("COROUTINE", "THREAD")
 def scenario(lock: str, faults: list[dict[str, Any]], **settings: Any) -> dict[str, Any]:
     """Return a minute with that lock."""
     return {
-        "schema": 1,
+        "schema": 2,
         "name": "lock",
-        "about": "Three copies of a service want a lock.",
+        "description": "Three copies of a service want a lock.",
         "duration": "60s",
         "protocol": {"name": f"tests.sim.hosted.lock:{lock}", **settings},
         "network": {"latency": {"uniform": ["1ms", "5ms"]}},

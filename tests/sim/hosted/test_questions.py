@@ -17,9 +17,9 @@ from tests.sim.hosted.asking import ANSWERED, REFUSED
 def asking(**settings: str) -> dict[str, Any]:
     """Return a scenario with the service that asks."""
     return {
-        "schema": 1,
+        "schema": 2,
         "name": "questions",
-        "about": "One run depends on many answers.",
+        "description": "One run depends on many answers.",
         "duration": "30s",
         "protocol": {"name": "tests.sim.hosted.asking:SPEC", "nodes": 2, **settings},
     }

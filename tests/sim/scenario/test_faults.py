@@ -19,9 +19,9 @@ from sim.schema.quantities import Seen, rate
 from sim.schema.selectors import EACH, WORDS, Node, Region, Role, Selector, Several, Word
 
 SMALL = """\
-schema: 1
+schema: 2
 name: small
-about: Nothing happens.
+description: Nothing happens.
 duration: 30s
 protocol: {name: raft, nodes: 5, leadership_transfer: true, membership: single}
 workload: {name: database-primary, rate: 10/s, clients: 3}

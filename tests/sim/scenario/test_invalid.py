@@ -44,10 +44,13 @@ from tests.sim.scenario.test_loading import SMALL, problems, wrong
         ("expect: {violations.Safety: 0}", "expect.violations.Safety: unknown metric"),
         ("expect: [leader_changes]", "x.yaml:6:9: expect: found a list of 1, expected a mapping"),
         (
-            "reach: [leader_changes]",
-            "x.yaml:6:9: reach.0: found 'leader_changes', expected `metric operator value`",
+            "preconditions: [leader_changes]",
+            "x.yaml:6:9: preconditions.0: found 'leader_changes', expected `metric operator value`",
         ),
-        ("reach: {leader_changes: 1}", "x.yaml:6:8: reach: found a mapping, expected a list"),
+        (
+            "preconditions: {leader_changes: 1}",
+            "x.yaml:6:16: preconditions: found a mapping, expected a list",
+        ),
     ],
 )
 def test_bad_expectations(extra: str, expected: str) -> None:
@@ -72,10 +75,10 @@ def test_bad_expectations(extra: str, expected: str) -> None:
         ("network: {links: [{from: leader, to: n1}]}", "network.links.0.from: found 'leader'"),
         ("network: {links: [{from: n1}]}", "x.yaml:6:19: network.links.0.to: this key is missing"),
         ("tie_break: random", "x.yaml:6:12: tie_break: found 'random', expected 'fifo' or 'seeded'"),
-        ("converge: {heal_at: 25s, within: 6s}", "x.yaml:6:11: converge: found heal_at + within = 31s"),
+        ("liveness: {heal_at: 25s, within: 6s}", "x.yaml:6:11: liveness: found heal_at + within = 31s"),
         (
-            "converge: {heal_at: 9s, within: 6s, without: that node}",
-            "converge.without: found 'that node', which",
+            "liveness: {heal_at: 9s, within: 6s, without: that node}",
+            "liveness.without: found 'that node', which",
         ),
         ("clocks: {drift: {n9: 5ppm}}", "clocks.drift.n9: found 'n9', expected one of the nodes n1..n5"),
         ("clocks: {drift: {n1: 5}}", "x.yaml:6:22: clocks.drift.n1: found 5 without a unit"),
@@ -124,14 +127,14 @@ def test_bad_protocols(written: str, expected: str) -> None:
 
 def test_other_versions_are_refused() -> None:
     """A file of a newer version gets a hint, not a list of unknown keys."""
-    assert "found version 2, newer than 1" in problems(SMALL.replace("schema: 1", "schema: 2"))[0]
-    assert "found version 0, expected 1" in problems(SMALL.replace("schema: 1", "schema: 0"))[0]
+    assert "found version 3, newer than 2" in problems(SMALL.replace("schema: 2", "schema: 3"))[0]
+    assert "found version 0, expected 2" in problems(SMALL.replace("schema: 2", "schema: 0"))[0]
 
 
 def test_every_mistake_is_reported_at_once_and_once() -> None:
     """Mistakes of the text, of the schema and of names come together, in the order of the file."""
     text = (
-        "schema: 1\n"
+        "schema: 2\n"
         "name: Small One\n"
         "duration: 30\n"
         "duration: 40\n"

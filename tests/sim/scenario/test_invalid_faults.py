@@ -184,10 +184,10 @@ def test_what_may_be_meant_is_let_pass(entries: tuple[str, ...]) -> None:
 
 
 def test_faults_end_when_everything_is_healed() -> None:
-    """After `converge.heal_at` nothing goes wrong any more; a later fault is a mistake."""
-    text = SMALL.replace("faults:", "converge: {heal_at: 20s, within: 5s}\nfaults:")
+    """After `liveness.heal_at` nothing goes wrong any more; a later fault is a mistake."""
+    text = SMALL.replace("faults:", "liveness: {heal_at: 20s, within: 5s}\nfaults:")
 
-    with pytest.raises(ScenarioError, match=r"found 25s, expected a time before 20s, converge\.heal_at"):
+    with pytest.raises(ScenarioError, match=r"found 25s, expected a time before 20s, liveness\.heal_at"):
         loads(text + "  - {at: 25s, crash: leader}\n")
 
 

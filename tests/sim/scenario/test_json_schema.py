@@ -22,9 +22,9 @@ SCHEMA = json_schema()
 
 FULL = """\
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 1
+schema: 2
 name: full
-about: Everything at once.
+description: Everything at once.
 duration: 10min
 seed: 7
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], unsafe: true}
@@ -54,9 +54,9 @@ disk:
   torn_writes: 5%
   stalls: {every: {exponential: {mean: 1min}}, length: 200ms}
 nodes: {service_time: 20us}
-converge: {heal_at: 9min, within: 10s}
+liveness: {heal_at: 9min, within: 10s}
 faults:
-  - {at: 1s, crash: [n1, n2], restart_after: 5s, host: down, about: power}
+  - {at: 1s, crash: [n1, n2], restart_after: 5s, host: down, description: power}
   - {every: 30s, first: 5s, until: 60s, jitter: 1s, pause: leader, for: 2s}
   - {rate: 6/min, from: 10s, until: 8min, slow: a follower, factor: 10x, for: 5s}
   - {when: {event: leader_elected, node: contenders, term: ">= 3"}, delay: 5ms, times: 3, crash: that node}
@@ -78,10 +78,10 @@ faults:
   - {at: 200s, crash: all}
   - {at: 210s, restart: all}
 stop_when: {event: leader_elected, nth: 9}
-bound: 500ms
+client_timeout: 500ms
 tie_break: seeded
-grants: {clock_rate: 200ppm, pause: 1s, delay: 100ms}
-reach: [leader_changes >= 2, "detail.outages.system.longest > 1s"]
+must_tolerate: {clock_rate: 200ppm, pause: 1s, delay: 100ms}
+preconditions: [leader_changes >= 2, "detail.outages.system.longest > 1s"]
 expect:
   same_term: 0
   leader_changes: 1..3

@@ -14,9 +14,9 @@ from sim.scenario import Scenario, from_dict, loads
 from sim.trace.expectation import Condition
 
 SMALL = """\
-schema: 1
+schema: 2
 name: small
-about: Nothing happens.
+description: Nothing happens.
 duration: 30s
 protocol: {name: raft, nodes: 5}
 """
@@ -45,21 +45,21 @@ def test_defaults() -> None:
     """What a scenario leaves out is a plain network, exact clocks, instant disks, and seed 1."""
     small = scenario()
 
-    assert (small.schema_version, small.name, small.duration_ns, small.seed) == (1, "small", 30 * S, 1)
+    assert (small.schema_version, small.name, small.duration_ns, small.seed) == (2, "small", 30 * S, 1)
     assert small.network.changes() == {}
     assert LinkSpec() == LinkSpec(Constant(MS), Loss(0.0, 1.0), 0.0, 0.0, Constant(0), False, None, None)
     assert small.clocks.drift == {f"n{i}": Constant(0) for i in range(1, 6)}
     assert (small.clocks.drift_model.random_walk, small.clocks.drift_model.piecewise) == (None, ())
     assert (small.disk.write, small.disk.fsync, small.nodes.service_time) == (Constant(0),) * 3
-    assert (small.workload, small.converge, small.stop_when) == (None,) * 3
-    assert (small.faults, small.reach, small.expect) == ((), (), ())
-    assert (small.bound_ns, small.tie_break) == (S, "fifo")
+    assert (small.workload, small.liveness, small.stop_when) == (None,) * 3
+    assert (small.faults, small.preconditions, small.expect) == ((), (), ())
+    assert (small.client_timeout_ns, small.tie_break) == (S, "fifo")
 
 
 def test_a_name_is_enough_for_a_protocol() -> None:
     """And its settings can still be set."""
     short, full = (
-        loads(f"schema: 1\nname: x\nduration: 1s\nprotocol: {written}\n", overrides=["protocol.nodes=7"])
+        loads(f"schema: 2\nname: x\nduration: 1s\nprotocol: {written}\n", overrides=["protocol.nodes=7"])
         for written in ("raft", "{name: raft}")
     )
 
@@ -80,9 +80,9 @@ def test_a_scenario_can_be_sent_to_another_process() -> None:
 def test_a_mapping_is_as_good_as_a_file() -> None:
     """`from_dict` reads what the notebook writes, under the same rules."""
     values = {
-        "schema": 1,
+        "schema": 2,
         "name": "small",
-        "about": "Nothing happens.",
+        "description": "Nothing happens.",
         "duration": "30s",
         "protocol": {"name": "raft", "nodes": 5},
         "faults": [{"at": "1s", "crash": ["n1", "n2"]}],
@@ -211,7 +211,7 @@ def test_bursts_cannot_lose_everything() -> None:
 def test_expectations() -> None:
     """Values are in the metric's unit: seconds, shares from 0 to 1, counts; a range is two conditions."""
     conditions = scenario(
-        "reach: [leader_changes >= 2]\n"
+        "preconditions: [leader_changes >= 2]\n"
         "expect:\n"
         "  same_term: 0\n"
         "  detail.election.elected.longest: < 1s\n"
@@ -224,7 +224,7 @@ def test_expectations() -> None:
         "  detail.violations.election_safety: '>= 1'\n"
     )
 
-    assert conditions.reach == (Condition("leader_changes", ">=", 2.0, ">= 2", 6),)
+    assert conditions.preconditions == (Condition("leader_changes", ">=", 2.0, ">= 2", 6),)
     assert conditions.expect == (
         Condition("same_term", "==", 0.0, "0", 8),
         Condition("detail.election.elected.longest", "<", 1.0, "< 1s", 9),

@@ -16,9 +16,9 @@ from sim.schema.selectors import Node
 from sim.trace.expectation import Condition
 
 SMALL = """\
-schema: 1
+schema: 2
 name: small
-about: Nothing happens.
+description: Nothing happens.
 duration: 30s
 protocol: {name: raft, nodes: 5, heartbeat_interval: 40ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -83,13 +83,13 @@ def test_mappings_on_the_way_are_made() -> None:
     changed = with_set(
         "disk.fsync={uniform: [1ms, 2ms]}",
         "faults.0={at: 1s, crash: n2}",
-        "converge.heal_at=9s",
-        "converge.within=1s",
+        "liveness.heal_at=9s",
+        "liveness.within=1s",
     )
 
     assert changed.disk.fsync == Uniform(MS, 2 * MS)
     assert changed.faults[0].selectors == (Node("n2"),)
-    assert changed.converge is not None
+    assert changed.liveness is not None
 
 
 def test_the_last_one_wins() -> None:
@@ -233,7 +233,7 @@ def test_broken_rules_are_refused_unless_unsafe() -> None:
 def test_setting_without_its_block_is_told_where_it_belongs() -> None:
     """`duration` is near as a word, and would change something else."""
     described = {
-        "schema": 1, "name": "x", "about": "X.", "duration": "9s",
+        "schema": 2, "name": "x", "description": "X.", "duration": "9s",
         "protocol": {"name": "kubernetes"}, "workload": {"name": "external-store"},
     }  # fmt: skip
     for key, block in (("lease_duration", "protocol"), ("rate", "workload")):

@@ -38,7 +38,7 @@ SPEC = ProtocolSpec(
 
 def scenario(**protocol: Any) -> dict[str, Any]:
     return {
-        "schema": 1, "name": "toy", "about": "A toy.", "duration": "1s",
+        "schema": 2, "name": "toy", "description": "A toy.", "duration": "1s",
         "protocol": {"name": "tests.sim.scenario.test_presets:SPEC", **protocol},
     }  # fmt: skip
 

@@ -16,7 +16,7 @@ from sim.errors import ScenarioError
 from sim.scenario import Scenario, from_dict, load, loads
 from sim.schema.csv_tables import LINES_MAX
 
-HEAD = "schema: 1\nname: theirs\nabout: x\nduration: 2s\n"
+HEAD = "schema: 2\nname: theirs\ndescription: x\nduration: 2s\n"
 RAFT = "protocol: {name: raft, nodes: 3}\n"
 TRAP = """\
 from pathlib import Path
@@ -35,7 +35,7 @@ NAMES_CODE = {
 }
 
 
-UNREACHED = ("--set", "reach=[leader_changes >= 99]")  # so that it says how to run it again
+UNREACHED = ("--set", "preconditions=[leader_changes >= 99]")  # so that it says how to run it again
 
 
 @pytest.fixture(autouse=True)
@@ -99,7 +99,13 @@ def test_python_callers_are_trusted_unless_they_say_no(folder: Path, monkeypatch
     """`trusted=False` is for mappings of a browser as well; a list says what is allowed all the same."""
     file = written(NAMES_CODE["protocol"])
     monkeypatch.syspath_prepend(folder)
-    values = {"schema": 1, "name": "x", "about": "x", "duration": "1s", "protocol": {"name": "trap:SPEC"}}
+    values = {
+        "schema": 2,
+        "name": "x",
+        "description": "x",
+        "duration": "1s",
+        "protocol": {"name": "trap:SPEC"},
+    }
 
     refusals: list[Callable[[], Scenario]] = [
         lambda: load(file, trusted=False),

@@ -279,9 +279,9 @@ def test_a_refusal_is_certain_only_without_duplicates(duplicate: str, certain: b
     """`not_leader` says that this copy of the request was not taken; another copy may have been."""
     result = run(
         {
-            "schema": 1,
+            "schema": 2,
             "name": "refusals",
-            "about": "Nobody leads, and every server that can be reached says so.",
+            "description": "Nobody leads, and every server that can be reached says so.",
             "duration": "4s",
             "protocol": {"name": "raft", "nodes": 3, "election_timeout": ["10s", "20s"]},
             "network": {"duplicate": duplicate},

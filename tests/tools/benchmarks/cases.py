@@ -94,9 +94,9 @@ class Turns:
 def scenario(duration: str, rate: str | None = None, raft: Sequence[str] = (), **more: Any) -> dict[str, Any]:
     """Return five servers of Raft with latency and 1 % loss; `raft` names its switches that are on."""
     found: dict[str, Any] = {
-        "schema": 1,
+        "schema": 2,
         "name": "benchmark",
-        "about": "Five nodes of Raft for measuring the simulator.",
+        "description": "Five nodes of Raft for measuring the simulator.",
         "duration": duration,
         "protocol": {"name": "raft", "nodes": 5, **dict.fromkeys(raft, True)},
         "network": {"latency": {"uniform": ["1ms", "5ms"]}, "loss": "1%"},

@@ -31,21 +31,21 @@ COMPARED = tuple(name for name in FIGURES if name != "lost_writes")
 WORLD_H = 5
 SETTLED_NS = 60 * SECOND
 _COMMON = {
-    "schema": 1,
-    "about": "Faults every few minutes.",
+    "schema": 2,
+    "description": "Faults every few minutes.",
     "duration": "1h",
     "network": {"latency": {"uniform": ["0.5ms", "2ms"]}},
     "workload": {"name": "external-store", "rate": "1/s", "work": "50ms"},
 }
 _CUT_OFF = {
     "rate": "3/h", "isolate": "a contender", "for": {"lognormal": {"median": "30s", "p99": "3min"}},
-    "about": "zone cut off",
+    "description": "zone cut off",
 }  # fmt: skip
 
 
 def _freezes(rate: str, shortest: str, longest: str) -> dict[str, Any]:
     length = {"uniform": [shortest, longest]}
-    return {"rate": rate, "pause": "each contender", "for": length, "about": "VM freezes"}
+    return {"rate": rate, "pause": "each contender", "for": length, "description": "VM freezes"}
 
 
 SCENARIOS: dict[str, dict[str, Any]] = {
@@ -66,7 +66,7 @@ SCENARIOS: dict[str, dict[str, Any]] = {
             _CUT_OFF,
             {
                 "rate": "2/h", "crash": "a server", "restart_after": {"uniform": ["1s", "20s"]},
-                "about": "server restarts",
+                "description": "server restarts",
             },
         ],
     },
@@ -79,7 +79,7 @@ SCENARIOS: dict[str, dict[str, Any]] = {
             _freezes("3/h", "0.2s", "20s"),
             {
                 "rate": "3/h", "crash": "a contender",
-                "restart_after": {"lognormal": {"median": "30s", "p99": "3min"}}, "about": "crash",
+                "restart_after": {"lognormal": {"median": "30s", "p99": "3min"}}, "description": "crash",
             },
         ],
     },

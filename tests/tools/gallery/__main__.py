@@ -69,9 +69,9 @@ ROWS = (
 def scenario(row: Row, fault: dict[str, str], duration_s: int = 120) -> dict[str, Any]:
     """Return a scenario in which the leader of the row's service suffers the fault."""
     return {
-        "schema": 1,
+        "schema": 2,
         "name": "gallery",
-        "about": "One fault hits the leader.",
+        "description": "One fault hits the leader.",
         "duration": f"{duration_s}s",
         "protocol": {"name": f"tests.tools.gallery.{row.module}:SPEC"},
         "network": {"latency": {"uniform": ["1ms", "5ms"]}, "loss": "0.1%"},
@@ -116,7 +116,7 @@ def _damage(runs: Sequence[leadersim.Result]) -> str:
         return ""
     if (worst.leaderships["ended_by"] == "end").sum() > 1:
         return "stale writes until the run ends"
-    both = worst.metrics["two_leaders"]
+    both = worst.metrics["split_brain_time"]
     lasted = f" in {spoken(round(both * 1e9))}" if both else ""
     return f"{stale} stale write{'s' * (stale > 1)}{lasted}"
 
