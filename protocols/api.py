@@ -14,8 +14,8 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
-from typing import Any, ClassVar, Literal, Protocol, TypeVar, dataclass_transform
+from dataclasses import Field, dataclass, field, fields
+from typing import Any, ClassVar, Literal, Protocol, TypeVar, dataclass_transform, get_args
 
 MS = 1_000_000
 """One millisecond. All times and durations are integer nanoseconds."""
@@ -209,20 +209,74 @@ class Group:
 # Parameters ------------------------------------------------------------------------------------
 
 Unit = Literal["duration", "duration_range", "count", "flag", "ratio", "text", "rate"]
+ParameterKind = Literal[
+    "lease", "election_timeout", "tick", "renew_deadline", "renewal", "heartbeat", "poll", "validity",
+    "safeguard", "pause_bound", "hold_time",
+]  # fmt: skip
+"""The role of a parameter in its protocol, the most important first. `parameter` describes each kind."""
 
 
 def parameter(
-    default: Any, unit: Unit, doc: str, minimum: int | float | None = None, choices: Sequence[str] = ()
+    default: Any,
+    unit: Unit,
+    doc: str,
+    minimum: int | float | None = None,
+    choices: Sequence[str] = (),
+    *,
+    kind: ParameterKind | None = None,
+    mitigation: tuple[str | bool, str] | None = None,
+    requires: str | None = None,
 ) -> Any:
-    """Declare a field of a parameters dataclass.
+    """Declare a field of the parameters dataclass of a protocol or workload.
 
-    `unit` says how a scenario writes it: "duration" 150ms -> int ns; "duration_range" [150ms,
-    300ms] -> (int, int) ns; "count" 3 -> int; "flag" true -> bool; "ratio" 1.2 or 5% -> float;
-    "text" -> str; "rate" 100/s -> the mean gap, int ns. `minimum` is inclusive, in the unit of the
-    stored value. `choices` are the words that a text may be, or some examples.
+    Args:
+        default: The default, as it is stored (see `unit`).
+        unit: How a scenario writes the value, and how it is stored. "duration": `150ms`, an int of
+            nanoseconds. "duration_range": `[150ms, 300ms]`, two such ints. "count": an int. "flag": a bool.
+            "ratio": `1.2` or `5%`, a float. "text": a str. "rate": `100/s`, the mean gap in nanoseconds.
+        doc: The description that `leadersim show` prints.
+        minimum: The smallest allowed value, as it is stored.
+        choices: The values that a text may have, or examples of them.
+        kind: The role of the parameter. `show` lists parameters with a kind first, and `explain` and
+            `year --halve` derive their mitigations from it. If no parameter of a protocol has a kind, they
+            halve and double every duration instead, and report the cost as unknown.
+
+            - "lease": the duration of a lease or session. It is halved and doubled.
+            - "election_timeout": the silence after which an election starts. It is halved and doubled.
+            - "renew_deadline": how long a leader tries to renew before it steps down. It is halved.
+            - "renewal", "heartbeat", "poll": the interval at which a holder renews its lease, a leader
+              sends heartbeats, or a waiting contender asks again. It is halved.
+            - "pause_bound": the longest process pause to tolerate. It is raised to the scenario's pauses.
+            - "validity": how a holder decides that its lease is still valid. See `mitigation`.
+            - "safeguard": an optional protection, such as pre-vote. See `mitigation`.
+            - "tick": the unit in which other timeouts are counted. It is not changed.
+            - "hold_time": the time after which a leader resigns voluntarily. It is not a timeout.
+        mitigation: For a flag or text, the value to try as a mitigation, and its cost in words.
+        requires: The name of another parameter. This one has no effect while that one is 0 or false.
+
+    Returns:
+        A dataclass field whose metadata holds all arguments but `default`.
+
+    Raises:
+        ValueError: `kind` is unknown, or a flag or text has a kind without a `mitigation`, or vice versa.
+
+    Example:
+        >>> session_ttl = parameter(15 * SECOND, "duration", "Duration of a session.", kind="lease")
+        >>> session_ttl.metadata["kind"]
+        'lease'
     """
-    about = {"unit": unit, "doc": doc, "minimum": minimum, "choices": tuple(choices)}
-    return field(default=default, metadata=about)
+    if kind is not None and kind not in get_args(ParameterKind):
+        raise ValueError(f"unknown kind {kind!r}; expected one of {', '.join(get_args(ParameterKind))}")
+    if (mitigation is not None) != (kind is not None and unit in ("flag", "text")):
+        raise ValueError("`mitigation` is required for a flag or text with a `kind`, and only allowed there")
+    metadata = {"unit": unit, "doc": doc, "minimum": minimum, "choices": tuple(choices)}
+    tuning = {"kind": kind, "mitigation": mitigation, "requires": requires}
+    return field(default=default, metadata=metadata | tuning)
+
+
+def fields_of_kind(parameters: Any, kind: ParameterKind) -> list[Field[Any]]:
+    """Return the fields of a parameters dataclass that have the given kind, in declaration order."""
+    return [declared for declared in fields(parameters) if declared.metadata["kind"] == kind]
 
 
 @dataclass(frozen=True, slots=True)

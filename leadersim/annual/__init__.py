@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 from leadersim.annual.estimator import Change, Sample, Yearly, change, most_years, needed, yearly
 from leadersim.annual.strata import Incidents, measure
-from leadersim.diagnosis.mitigations import Mitigation, remedies
+from leadersim.diagnosis.mitigations import Mitigation, mitigations
 from leadersim.runner.notebook_progress import progress
 from leadersim.runner.single import loaded
 from leadersim.sweeps import pool_for
@@ -183,7 +183,7 @@ class Year:
 
     def remedies(self) -> list[Mitigation]:
         """Return the single settings and mitigations that are worth trying."""
-        return remedies(self.scenario)
+        return mitigations(self.scenario)
 
 
 class _Crew:

@@ -248,7 +248,7 @@ def _longest_timer(scenario: Scenario) -> int:
     times = [
         getattr(parameters, each.name)
         for each in fields(parameters)
-        if each.metadata["unit"] == "duration" and each.name != "hold_for"
+        if each.metadata["unit"] == "duration" and each.metadata["kind"] != "hold_time"
     ]
     return max(times, default=0)
 

@@ -16,7 +16,7 @@ from analysis.confidence import is_rarer
 from analysis.measures.metrics import Metrics
 from leadersim.diagnosis.failure import Symptom
 from leadersim.diagnosis.fault_classes import HARDSHIPS, Hardship
-from leadersim.diagnosis.mitigations import Mitigation, remedies
+from leadersim.diagnosis.mitigations import Mitigation, mitigations
 from leadersim.fuzzing.shrink import put, smallest, spared
 from leadersim.runner.checked import simulate
 from sim.engine.run_limits import work_s
@@ -191,7 +191,7 @@ def _remedies(trials: _Trials, world: World, budget_s: float) -> tuple[tuple[Mit
     end = work_s() + budget_s
     found: list[Mitigation] = []
     tried = 0
-    for remedy in remedies(from_dict(world)):
+    for remedy in mitigations(from_dict(world)):
         if work_s() > end or len(found) == 2:
             break
         tried += 1

@@ -1,10 +1,8 @@
-"""What may help a cluster: single settings and mitigations that are worth trying, the cheapest first.
+"""Candidate mitigations: single changes of a scenario's settings that are worth trying, the cheapest first.
 
-    for remedy in remedies(scenario):
-        load(path, [*overrides, remedy.setting])
-
-Nothing is run here. Whether a remedy helps against the faults at hand is for the caller to find out.
-Each is accepted by the rules of the product, and lets the protocol tolerate no less than before.
+Nothing is simulated here; `explain` and `year --halve` test whether a candidate helps. The candidates come
+from the `kind` of each protocol parameter. Each passes the protocol's own validation and does not narrow
+its fault model.
 """
 
 from __future__ import annotations
@@ -13,8 +11,7 @@ from collections.abc import Iterator
 from dataclasses import Field, dataclass, fields, replace
 from typing import Any
 
-from protocols.api import Assumptions, ProtocolSpec
-from protocols.registry import BUILT_IN
+from protocols.api import Assumptions, ParameterKind, ProtocolSpec, fields_of_kind
 from sim.faults.process import Pause
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import quantiles
@@ -25,89 +22,81 @@ from sim.schema.quantities import written_duration
 
 @dataclass(frozen=True, slots=True)
 class Mitigation:
-    """A changed value of a scenario, as `--set` takes it, and in words what it costs."""
+    """A change of one setting that may prevent a failure.
+
+    Attributes:
+        setting: The change as `--set` takes it, such as `protocol.ttl=15s`.
+        cost: The drawback of the change, in words.
+    """
 
     setting: str
     cost: str
 
 
 HALF, TWICE = 0.5, 2
-Change = float | int | str | bool
+Change = float | str | bool
+"""A factor for a number, or the new value of a flag or text."""
 
-CHANGES: tuple[tuple[str, Change, str], ...] = (
-    # The parameters, the factor or the new value, and what that costs; the cheapest first.
-    ("validity_from", "send", "nothing"),
-    ("time", "statement", "nothing"),
-    ("is_leader", "callbacks", "a component that loses its lease has to start again"),
-    (
-        "retry_period renew_interval renew_fraction heartbeat_interval heartbeat_period heartbeat_ticks "
-        "poll_interval refresh_period",
-        HALF,
-        "more messages",
-    ),
-    ("waiters", "notify", "the server tells each waiter"),
-    ("pre_vote sync_reads quorum_connected", True, "more messages in each election"),
-    ("check_quorum", True, "a leader that reaches no majority steps down"),
-    ("synchronous", True, "each write waits for the standby"),
-    ("persistence", "always", "each write waits for the disk"),
+STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
+    # The kind, the factor and its cost, the cheapest first. Flags and texts declare their own value and cost.
+    ("validity", 1, ""),
+    ("renewal", HALF, "more messages"),
+    ("heartbeat", HALF, "more messages"),
+    ("poll", HALF, "more messages"),
+    ("safeguard", 1, ""),
     ("renew_deadline", HALF, "a shorter loss of contact makes a healthy leader give up"),
-    (
-        "election_timeout election_ticks failure_timeout view_change_timeout",
-        HALF,
-        "a shorter delay starts an election",
-    ),
-    (
-        "lease_duration ttl lease session_timeout",
-        HALF,
-        "a shorter loss of contact makes a healthy leader give up",
-    ),
-    ("lease_duration ttl lease session_timeout", TWICE, "a dead leader is replaced later"),
-    (
-        "election_timeout election_ticks failure_timeout view_change_timeout",
-        TWICE,
-        "a dead leader is replaced later",
-    ),
+    ("election_timeout", HALF, "a shorter delay starts an election"),
+    ("lease", HALF, "a shorter loss of contact makes a healthy leader give up"),
+    ("lease", TWICE, "a dead leader is replaced later"),
+    ("election_timeout", TWICE, "a dead leader is replaced later"),
 )
-NEEDS = {"election_ticks": "tick", "heartbeat_ticks": "tick"}
-"""Parameters that have no effect while another one is 0."""
 PAUSE_COST = "the holder counts on its lease for a shorter time"
 FENCE_COST = "the store has to check the term of each write"
 
 
-def remedies(scenario: Scenario) -> list[Mitigation]:
-    """Return what is worth trying for a scenario, the cheapest first.
+def mitigations(scenario: Scenario) -> list[Mitigation]:
+    """Return the candidate mitigations for a scenario, the cheapest first.
 
-    What breaks a rule now, and was let pass by `unsafe: true`, is put right first.
+    Repairs of invalid settings, which only `unsafe: true` let through, come before all others.
     """
     protocol = scenario.protocol
-    found: dict[str, Mitigation] = {}
-    for remedy in (*_repairs(protocol), *_changes(protocol), *_longer_pauses(scenario), *fence(scenario)):
-        found.setdefault(remedy.setting, remedy)
-    return list(found.values())
+    by_setting: dict[str, Mitigation] = {}
+    for candidate in (*_repairs(protocol), *_changes(protocol), *_longer_pauses(scenario), *fence(scenario)):
+        by_setting.setdefault(candidate.setting, candidate)
+    return list(by_setting.values())
 
 
 def _repairs(protocol: Choice) -> Iterator[Mitigation]:
-    """Yield the usual value of each parameter that breaks a rule."""
-    usual = {each.name: each.values() for each in protocol.spec.presets}.get(protocol.preset, {})
+    """Yield the default (or preset) value of each parameter that breaks a validation rule."""
+    defaults = {preset.name: preset.values() for preset in protocol.spec.presets}.get(protocol.preset, {})
     broken = _broken(protocol.spec, protocol.parameters)
     for field in fields(protocol.parameters) if broken else ():
-        value = usual.get(field.name, field.default)
+        value = defaults.get(field.name, field.default)
         if _broken(protocol.spec, replace(protocol.parameters, **{field.name: value})) < broken:
             yield Mitigation(_setting(field, value), "nothing: the present value breaks a rule")
 
 
 def _changes(protocol: Choice) -> Iterator[Mitigation]:
-    declared = {field.name: field for field in fields(protocol.parameters)}
-    listed = [(name, change, cost) for names, change, cost in CHANGES for name in names.split()]
-    if protocol.name not in BUILT_IN:  # of somebody's own protocol only the units are known
-        times = [field.name for field in declared.values() if field.metadata["unit"].startswith("duration")]
-        listed += [(name, factor, "not known") for name in times for factor in (HALF, TWICE)]
-    for name, change, cost in listed:
-        if name in declared and (name not in NEEDS or getattr(protocol.parameters, NEEDS[name])):
-            field, value = declared[name], getattr(protocol.parameters, name)
+    """Yield the changes of single parameters that have an effect and are allowed."""
+    for field, change, cost in _candidates(protocol.parameters):
+        required = field.metadata["requires"]
+        if required is None or getattr(protocol.parameters, required):
+            value = getattr(protocol.parameters, field.name)
             new = _changed(field, value, change)
             if new != value and _is_allowed(protocol, field, new):
                 yield Mitigation(_setting(field, new), cost)
+
+
+def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Change, str]]:
+    """Yield each parameter to change, with the change and its cost."""
+    for kind, factor, cost in STEPS:
+        for field in fields_of_kind(parameters, kind):
+            yield field, *(field.metadata["mitigation"] or (factor, cost))
+    if not any(field.metadata["kind"] for field in fields(parameters)):
+        # Only the units are known. A name such as `ttl` is no evidence of what a change costs.
+        for field in fields(parameters):
+            if field.metadata["unit"].startswith("duration"):
+                yield from ((field, factor, "not known") for factor in (HALF, TWICE))
 
 
 def _changed(field: Field[Any], value: Any, change: Change) -> Any:
@@ -119,11 +108,11 @@ def _changed(field: Field[Any], value: Any, change: Change) -> Any:
 
 
 def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:
-    """Yield the longest pause of the scenario as one to tolerate, or a part that the lease has room for."""
+    """Yield a pause bound that covers the scenario's longest pause, or else a half or a quarter of it."""
     protocol = scenario.protocol
-    field = next((each for each in fields(protocol.parameters) if each.name == "pause_bound"), None)
+    field = next(iter(fields_of_kind(protocol.parameters, "pause_bound")), None)
     tolerated = protocol.spec.assumed(protocol.parameters).pause_ns
-    if field is None or tolerated is None:  # without such a parameter, or where it has no effect
+    if field is None or tolerated is None:  # there is no such parameter, or it has no effect
         return
     longest = max(
         (_longest_ns(fault.length_ns) for fault in scenario.faults if isinstance(fault, Pause)), default=0
@@ -135,12 +124,12 @@ def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:
 
 
 def _longest_ns(length: int | Distribution | None) -> int:
-    """Return a length, or the one that 99 of 100 draws do not exceed."""
+    """Return a fixed duration, or the 99th percentile of a distribution."""
     return length or 0 if isinstance(length, int | None) else quantiles(length, [0.99])[0]
 
 
 def fence(scenario: Scenario) -> Iterator[Mitigation]:
-    """Yield the fence, if the scenario has a store that could have one and has not."""
+    """Yield fencing, if the workload has a store that supports it and it is off."""
     workload = scenario.workload
     if workload is None or getattr(workload.parameters, "fenced", True):
         return
@@ -153,13 +142,13 @@ def fence(scenario: Scenario) -> Iterator[Mitigation]:
 
 
 def _broken(spec: ProtocolSpec, parameters: Any) -> int:
-    """Return how many rules the parameters break; one that is called `unsafe` excuses none."""
+    """Return how many validation rules the parameters break, ignoring `unsafe: true`."""
     checked = replace(parameters, unsafe=False) if getattr(parameters, "unsafe", False) else parameters
     return len([*spec.check(checked)])
 
 
 def _is_allowed(protocol: Choice, field: Field[Any], value: Any) -> bool:
-    """Return whether a new value breaks no rule, and needs no more of clocks, pauses and delays."""
+    """Return whether a new value breaks no further rule and does not narrow the fault model."""
     spec, old = protocol.spec, protocol.parameters
     lowest = min(value) if isinstance(value, tuple) else value
     if not isinstance(lowest, str | bool) and lowest < max(field.metadata["minimum"] or 0, 1e-3):
@@ -176,7 +165,7 @@ def _tolerates(new: Assumptions, old: Assumptions) -> bool:
 
 
 def _setting(field: Field[Any], value: Any) -> str:
-    """Return a value of the protocol as `--set` takes it."""
+    """Return a parameter's value as `--set` takes it."""
     unit = field.metadata["unit"]
     if unit == "duration":
         text = written_duration(value)

@@ -22,10 +22,17 @@ class BullyParameters:
 
     nodes: int = parameter(5, "count", "Number of members, ranked by their number.", minimum=1)
     heartbeat_interval: int = parameter(
-        100 * MS, "duration", "How often the coordinator tells all others that it is alive.", minimum=1
+        100 * MS,
+        "duration",
+        "How often the coordinator tells all others that it is alive.",
+        minimum=1,
+        kind="heartbeat",
     )
     failure_timeout: int = parameter(
-        500 * MS, "duration", "A member calls an election after this much silence of the coordinator."
+        500 * MS,
+        "duration",
+        "A member calls an election after this much silence of the coordinator.",
+        kind="election_timeout",
     )
     answer_timeout: int = parameter(
         200 * MS, "duration", "How long to wait for an answer from higher members: a round trip."

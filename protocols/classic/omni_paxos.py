@@ -23,12 +23,18 @@ class OmniPaxosParameters:
 
     nodes: int = parameter(5, "count", "Number of members.", minimum=1)
     election_timeout: int = parameter(
-        150 * MS, "duration", "Length of a round of heartbeats, in which answers count.", minimum=1
+        150 * MS,
+        "duration",
+        "Length of a round of heartbeats, in which answers count.",
+        minimum=1,
+        kind="election_timeout",
     )
     quorum_connected: bool = parameter(
         True,
         "flag",
         "Members tell whether they reach a majority. Otherwise a leader that reaches none stays.",
+        kind="safeguard",
+        mitigation=(True, "more messages in each election"),
     )
 
 

@@ -26,9 +26,14 @@ class PaxosParameters:
         (150 * MS, 300 * MS),
         "duration_range",
         "A member tries after this much silence of the highest ballot's owner; drawn each time.",
+        kind="election_timeout",
     )
     heartbeat_interval: int = parameter(
-        50 * MS, "duration", "How often each member tells all others that it is alive.", minimum=1
+        50 * MS,
+        "duration",
+        "How often each member tells all others that it is alive.",
+        minimum=1,
+        kind="heartbeat",
     )
 
 

@@ -25,10 +25,17 @@ class RingParameters:
 
     nodes: int = parameter(5, "count", "Number of members; each sends to the next, the last to the first.", 1)
     heartbeat_interval: int = parameter(
-        100 * MS, "duration", "How often the leader tells all others that it is alive.", minimum=1
+        100 * MS,
+        "duration",
+        "How often the leader tells all others that it is alive.",
+        minimum=1,
+        kind="heartbeat",
     )
     failure_timeout: int = parameter(
-        500 * MS, "duration", "A member starts an election after this much silence of the leader."
+        500 * MS,
+        "duration",
+        "A member starts an election after this much silence of the leader.",
+        kind="election_timeout",
     )
     fault_tolerant: bool = parameter(
         True, "flag", "Skip members that do not acknowledge. Without this, one crash ends all elections."

@@ -27,8 +27,11 @@ class ViewstampedParameters:
         (150 * MS, 300 * MS),
         "duration_range",
         "A replica wants the next view after this much silence, or if a view change takes longer.",
+        kind="election_timeout",
     )
-    heartbeat_interval: int = parameter(50 * MS, "duration", "How often the primary sends COMMIT.", minimum=1)
+    heartbeat_interval: int = parameter(
+        50 * MS, "duration", "How often the primary sends COMMIT.", minimum=1, kind="heartbeat"
+    )
 
 
 def check(parameters: ViewstampedParameters) -> Iterator[str]:

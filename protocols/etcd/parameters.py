@@ -56,7 +56,9 @@ class EtcdParameters(RaftParameters):
     recipe: str = parameter(
         "election", "text", "What contenders run: election (Campaign) or mutex (Lock).", choices=RECIPES
     )
-    ttl: int = parameter(60 * SECOND, "duration", "TTL of a contender's session lease.", minimum=1)
+    ttl: int = parameter(
+        60 * SECOND, "duration", "TTL of a contender's session lease.", minimum=1, kind="lease"
+    )
     recheck_key: bool = parameter(
         False, "flag", "After waiting, Campaign checks that its own key still exists, as Lock does."
     )
@@ -71,9 +73,15 @@ class EtcdParameters(RaftParameters):
         0.001, "ratio", "Largest clock rate error to tolerate. Needs deadline: request.", minimum=0
     )
     pause_bound: int = parameter(
-        0, "duration", "Longest pause of a client to tolerate. Needs deadline: request.", minimum=0
+        0,
+        "duration",
+        "Longest pause of a client to tolerate. Needs deadline: request.",
+        minimum=0,
+        kind="pause_bound",
     )
-    hold_for: int = parameter(0, "duration", "The leader resigns after this time; 0: never.", minimum=0)
+    hold_for: int = parameter(
+        0, "duration", "The leader resigns after this time; 0: never.", minimum=0, kind="hold_time"
+    )
     observe: bool = parameter(False, "flag", "Contenders that do not lead watch the leader (Observe).")
     request_timeout: int = parameter(
         5 * SECOND, "duration", "How long a client waits for the answer to a request.", minimum=1

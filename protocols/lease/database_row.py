@@ -50,12 +50,16 @@ class DatabaseRowParameters:
     """The settings of the clients and of the database."""
 
     nodes: int = parameter(3, "count", "Number of contenders.", 1)
-    ttl: int = parameter(30 * SECOND, "duration", "Length of the lease.", 1)
-    renew_interval: int = parameter(10 * SECOND, "duration", "Time between two renewals.", 1)
-    poll_interval: int = parameter(SECOND, "duration", "Time between two tries to get the row.", 1)
+    ttl: int = parameter(30 * SECOND, "duration", "Length of the lease.", 1, kind="lease")
+    renew_interval: int = parameter(10 * SECOND, "duration", "Time between two renewals.", 1, kind="renewal")
+    poll_interval: int = parameter(
+        SECOND, "duration", "Time between two tries to get the row.", 1, kind="poll"
+    )
     request_timeout: int = parameter(SECOND, "duration", "A statement unanswered for so long failed.", 1)
     rate_bound: float = parameter(0.001, "ratio", "Largest error of a clock's rate. Shortens the lease.", 0)
-    pause_bound: int = parameter(0, "duration", "Longest pause to tolerate. It is taken off the lease.", 0)
+    pause_bound: int = parameter(
+        0, "duration", "Longest pause to tolerate. It is taken off the lease.", 0, kind="pause_bound"
+    )
     clock_error: int = parameter(
         10 * MS,
         "duration",
@@ -68,18 +72,33 @@ class DatabaseRowParameters:
         "Whose time: of the database when it runs the statement (clock_timestamp()), when its transaction "
         "began (transaction: now()), or of the client.",
         choices=TIMES,
+        kind="validity",
+        mitigation=("statement", "nothing"),
     )
     validity_from: str = parameter(
-        "send", "text", "The holder counts its lease from the send, or the reply.", choices=VALIDITY
+        "send",
+        "text",
+        "The holder counts its lease from the send, or the reply.",
+        choices=VALIDITY,
+        kind="validity",
+        mitigation=("send", "nothing"),
     )
     method: str = parameter(
         "update", "text", "How the row is taken: update, or select-then-update.", choices=METHODS
     )
     replicas: int = parameter(0, "count", "A standby database that takes over when the primary is silent.", 0)
-    synchronous: bool = parameter(True, "flag", "A commit waits for the standby that is connected.")
+    synchronous: bool = parameter(
+        True,
+        "flag",
+        "A commit waits for the standby that is connected.",
+        kind="safeguard",
+        mitigation=(True, "each write waits for the standby"),
+    )
     replication_delay: int = parameter(0, "duration", "Time until a commit is sent to the standby.", 0)
     promote_after: int = parameter(5 * SECOND, "duration", "A standby takes over after so long a silence.", 1)
-    hold_for: int = parameter(0, "duration", "The holder gives the row up after so long; 0: it keeps it.", 0)
+    hold_for: int = parameter(
+        0, "duration", "The holder gives the row up after so long; 0: it keeps it.", 0, kind="hold_time"
+    )
     unsafe: bool = parameter(False, "flag", "Accept settings that break the rules, to see what happens.")
 
     @property

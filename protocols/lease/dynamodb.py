@@ -43,14 +43,22 @@ class DynamoDbParameters:
     """AmazonDynamoDBLockClientOptions and AcquireLockOptions, with their defaults."""
 
     nodes: int = parameter(3, "count", "Number of contenders.", 1)
-    lease_duration: int = parameter(20 * SECOND, "duration", "A lock unchanged for so long may be taken.", 1)
-    heartbeat_period: int = parameter(5 * SECOND, "duration", "Time between two heartbeats.", 1)
-    refresh_period: int = parameter(SECOND, "duration", "Time between two reads of a waiting contender.", 1)
+    lease_duration: int = parameter(
+        20 * SECOND, "duration", "A lock unchanged for so long may be taken.", 1, kind="lease"
+    )
+    heartbeat_period: int = parameter(
+        5 * SECOND, "duration", "Time between two heartbeats.", 1, kind="renewal"
+    )
+    refresh_period: int = parameter(
+        SECOND, "duration", "Time between two reads of a waiting contender.", 1, kind="poll"
+    )
     request_timeout: int = parameter(2 * SECOND, "duration", "A request unanswered for so long failed.", 1)
     clock: str = parameter(
         "monotonic", "text", "On which clock contenders measure: monotonic or wall.", choices=CLOCKS
     )
-    hold_for: int = parameter(0, "duration", "The holder releases the lock after so long; 0: it keeps it.", 0)
+    hold_for: int = parameter(
+        0, "duration", "The holder releases the lock after so long; 0: it keeps it.", 0, kind="hold_time"
+    )
     unsafe: bool = parameter(False, "flag", "Accept settings that break the rules, to see what happens.")
 
 

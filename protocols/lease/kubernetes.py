@@ -50,20 +50,28 @@ class KubernetesParameters:
     """LeaderElectionConfig, with the defaults of the core components."""
 
     nodes: int = parameter(3, "count", "Number of contenders.", 1)
-    lease_duration: int = parameter(15 * SECOND, "duration", "Length of the lease, in whole seconds.", 1)
-    renew_deadline: int = parameter(10 * SECOND, "duration", "The leader tries to renew for so long.", 1)
-    retry_period: int = parameter(2 * SECOND, "duration", "Pause between two tries.", 1)
+    lease_duration: int = parameter(
+        15 * SECOND, "duration", "Length of the lease, in whole seconds.", 1, kind="lease"
+    )
+    renew_deadline: int = parameter(
+        10 * SECOND, "duration", "The leader tries to renew for so long.", 1, kind="renew_deadline"
+    )
+    retry_period: int = parameter(2 * SECOND, "duration", "Pause between two tries.", 1, kind="renewal")
     request_timeout: int = parameter(5 * SECOND, "duration", "A request unanswered for so long failed.", 1)
     release_on_cancel: bool = parameter(
         False, "flag", "A leader that stops, or that failed to renew, gives the Lease up."
     )
-    hold_for: int = parameter(0, "duration", "A leader is stopped after so long; 0: never.", 0)
+    hold_for: int = parameter(
+        0, "duration", "A leader is stopped after so long; 0: never.", 0, kind="hold_time"
+    )
     identities: str = parameter("", "text", "Fixed identities, with commas; empty: a new one at each start.")
     is_leader: str = parameter(
         "callbacks",
         "text",
         "Who leads: between the callbacks, or by IsLeader(), which compares the identity only (identity).",
         choices=IS_LEADER,
+        kind="validity",
+        mitigation=("callbacks", "a component that loses its lease has to restart"),
     )
     clock: str = parameter(
         "monotonic", "text", "On which clock contenders measure: monotonic or wall.", choices=CLOCKS

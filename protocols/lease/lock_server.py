@@ -51,12 +51,21 @@ class LockParameters:
     """The settings of the clients and of the lease, whatever grants it."""
 
     nodes: int = parameter(3, "count", "Number of contenders.", 1)
-    ttl: int = parameter(30 * SECOND, "duration", "Length of the lease.", 1)
-    renew_fraction: float = parameter(1 / 3, "ratio", "The holder renews after this share of the lease.", 0)
+    ttl: int = parameter(30 * SECOND, "duration", "Length of the lease.", 1, kind="lease")
+    renew_fraction: float = parameter(
+        1 / 3, "ratio", "The holder renews after this share of the lease.", 0, kind="renewal"
+    )
     rate_bound: float = parameter(0.001, "ratio", "Largest error of a clock's rate. Shortens the lease.", 0)
-    pause_bound: int = parameter(0, "duration", "Longest pause to tolerate. It is taken off the lease.", 0)
+    pause_bound: int = parameter(
+        0, "duration", "Longest pause to tolerate. It is taken off the lease.", 0, kind="pause_bound"
+    )
     validity_from: str = parameter(
-        "send", "text", "The holder counts its lease from the send, or the reply.", choices=VALIDITY
+        "send",
+        "text",
+        "The holder counts its lease from the send, or the reply.",
+        choices=VALIDITY,
+        kind="validity",
+        mitigation=("send", "nothing"),
     )
     client_clock: str = parameter(
         "monotonic", "text", "On which clock the holder counts: monotonic or wall.", choices=CLOCKS
@@ -65,11 +74,20 @@ class LockParameters:
         "monotonic", "text", "On which clock the server counts: monotonic or wall.", choices=CLOCKS
     )
     request_timeout: int = parameter(SECOND, "duration", "A request unanswered for so long failed.", 1)
-    poll_interval: int = parameter(SECOND, "duration", "A refused contender asks again after so long.", 1)
-    waiters: str = parameter(
-        "poll", "text", "How contenders learn that the lock is free: poll or notify.", choices=WAITERS
+    poll_interval: int = parameter(
+        SECOND, "duration", "A refused contender asks again after so long.", 1, kind="poll"
     )
-    hold_for: int = parameter(0, "duration", "The holder releases the lock after so long; 0: it keeps it.", 0)
+    waiters: str = parameter(
+        "poll",
+        "text",
+        "How contenders learn that the lock is free: poll or notify.",
+        choices=WAITERS,
+        kind="poll",
+        mitigation=("notify", "the server notifies each waiter"),
+    )
+    hold_for: int = parameter(
+        0, "duration", "The holder releases the lock after so long; 0: it keeps it.", 0, kind="hold_time"
+    )
     unsafe: bool = parameter(False, "flag", "Accept settings that break the rules, to see what happens.")
 
     @property

@@ -41,15 +41,19 @@ class PaxosLeaseParameters:
     """The settings of one group; all nodes share them."""
 
     nodes: int = parameter(3, "count", "Number of nodes.", 1)
-    lease: int = parameter(7 * SECOND, "duration", "Length of a lease (T).", 1)
+    lease: int = parameter(7 * SECOND, "duration", "Length of a lease (T).", 1, kind="lease")
     max_lease: int = parameter(10 * SECOND, "duration", "Upper limit for the length of a lease (M).", 1)
-    renew_interval: int = parameter(2 * SECOND, "duration", "Time between two renewals.", 1)
+    renew_interval: int = parameter(2 * SECOND, "duration", "Time between two renewals.", 1, kind="renewal")
     round_timeout: int = parameter(500 * MS, "duration", "A round without a majority ends after so long.", 1)
     backoff: int = parameter(500 * MS, "duration", "Longest random wait after a round that failed.", 1)
     rate_bound: float = parameter(0.001, "ratio", "Largest error of a clock's rate. Shortens the lease.", 0)
-    pause_bound: int = parameter(0, "duration", "Longest pause to tolerate. It is taken off the lease.", 0)
+    pause_bound: int = parameter(
+        0, "duration", "Longest pause to tolerate. It is taken off the lease.", 0, kind="pause_bound"
+    )
     silent_restart: bool = parameter(True, "flag", "A restarted acceptor is silent for max_lease.")
-    hold_for: int = parameter(0, "duration", "The owner stops renewing after so long; 0: it goes on.", 0)
+    hold_for: int = parameter(
+        0, "duration", "The owner stops renewing after so long; 0: it goes on.", 0, kind="hold_time"
+    )
     unsafe: bool = parameter(False, "flag", "Accept settings that break the rules, to see what happens.")
 
     @property

@@ -51,19 +51,23 @@ class RedlockParameters:
 
     nodes: int = parameter(3, "count", "Number of contenders.", 1)
     servers: int = parameter(5, "count", "Number of independent Redis nodes.", 1)
-    ttl: int = parameter(10 * SECOND, "duration", "Length of the lock.", 1)
+    ttl: int = parameter(10 * SECOND, "duration", "Length of the lock.", 1, kind="lease")
     node_timeout: int = parameter(50 * MS, "duration", "A node that is silent for so long counts as down.", 1)
     drift_factor: float = parameter(0.01, "ratio", "Drift of the clocks, as a share of the lock.", 0)
     count_elapsed: bool = parameter(True, "flag", "The time to lock, and the drift, shorten the validity.")
     quorum: int = parameter(0, "count", "So many nodes must agree; 0: a majority.", 0)
     retry_delay: int = parameter(200 * MS, "duration", "Longest random wait before a new try.", 1)
-    renew_fraction: float = parameter(1 / 3, "ratio", "The holder extends after this share of the lock.", 0)
+    renew_fraction: float = parameter(
+        1 / 3, "ratio", "The holder extends after this share of the lock.", 0, kind="renewal"
+    )
     release_failed: bool = parameter(True, "flag", "A client that failed releases the nodes that it locked.")
     persistence: str = parameter(
         "none",
         "text",
         "What survives a restart: none, everysec (all but the last second) or always.",
         choices=PERSISTENCE,
+        kind="safeguard",
+        mitigation=("always", "each write waits for the disk"),
     )
     restart_wait: bool = parameter(
         True, "flag", "A restarted node that may lack a lock stays out until all locks are over."
@@ -71,7 +75,9 @@ class RedlockParameters:
     client_clock: str = parameter(
         "monotonic", "text", "On which clock the client counts: monotonic or wall.", choices=CLOCKS
     )
-    hold_for: int = parameter(0, "duration", "The holder releases the lock after so long; 0: it keeps it.", 0)
+    hold_for: int = parameter(
+        0, "duration", "The holder releases the lock after so long; 0: it keeps it.", 0, kind="hold_time"
+    )
     unsafe: bool = parameter(False, "flag", "Accept settings that break the rules, to see what happens.")
 
     @property

@@ -14,7 +14,9 @@ RECIPES = ("sequential", "herd", "curator", "kazoo")
 class EnsembleParameters:
     """The settings of the servers."""
 
-    tick_time: int = parameter(3000 * MS, "duration", "The unit of all timeouts (tickTime).", minimum=2)
+    tick_time: int = parameter(
+        3000 * MS, "duration", "The unit of all timeouts (tickTime).", minimum=2, kind="tick"
+    )
     init_limit: int = parameter(10, "count", "Ticks for followers to connect and synchronise (initLimit).", 1)
     sync_limit: int = parameter(
         5, "count", "Ticks of silence after which leader and follower part (syncLimit).", 1
@@ -70,10 +72,18 @@ class ZooKeeperParameters(EnsembleParameters):
         "sequential", "text", "How contenders elect: " + ", ".join(RECIPES) + ".", choices=RECIPES
     )
     session_timeout: int = parameter(
-        10_000 * MS, "duration", "The timeout that clients ask for; servers grant 2 to 20 ticks.", minimum=1
+        10_000 * MS,
+        "duration",
+        "The timeout that clients ask for; servers grant 2 to 20 ticks.",
+        minimum=1,
+        kind="lease",
     )
     sync_reads: bool = parameter(
-        False, "flag", "Contenders call sync before they read, so that no server answers with old data."
+        False,
+        "flag",
+        "Contenders call sync before they read, so that no server answers with old data.",
+        kind="safeguard",
+        mitigation=(True, "more messages in each election"),
     )
     reconnect_delay: tuple[int, int] = parameter(
         (0, 1000 * MS), "duration_range", "How long clients wait before they connect again."

@@ -307,7 +307,7 @@ def halve_screen(found: Year, tried: Tried, command: str) -> str:
     harms = [*found.incidents.harms, "lost_writes", "stale_writes", "split_brain_time", "downtime"]
     names = [name for name in harms if found.figures[name].hits]
     if not names or not tried:
-        return "There is nothing to improve.\n" if not names else "There is no single setting to try.\n"
+        return "There is nothing to improve.\n" if not names else "No setting is known to be worth trying.\n"
     lines, best = _advice(names[0], tried)
     shown = [name for name in ("downtime", "split_brain_time", "stale_writes", *names) if name in names]
     head = ("the same incidents with", *(SHORT.get(name, _label(name)) for name in dict.fromkeys(shown)))
@@ -332,9 +332,9 @@ def _advice(name: str, tried: Tried) -> tuple[list[str], Mitigation | None]:
     if not lines:
         best, share = min(known, key=lambda pair: pair[1])
         if share > -0.05:
-            return [f"No single setting reduces the {told}."], None
+            return [f"None of the settings tried reduces the {told}."], None
         lines = [
-            f"No single setting halves the {told}. {best.setting} helps most.",
+            f"None of the settings tried halves the {told}. {best.setting} helps most.",
             f"  It costs: {best.cost}.",
         ]
         return lines, best

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from leadersim.diagnosis.mitigations import Mitigation, remedies
+from leadersim.diagnosis.mitigations import Mitigation, mitigations
 from protocols import registry
-from protocols.api import parameter
+from protocols.api import SECOND, parameter
 from protocols.lease.lock_server import SPEC as LOCK_SERVER
 from protocols.registry import BUILT_IN
 from sim.scenario import Scenario, from_dict
@@ -64,7 +64,7 @@ def settings(found: list[Mitigation]) -> list[str]:
 def test_each_can_be_typed_and_changes_one_value(name: str, preset: str) -> None:
     protocol: dict[str, Any] = {"name": name} | ({"preset": preset} if preset else {})
     before = scenario(workload=name != "raft", **protocol)
-    found = remedies(before)
+    found = mitigations(before)
     assert len(set(settings(found))) == len(found)
     for remedy in found:
         after = scenario((remedy.setting,), workload=name != "raft", **protocol)  # it raises what is refused
@@ -74,15 +74,15 @@ def test_each_can_be_typed_and_changes_one_value(name: str, preset: str) -> None
 
 
 def test_a_fence_is_the_dearest_and_only_offered_where_there_is_none() -> None:
-    assert settings(remedies(scenario(name="kubernetes")))[-1] == "workload.fenced=true"
+    assert settings(mitigations(scenario(name="kubernetes")))[-1] == "workload.fenced=true"
     assert "workload.fenced=true" not in settings(
-        remedies(scenario(("workload.fenced=true",), name="kubernetes"))
+        mitigations(scenario(("workload.fenced=true",), name="kubernetes"))
     )
-    assert "workload.fenced=true" not in settings(remedies(scenario(workload=False, name="kubernetes")))
+    assert "workload.fenced=true" not in settings(mitigations(scenario(workload=False, name="kubernetes")))
 
 
 def test_nothing_is_offered_that_the_product_refuses_or_that_tolerates_less() -> None:
-    found = settings(remedies(scenario(name="kubernetes")))
+    found = settings(mitigations(scenario(name="kubernetes")))
     # 7.5 s is no whole number of seconds, and shorter than the renew deadline of 10 s.
     assert not [each for each in found if each.startswith("protocol.lease_duration=7")]
     # With 4 s between tries a leader would act for 14 s of its 15: slower clocks make two leaders.
@@ -91,25 +91,54 @@ def test_nothing_is_offered_that_the_product_refuses_or_that_tolerates_less() ->
 
 
 def test_a_pause_is_tolerated_as_far_as_the_lease_has_room() -> None:
-    assert "protocol.pause_bound=12s" in settings(remedies(scenario(name="lock-server")))
+    assert "protocol.pause_bound=12s" in settings(mitigations(scenario(name="lock-server")))
     # A lease of 15 s that is renewed after 5 s has room for less than 10 s.
-    assert "protocol.pause_bound=6s" in settings(remedies(scenario(name="lock-server", ttl="15s")))
+    assert "protocol.pause_bound=6s" in settings(mitigations(scenario(name="lock-server", ttl="15s")))
 
 
 def test_a_setting_without_effect_is_not_offered() -> None:
-    continuous = settings(remedies(scenario(workload=False, name="raft")))
-    ticking = settings(remedies(scenario(workload=False, name="raft", preset="etcd-3.5")))
+    continuous = settings(mitigations(scenario(workload=False, name="raft")))
+    ticking = settings(mitigations(scenario(workload=False, name="raft", preset="etcd-3.5")))
     assert not [each for each in continuous if "ticks" in each]
     assert "protocol.election_ticks=5" in ticking
     assert not [each for each in ticking if "election_timeout" in each]
 
 
 def test_what_breaks_a_rule_is_put_right_first() -> None:
-    found = remedies(scenario(name="lock-server", validity_from="reply", restart_wait=False, unsafe=True))
+    found = mitigations(scenario(name="lock-server", validity_from="reply", restart_wait=False, unsafe=True))
     assert settings(found)[:2] == ["protocol.validity_from=send", "protocol.restart_wait=true"]
 
 
 def test_times_of_a_protocol_of_ones_own_are_halved_and_doubled() -> None:
-    found = remedies(scenario(name="tests.leadersim.diagnosis.test_mitigations:OWN"))
+    found = mitigations(scenario(name="tests.leadersim.diagnosis.test_mitigations:OWN"))
     assert Mitigation("protocol.patience=500ms", "not known") in found
     assert Mitigation("protocol.patience=2s", "not known") in found
+
+
+@dataclass(frozen=True, slots=True)
+class SessionParameters:
+    """The settings of a new lease protocol. No built-in protocol uses these names."""
+
+    nodes: int = parameter(3, "count", "Number of nodes.")
+    session: int = parameter(8 * SECOND, "duration", "Duration of a session.", kind="lease")
+    ping: int = parameter(2 * SECOND, "duration", "Time between renewals.", kind="renewal")
+    ttl: int = parameter(SECOND, "duration", "Lifetime of a DNS answer; not a lease, despite its name.")
+    recheck: bool = parameter(False, "flag", "Read twice.", kind="safeguard", mitigation=(True, "a read"))
+
+
+def test_a_new_protocol_gets_the_mitigations_of_its_kinds(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(BUILT_IN, "sessions", "")
+    monkeypatch.setitem(registry._registered, "sessions", replace(OWN, parameters=SessionParameters))
+    assert mitigations(scenario(workload=False, name="sessions")) == [
+        Mitigation("protocol.ping=1s", "more messages"),
+        Mitigation("protocol.recheck=true", "a read"),
+        Mitigation("protocol.session=4s", "a shorter loss of contact makes a healthy leader give up"),
+        Mitigation("protocol.session=16s", "a dead leader is replaced later"),
+    ]
+
+
+def test_a_kind_that_would_have_no_effect_is_refused() -> None:
+    with pytest.raises(ValueError, match="unknown kind 'leas'"):
+        parameter(1, "duration", "", kind="leas")  # type: ignore[arg-type]
+    with pytest.raises(ValueError, match="`mitigation` is required"):
+        parameter(False, "flag", "", kind="safeguard")
