@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from sim.errors import TraceError, in_a_line
+from sim.errors import TraceError, one_line
 from sim.files import read_file
 
 if TYPE_CHECKING:
@@ -105,4 +105,4 @@ def read(folder: Path, table: str, part: Part, kinds: Mapping[str, str], whole: 
                     raise TraceError(f"{path}: damaged: found {found} as {name}, expected {types[kind]}")
             return stored.read(None if whole else list(kinds))
     except (OSError, pa.ArrowException, KeyError) as error:
-        raise TraceError(f"{path}: damaged: {in_a_line(error)}") from error
+        raise TraceError(f"{path}: damaged: {one_line(error)}") from error

@@ -15,7 +15,17 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import Field, dataclass, field, fields
-from typing import Any, ClassVar, Literal, Protocol, TypeVar, dataclass_transform, get_args
+from typing import (
+    Any,
+    ClassVar,
+    Concatenate,
+    Literal,
+    ParamSpec,
+    Protocol,
+    TypeVar,
+    dataclass_transform,
+    get_args,
+)
 
 MS = 1_000_000
 """One millisecond. All times and durations are integer nanoseconds."""
@@ -25,6 +35,7 @@ SECOND = 1000 * MS
 NodeId = str
 Handler = Callable[[NodeId, Any], None]
 T = TypeVar("T")
+P = ParamSpec("P")
 
 # Freezing costs a third of a whole run, so it is on under `python -X dev` only; the tests run every
 # scenario once in that mode, which proves that nobody mutates a message.
@@ -303,6 +314,40 @@ class Assumptions:
     down_at_once: int | None = None
 
 
+class WorkloadNode(Protocol):
+    """A client or resource that a workload adds to the cluster."""
+
+    @property
+    def create(self) -> Callable[[Host, Any], Process]:
+        """A function that creates the node's process from its host and its disk image."""
+
+    @property
+    def storage(self) -> Storage:
+        """The initial disk image."""
+
+
+class Workload(Protocol):
+    """What the simulator needs from a workload to add it to a cluster."""
+
+    def clients(self, parameters: Any, /) -> tuple[str, ...]:
+        """Return the names of the client nodes."""
+
+    def resources(self, parameters: Any, protocol: ProtocolSpec, /) -> tuple[str, ...]:
+        """Return the names of the external resources that leaders write to."""
+
+    def attach(self, parameters: Any, world: Any, /) -> Mapping[str, WorkloadNode]:
+        """Connect the workload to the simulation that is being built, and return its nodes by name."""
+
+
+class Runner(Protocol):
+    """Executes a run in another operating-system process."""
+
+    def __call__(
+        self, function: Callable[Concatenate[Any, P], T], scenario: Any, /, *args: P.args, **kwargs: P.kwargs
+    ) -> T:
+        """Call `function(scenario, *args, **kwargs)` in the other process, and return its result."""
+
+
 @dataclass(frozen=True, slots=True)
 class ProtocolSpec:
     """Everything that a scenario and a cluster need to know of a protocol."""
@@ -325,23 +370,23 @@ class ProtocolSpec:
     independent_servers: bool = False
     times_ns: tuple[int, ...] = (100_000_000,)  # on which time scales it works, if no setting is a time
     presets: tuple[Preset, ...] = ()  # what `preset:` in a scenario may name
-    promises: tuple[str, ...] = ()  # properties of its own, by name, beside the generic ones
+    guarantees: tuple[str, ...] = ()  # properties of its own, by name, beside the generic ones
     # parameters -> property -> what it takes beside the assumptions; None: not promised with these settings.
     # Such a promise is not judged any more once its condition is broken.
     conditions: Callable[[Any], Mapping[str, Assumptions | None]] = lambda parameters: {}
     # What judges its writes, in place of the scenario's workload: it writes by itself.
-    workload: Any = None
+    workload: Workload | None = None
     # Where runs take place, if not in this process: calls a function of `sim.run` there, with its arguments.
-    runner: Callable[..., Any] | None = None
+    runner: Runner | None = None
 
     def assumed(self, parameters: Any) -> Assumptions:
         """Return what the protocol needs to be safe when it is set so."""
         return self.assumptions if self.assume is None else self.assume(parameters)
 
-    def promised(self, parameters: Any) -> tuple[str, ...]:
+    def guarantees_for(self, parameters: Any) -> tuple[str, ...]:
         """Return the names of its promises beside the generic ones, when it is set so."""
         conditions = self.conditions(parameters)
-        names = [*self.promises, *conditions]
+        names = [*self.guarantees, *conditions]
         if self.exclusive_leadership:
             names += ["exclusive_leadership", "token_order"][: 1 + self.ordered_terms]
         return tuple(name for name in dict.fromkeys(names) if conditions.get(name, True) is not None)

@@ -65,7 +65,7 @@ class ScenarioError(UserError):
         return type(self), (self.problems,)
 
 
-def in_a_line(error: BaseException) -> str:
+def one_line(error: BaseException) -> str:
     """Return the message of an error on one line, or its type if it has none."""
     return " ".join(str(error).split()) or type(error).__name__
 

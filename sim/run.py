@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from protocols.api import ProtocolSpec
 from sim.cluster.cluster import Cluster
+from sim.cluster.liveness import LivenessPhase
 from sim.cluster.topology import Topology
 from sim.engine.recorder import Level
 from sim.errors import UserError
@@ -23,7 +24,7 @@ from sim.trace.run_data import Run
 if TYPE_CHECKING:
     from sim.scenario import Scenario
 
-Watched = Callable[[str, Callable[[], float]], AbstractContextManager[None]]
+Progress = Callable[[str, Callable[[], float]], AbstractContextManager[None]]
 """Shows progress while a block runs: a label, and what tells the share that is done."""
 
 
@@ -64,29 +65,28 @@ def simulate(
     seed: int,
     trace: Level = "digest",
     protocol: ProtocolSpec | None = None,
-    watched: Watched = lambda label, share: nullcontext(),
+    progress: Progress = lambda label, share: nullcontext(),
     digest: bool = True,
 ) -> Run:
     """Run a scenario once under a seed; `protocol` takes the place of its own, with the same parameters.
 
     Without a digest a short run takes a sixth less time.
     """
-    layout = topology_of(scenario, protocol)
-    if layout.protocol.runner is not None:
-        run: Run = layout.protocol.runner(simulate, scenario, seed, trace, digest=digest)
-        return run
-    return _simulate(layout, seed, trace, watched, digest)
+    topology = topology_of(scenario, protocol)
+    if topology.protocol.runner is not None:
+        return topology.protocol.runner(simulate, scenario, seed, trace, digest=digest)
+    return _simulate(topology, seed, trace, progress, digest)
 
 
 @quiet_collector()
-def _simulate(layout: Topology, seed: int, trace: Level, watched: Watched, digested: bool) -> Run:
-    cluster, duration_ns = build(layout, seed, trace, digested), layout.scenario.duration_ns
-    with watched(f"{layout.scenario.name}, seed {seed}", lambda: cluster.now / duration_ns):
+def _simulate(topology: Topology, seed: int, trace: Level, progress: Progress, digested: bool) -> Run:
+    cluster, duration_ns = build(topology, seed, trace, digested), topology.scenario.duration_ns
+    with progress(f"{topology.scenario.name}, seed {seed}", lambda: cluster.now / duration_ns):
         cluster.run()
-    return _left_of(cluster)
+    return _run_data(cluster)
 
 
-def _left_of(cluster: Cluster) -> Run:
+def _run_data(cluster: Cluster) -> Run:
     """Return what is left of a world."""
     digest = cluster.trace.digest
     return Run(
@@ -114,7 +114,7 @@ class Attempt:
     run: Run
     error: str = ""  # the exception that ended it
     lapsed: frozenset[str] = frozenset()  # promises whose condition was broken
-    heard: Counter[tuple[str, str]] = field(
+    event_counts: Counter[tuple[str, str]] = field(
         default_factory=Counter
     )  # by kind, and class of record or message
 
@@ -129,31 +129,30 @@ def attempt(
 ) -> Attempt:
     """Run a scenario until a promise is broken, for at most so many steps of the engine and `OVERTIME`.
 
-    It keeps what clients did. `heard` counts the events whose kinds are in `listen`.
+    It keeps what clients did. `event_counts` counts the events whose kinds are in `listen`.
     `loops`: the protocol is known to have a busy loop.
     """
-    layout = topology_of(scenario)
-    if layout.protocol.runner is not None:
-        tried: Attempt = layout.protocol.runner(attempt, scenario, seed, steps, listen, trace, loops)
-        return tried
-    return _attempt(layout, seed, steps, listen, trace, loops)
+    topology = topology_of(scenario)
+    if topology.protocol.runner is not None:
+        return topology.protocol.runner(attempt, scenario, seed, steps, listen, trace, loops)
+    return _attempt(topology, seed, steps, listen, trace, loops)
 
 
 @quiet_collector()
 def _attempt(
-    layout: Topology, seed: int, steps: int, listen: Iterable[str], trace: Level, loops: bool
+    topology: Topology, seed: int, steps: int, listen: Iterable[str], trace: Level, loops: bool
 ) -> Attempt:
-    cluster, error = build(layout, seed, trace, digest=False), ""
+    cluster, error = build(topology, seed, trace, digest=False), ""
     cluster.trace.details = []  # without the size of each message
     cluster.ends_at_violation = True
     if loops:
         cluster.kernel.instant_max = KNOWN_LOOP
-    heard: Counter[tuple[str, str]] = Counter()
+    event_counts: Counter[tuple[str, str]] = Counter()
 
     def hear(kind: str) -> None:
         def note(node: str, *values: Any) -> None:
             if node in cluster.roles:
-                heard[kind, kind_of(type(values[0])) if kind in ("saving", "received") else ""] += 1
+                event_counts[kind, kind_of(type(values[0])) if kind in ("saving", "received") else ""] += 1
 
         cluster.trace.listen(kind, note)
 
@@ -167,8 +166,8 @@ def _attempt(
         raise
     except Exception as raised:
         error = f"{type(raised).__name__}: {raised}"
-        cluster.count_up("exception")
-    return Attempt(_left_of(cluster), error, cluster.bounds.lapsed, heard)
+        cluster.record_totals("exception")
+    return Attempt(_run_data(cluster), error, cluster.fault_model.lapsed, event_counts)
 
 
 def _run_at_most(cluster: Cluster, steps: int) -> None:
@@ -187,11 +186,10 @@ def excerpt(scenario: Scenario, seed: int, from_ns: int, to_ns: int) -> list[Rec
 
     It is the run that `simulate` makes, since nothing is added to its queue.
     """
-    layout = topology_of(scenario)
-    if layout.protocol.runner is not None:
-        found: list[Record] = layout.protocol.runner(excerpt, scenario, seed, from_ns, to_ns)
-        return found
-    cluster = build(layout, seed, "full")
+    topology = topology_of(scenario)
+    if topology.protocol.runner is not None:
+        return topology.protocol.runner(excerpt, scenario, seed, from_ns, to_ns)
+    cluster = build(topology, seed, "full")
     details = cluster.trace.details
     assert details is not None
     cluster.begin()
@@ -203,10 +201,15 @@ def excerpt(scenario: Scenario, seed: int, from_ns: int, to_ns: int) -> list[Rec
     return details
 
 
-def build(layout: Topology, seed: int, trace: Level = "digest", digest: bool = True) -> Cluster:
+def build(topology: Topology, seed: int, trace: Level = "digest", digest: bool = True) -> Cluster:
     """Return the world of one run, ready to start: with faults, and with invariants unless `off`."""
-    cluster = Cluster(layout, seed, trace, digest)
-    Nemesis(cluster)
+    cluster = Cluster(topology, seed, trace, digest)
+    liveness, stop_when = topology.scenario.liveness, topology.scenario.stop_when
+    nemesis = Nemesis(cluster, topology.scenario.faults, liveness.heal_at_ns if liveness else None)
+    if stop_when is not None:
+        stop_when.watch(cluster, cluster.seed.stream("stop when"), lambda node: cluster.stop("stop_when"))
+    if liveness is not None:
+        cluster.kernel.task(LivenessPhase(cluster, liveness).run(nemesis.heal))
     if trace != "off":
         attach(cluster, cluster.trace.listen, cluster.report, cluster.protocol, cluster.parameters)
     return cluster

@@ -177,7 +177,7 @@ class Worlds:
         found: list[Entry] = [{}, {}]
         if stage.tolerates.down_at_once is None:
             found += [{"without": "minority"}, {"without": "leader"}]
-        if "step_down" in self.spec.promised(stage.parameters):
+        if "step_down" in self.spec.guarantees_for(stage.parameters):
             found.append({"cut_off": "leader"})
         return found
 

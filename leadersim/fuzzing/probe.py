@@ -111,5 +111,5 @@ def census(world: Mapping[str, Any]) -> Census:
     # "saved" has the same records as "saving".
     names = {kind: event for event, kind in EVENTS.items() if event != "saved"}
     tried = attempted(world, STEPS, names)
-    events = {(names[kind], about): count for (kind, about), count in sorted(tried.heard.items())}
+    events = {(names[kind], about): count for (kind, about), count in sorted(tried.event_counts.items())}
     return Census(events, max(1, tried.run.records[-1].at_ns))

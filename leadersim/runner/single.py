@@ -53,7 +53,7 @@ def run(
         else ""
     )
     return Result(
-        **vars(simulate(ready, chosen, trace, watched=progress)),
+        **vars(simulate(ready, chosen, trace, progress=progress)),
         preconditions=ready.preconditions,
         expect=ready.expect,
         description=ready.description,

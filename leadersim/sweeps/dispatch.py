@@ -16,7 +16,7 @@ from leadersim.sweeps.grid import Span
 from leadersim.sweeps.pools import PATIENCE_S, Pool, SweepLost
 from leadersim.sweeps.store import crashed
 from leadersim.sweeps.worker import Done, Work
-from sim.errors import UserError, in_a_line
+from sim.errors import UserError, one_line
 
 TARGET_S = 1.0
 LEAST_S = 0.5
@@ -184,5 +184,5 @@ class Dispatch:
             heappush(self._waiting, replace(span, start=middle, failures=SUSPECT))
         else:
             (seed,) = self._work(span).seeds
-            rows = crashed(seed, f"the worker died of it: {in_a_line(error)}")
+            rows = crashed(seed, f"the worker died of it: {one_line(error)}")
             yield span, Done(rows, 1, TARGET_S)

@@ -18,7 +18,7 @@ from types import ModuleType
 from typing import Any, TypeVar
 
 from leadersim.sweeps.worker import CODE, Done, Work, code_version, run_chunk
-from sim.errors import UserError, in_a_line, install_command
+from sim.errors import UserError, install_command, one_line
 
 A = TypeVar("A")
 B = TypeVar("B")
@@ -94,7 +94,7 @@ class LocalPool(Pool):
             with _starting_processes(needs_main):
                 return self._executor.submit(function, argument)
         except (OSError, EOFError) as error:  # the process was killed while it started
-            raise BrokenExecutor(in_a_line(error)) from error
+            raise BrokenExecutor(one_line(error)) from error
 
     def rebuild(self) -> None:
         """Start new processes."""
@@ -204,7 +204,7 @@ class DaskPool(Pool):
         try:
             alive = self._has_workers()
         except (OSError, RuntimeError) as error:
-            raise SweepLost(f"{self._option}: the scheduler does not answer: {in_a_line(error)}") from error
+            raise SweepLost(f"{self._option}: the scheduler does not answer: {one_line(error)}") from error
         if not alive:
             raise SweepLost(f"{self._option}: all workers are dead, and no new one joined in {PATIENCE_S} s")
 
@@ -234,7 +234,7 @@ def _connect(scheduler: str, stack: ExitStack) -> Any:
     try:
         client = Client(**where, timeout=PATIENCE_S, set_as_default=False)
     except (OSError, TimeoutError, ValueError) as error:
-        raise UserError(f"{option}: no Dask scheduler answers there: {in_a_line(error)}") from error
+        raise UserError(f"{option}: no Dask scheduler answers there: {one_line(error)}") from error
     stack.callback(client.close, timeout=PATIENCE_S)
     return client
 
@@ -243,6 +243,6 @@ def _check(client: Any) -> None:
     """Refuse workers that have other code: their rows would not be ours."""
     for worker, theirs in client.run(code_version, on_error="return").items():
         if isinstance(theirs, BaseException):
-            raise UserError(f"the worker {worker} cannot import leadersim: {in_a_line(theirs)}")
+            raise UserError(f"the worker {worker} cannot import leadersim: {one_line(theirs)}")
         if theirs != CODE:
             raise UserError(f"the worker {worker} has leadersim {theirs}, not {CODE}: install the same")

@@ -23,7 +23,7 @@ from analysis import sweep_files
 from analysis.measures.columns import Columns, readers
 from leadersim.sweeps.grid import Configuration, Span
 from sim.errors import TraceError, UserError
-from sim.files import lock, write_text, write_whole
+from sim.files import lock, write_atomically, write_text
 from sim.metrics import METRICS
 
 if TYPE_CHECKING:
@@ -155,7 +155,9 @@ class Store:
 
         for table in TABLES:
             found = arrow(table, cell, rows.get(table, ()))
-            write_whole(self.folder / table / part(span), partial(pq.write_table, found, compression="zstd"))
+            write_atomically(
+                self.folder / table / part(span), partial(pq.write_table, found, compression="zstd")
+            )
 
     def read(self, span: Span) -> Rows:
         """Return the rows of a finished chunk that summaries are made of."""

@@ -41,7 +41,7 @@ def make_spec(
         term_name="revision",
         exclusive_leadership=exclusive,
         presets=PRESETS,
-        promises=("session_lifetime",),
+        guarantees=("session_lifetime",),
         conditions=(lambda parameters: {"token_order": None}) if exclusive else conditions,
     )
 

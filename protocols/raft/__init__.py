@@ -58,7 +58,7 @@ def make_spec(
         check=check,
         term_name="term",
         presets=PRESETS,
-        promises=("term_origin", "answer_origin", "needless_truncation"),
+        guarantees=("term_origin", "answer_origin", "needless_truncation"),
         conditions=conditions,
     )
 

@@ -36,7 +36,7 @@ ENSEMBLE = ProtocolSpec(
     roles=(Role("contender", "n", lambda parameters: parameters.nodes, _ENSEMBLE_SERVER, ZooKeeperStorage),),
     check=check_ensemble,
     presets=ENSEMBLE_PRESETS,
-    promises=("primary_order", "step_down"),
+    guarantees=("primary_order", "step_down"),
     conditions=lambda parameters: ensemble_conditions(parameters, parameters.nodes),
 )
 
@@ -54,7 +54,7 @@ def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> 
         check=check,
         term_name="czxid",
         presets=PRESETS,
-        promises=("primary_order", "ephemeral_lifetime", "session_lifetime"),
+        guarantees=("primary_order", "ephemeral_lifetime", "session_lifetime"),
         conditions=conditions,
     )
 

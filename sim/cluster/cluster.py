@@ -7,13 +7,13 @@ from typing import Any
 
 from protocols.api import ReplicatedLog, Storage
 from sim.cluster.drift_and_stalls import start_background
-from sim.cluster.end_of_run import End
+from sim.cluster.end_of_run import RunEnd
 from sim.cluster.fault_model import NEVER_EXCUSED, FaultModel
-from sim.cluster.leader_events import LeaderEvents, MemberWatch
+from sim.cluster.leader_events import LeaderEvents, MembershipEvents
 from sim.cluster.topology import Topology
 from sim.engine.clock import Clock
 from sim.engine.disk import Disk
-from sim.engine.kernel import Kernel, TimeStandsStill, seeded_keys
+from sim.engine.kernel import KEY_SPACE, Kernel, TimeStandsStill, seeded_keys
 from sim.engine.network.network import Network
 from sim.engine.node import AcquisitionOrder, Create, Node
 from sim.engine.recorder import Level, Trace, record_details
@@ -31,20 +31,20 @@ _ZERO = Constant(0)
 class Cluster:
     """One world, built but not yet run; implements `sim.invariants.base.View`."""
 
-    def __init__(self, layout: Topology, seed: int, level: Level, digest: bool = True) -> None:
-        self.layout = layout
-        self.scenario = scenario = layout.scenario
-        self.protocol = layout.protocol
-        self.parameters = layout.parameters
-        self.roles = layout.roles
-        self.group = layout.group
-        self.servers = layout.group.servers  # the nodes whose majority decides
-        self.contenders = layout.group.contenders  # the nodes that may lead
-        self.regions = layout.regions
+    def __init__(self, topology: Topology, seed: int, level: Level, digest: bool = True) -> None:
+        self.topology = topology
+        self.scenario = scenario = topology.scenario
+        self.protocol = topology.protocol
+        self.parameters = topology.parameters
+        self.roles = topology.roles
+        self.group = topology.group
+        self.servers = topology.group.servers  # the nodes whose majority decides
+        self.contenders = topology.group.contenders  # the nodes that may lead
+        self.regions = topology.regions
         self.seed = Seed(seed)
         seeded = scenario.tie_break == "seeded"
-        self.load = RunLimits(self.seed.key("tie break") if seeded else 0)
-        self.kernel = Kernel(self._keys(self.load.count))
+        self.limits = RunLimits(self.seed.key("tie break") % KEY_SPACE if seeded else 0)
+        self.kernel = Kernel(self._keys(self.limits.next_number))
         weighed = any(each.metric == "detail.bytes" for each in (*scenario.preconditions, *scenario.expect))
         self.costs = Costs(weigh=weighed or level in ("summary", "full"))
         self.trace = Trace(self.kernel, level, digest or self.costs.weigh)
@@ -52,8 +52,8 @@ class Cluster:
         self.nodes: dict[str, Node] = {}
         self.network: Network
         self.effects_accepted = 0
-        self.closing: list[Callable[[], None]] = []  # what is to be done at the end of the run
-        self.torn: list[str] = []  # nodes whose crashes leave torn writes just now
+        self.finalizers: list[Callable[[], None]] = []  # what is to be done at the end of the run
+        self.torn_write_nodes: list[str] = []  # nodes whose crashes leave torn writes just now
         self.ended = ""
         self.ends_at_violation = False
         self.drawn: dict[str, str] = {}
@@ -68,10 +68,10 @@ class Cluster:
 
     def reserve_keys(self, count: int) -> Callable[[], int]:
         """Set aside the next `count` tie-breaking keys of the kernel, and return what hands them out."""
-        return self._keys(self.load.reserve(count))
+        return self._keys(self.limits.reserve(count))
 
     def _build(self) -> None:
-        scenario, layout, group = self.scenario, self.layout, self.group
+        scenario, topology, group = self.scenario, self.topology, self.group
         lengths = self._log_lengths()
         streams = self.seed.streams([f"{name} protocol" for name in self.roles])
         for name, role in self.roles.items():
@@ -79,21 +79,23 @@ class Cluster:
             if name in lengths:
                 storage.preload(lengths[name])
             self._add(name, _creator(self, role), storage, streams[f"{name} protocol"])
-        if layout.workload is not None:
-            for name, added in layout.workload.spec.attach(layout.workload.parameters, self).items():
+        if topology.workload is not None:
+            for name, added in topology.workload.attach(topology.workload_parameters, self).items():
                 random = self.seed.stream(f"{name} protocol")
                 self._add(name, added.create, added.storage.copy(), random)
-        first = layout.first_draws(self.nodes).draw(self.seed)
-        self.network = Network(self.trace, self.nodes, layout.link, self.seed, self.costs, first)
+        first = topology.first_draws(self.nodes).draw(self.seed)
+        self.network = Network(self.trace, self.nodes, topology.link, self.seed, self.costs, first)
         numbering = None if self.protocol.ordered_terms else AcquisitionOrder()
-        MemberWatch(self.trace)
-        self.watch = LeaderEvents(self.trace, self.nodes, scenario.client_timeout_ns, group, numbering)
+        MembershipEvents(self.trace)
+        self.leader_events = LeaderEvents(
+            self.trace, self.nodes, scenario.client_timeout_ns, group, numbering
+        )
         for name, node in self.nodes.items():
             node.network = self.network
             node.contends = name not in group.servers or name in group.contenders
             node.numbering = numbering if node.contends else None
-        self.bounds = FaultModel(self)
-        self.network.timed = self.bounds.timed
+        self.fault_model = FaultModel(self, scenario)
+        self.network.timed = self.fault_model.timed
 
     def _log_lengths(self) -> dict[str, int]:
         """Return how long the log of each server is at the start; nothing if all are empty."""
@@ -111,17 +113,17 @@ class Cluster:
         disk = Disk(self.kernel, storage)
         node = Node(name, self.trace, clock, disk, create, random)
         self.nodes[name] = node
-        self.set_usual_disk_speed(node, name)
+        self.reset_disk_speed(node, name)
         if self.scenario.nodes.service_time != _ZERO:
-            self.set_usual_service_time(node)
+            self.reset_service_time(node)
 
-    def set_usual_disk_speed(self, node: Node, stream: str) -> None:
+    def reset_disk_speed(self, node: Node, stream: str) -> None:
         """Let a disk be as fast as the scenario says; draws come from streams of that name."""
         disk = self.scenario.disk
         if disk.write != _ZERO or disk.fsync != _ZERO or not node.disk.instant:
             node.disk.set_speed(disk.write, disk.fsync, self.seed, stream)
 
-    def set_usual_service_time(self, node: Node) -> None:
+    def reset_service_time(self, node: Node) -> None:
         """Let a node's processor be as fast as the scenario says."""
         service = self.scenario.nodes.service_time
         key = self.seed.key(f"{node.name} service")
@@ -147,7 +149,7 @@ class Cluster:
     def run(self) -> None:
         """Run from beginning to end."""
         self.begin()
-        self.load.watch(self.trace, self.scenario.duration_ns)
+        self.limits.limit_work(self.trace, self.scenario.duration_ns)
         try:
             self.kernel.run()
         except TimeStandsStill as error:
@@ -156,9 +158,10 @@ class Cluster:
 
     def begin(self) -> None:
         """Start every process, and queue the end, which is later than planned if no leader works then."""
-        self.load.limit_memory(self.kernel, len(self.nodes))
+        self.limits.limit_memory(self.kernel, len(self.nodes))
         self.start()
-        self.kernel.call_at(self.scenario.duration_ns, End(self, self.watch.is_stalled).look)
+        end = RunEnd(self, self.scenario.client_timeout_ns, self.leader_events.is_stalled)
+        self.kernel.call_at(self.scenario.duration_ns, end.check)
 
     def start(self) -> None:
         """Start every process at time 0."""
@@ -178,7 +181,7 @@ class Cluster:
                 self.protocol.independent_servers,
             )
         )
-        start_background(self)
+        start_background(self, scenario)
         late = scenario.nodes.start
         for name, node in self.nodes.items():
             if late == _ZERO or name not in self.roles:
@@ -195,27 +198,27 @@ class Cluster:
 
     def finish(self) -> None:
         """Record what is known only at the end of the run."""
-        self.watch.finish()
-        for close in self.closing:
+        self.leader_events.finish()
+        for close in self.finalizers:
             close()
-        self.count_up(self.ended or "duration")
+        self.record_totals(self.ended or "duration")
 
-    def count_up(self, reason: str) -> None:
+    def record_totals(self, reason: str) -> None:
         """Record the totals, and why the run has ended. No code of the protocol runs."""
         self.tally.finish(self.now)
         self.costs.messages = self.network.messages
         self.costs.fsyncs = sum(node.disk.fsyncs for node in self.nodes.values())
         self.trace.milestone(RunEnded(self.now, reason))
 
-    def broken(self, assumption: str) -> None:
+    def break_assumption(self, assumption: str) -> None:
         """Remember that storage is not stable from here on."""
-        self.bounds.broken(assumption)
+        self.fault_model.break_assumption(assumption)
 
     def report(self, property: str, nodes: tuple[str, ...], evidence: str) -> None:
         """Record a violation, unless it is of a promise whose condition was broken before."""
-        if not self.bounds.is_promised(property):
+        if not self.fault_model.is_guaranteed(property):
             return
-        outside, granted = self.bounds.judge()
+        outside, granted = self.fault_model.broken_assumptions()
         if outside and property == NEVER_EXCUSED:
             evidence += f" (broken before, which is no excuse: {outside})"
             outside = ""
@@ -236,6 +239,11 @@ class Cluster:
         """Return the replicated log of a live process, if it has one."""
         return getattr(self.nodes[node].process, "log", None)
 
+    def may_duplicate(self, client: str) -> bool:
+        """Return whether the network can ever duplicate a message from this client to a contender."""
+        by_fault = any(fault.duplicates for fault in self.scenario.faults)
+        return by_fault or any(self.topology.link(client, node).duplicate > 0 for node in self.contenders)
+
     def durable_log(self, node: str) -> ReplicatedLog | None:
         """Return the replicated log on a node's disk, if it has one."""
         return getattr(self.nodes[node].disk.image, "log", None)
@@ -254,9 +262,9 @@ class Cluster:
         process: Any = self.nodes[node].process
         return hasattr(process, "reads_alone") and bool(process.reads_alone())
 
-    def believes(self, node: str) -> int | None:
+    def leading_term(self, node: str) -> int | None:
         """Return the term under which the node thinks that it leads."""
-        return self.nodes[node].belief
+        return self.nodes[node].leading_term
 
     def leader(self) -> str | None:
         """Return the live contender that leads under the highest term, paused or not."""
@@ -267,7 +275,7 @@ class Cluster:
         return self._highest(self.servers)
 
     def _highest(self, names: tuple[str, ...]) -> str | None:
-        beliefs = [(self.nodes[name].belief, name) for name in names]
+        beliefs = [(self.nodes[name].leading_term, name) for name in names]
         believers = [(term, name) for term, name in beliefs if term is not None]
         return max(believers)[1] if believers else None
 

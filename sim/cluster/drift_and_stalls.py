@@ -9,11 +9,12 @@ from sim.engine.world import World
 from sim.rng.sampling import Draws, Sampler
 from sim.rng.streams import Stream
 from sim.scenario.hardware import Ntp, RandomWalk
+from sim.scenario.model import Scenario
 
 
-def start_background(world: World) -> None:
+def start_background(world: World, scenario: Scenario) -> None:
     """Begin what the scenario says about clocks, and about stalls of the members' disks."""
-    env, seed, clocks, stalling = world.kernel, world.seed, world.scenario.clocks, world.scenario.disk.stalls
+    env, seed, clocks, stalling = world.kernel, world.seed, scenario.clocks, scenario.disk.stalls
     drift, ntp = clocks.drift_model, clocks.ntp
     for name, node in world.nodes.items():
         if drift.random_walk is not None:

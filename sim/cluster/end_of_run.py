@@ -15,21 +15,22 @@ PATIENCE = 10
 """So many of the longest timers of the protocol a run waits at its end for a leader."""
 
 
-class End:
+class RunEnd:
     """Ends a run when its time is over.
 
     Without a working leader the run goes on, with no new faults, until one works. It waits for ten times the
     longest timer of the protocol at most. So each time without a leader is known from beginning to end.
     """
 
-    def __init__(self, world: World, is_stalled: Callable[[str], bool]) -> None:
+    def __init__(self, world: World, client_timeout_ns: int, is_stalled: Callable[[str], bool]) -> None:
         self._world = world
+        self._client_timeout_ns = client_timeout_ns
         self._is_stalled = is_stalled  # whether a write of that leader waits for longer than the bound
         self._state: State | None = None
         self._seen = 0
         self._latest_ns = world.scenario.duration_ns + PATIENCE * longest_timer(world.parameters)
 
-    def look(self, _: Any) -> None:
+    def check(self, _: Any) -> None:
         """End the run if a leader works, or none will; else look again after the bound."""
         world = self._world
         if self._has_leader():
@@ -37,9 +38,7 @@ class End:
         elif world.now >= self._latest_ns:
             world.stop("no leader")
         else:
-            world.kernel.call_at(
-                min(self._latest_ns, world.now + world.scenario.client_timeout_ns), self.look
-            )
+            world.kernel.call_at(min(self._latest_ns, world.now + self._client_timeout_ns), self.check)
 
     def _has_leader(self) -> bool:
         milestones = self._world.trace.milestones

@@ -21,6 +21,7 @@ from sim.trace.records import BoundMeasured
 if TYPE_CHECKING:
     from sim.engine.node import Node
     from sim.engine.world import World
+    from sim.scenario import Scenario
 
 PPB_PER_PPM = 1000
 NEVER_EXCUSED = "election_safety"
@@ -52,9 +53,9 @@ class Bound:
         return self.is_broken(measured) and (self.granted is None or measured > self.granted)
 
 
-def bounds_of(cluster: World) -> tuple[Bound, ...]:
+def bounds_of(world: World, scenario: Scenario) -> tuple[Bound, ...]:
     """Return the bounds of a cluster's protocol and scenario."""
-    assumed, granted = cluster.protocol.assumed(cluster.parameters), cluster.scenario.must_tolerate
+    assumed, granted = world.protocol.assumed(world.parameters), scenario.must_tolerate
     rate = None if assumed.clock_rate_ppm is None else assumed.clock_rate_ppm * PPB_PER_PPM
     return (
         Bound("clock_rate", "the clock of {} was off by", rate, granted.clock_rate_ppb),
@@ -69,13 +70,13 @@ def bounds_of(cluster: World) -> tuple[Bound, ...]:
 class FaultModel:
     """Watches one run."""
 
-    def __init__(self, cluster: World) -> None:
-        self._cluster, scenario = cluster, cluster.scenario
-        self._nodes: list[Node] = [cluster.nodes[name] for name in cluster.roles]
-        self.bounds = bounds_of(cluster)
-        assumed = cluster.protocol.assumed(cluster.parameters)
+    def __init__(self, world: World, scenario: Scenario) -> None:
+        self._world = world
+        self._nodes: list[Node] = [world.nodes[name] for name in world.roles]
+        self.bounds = bounds_of(world, scenario)
+        assumed = world.protocol.assumed(world.parameters)
         self._stable_storage, self._down_at_once = assumed.stable_storage, assumed.down_at_once
-        self._conditions = dict(cluster.protocol.conditions(cluster.parameters))
+        self._conditions = dict(world.protocol.conditions(world.parameters))
         self._down: set[str] = set()
         self._most_down = 0
         rules = [
@@ -91,15 +92,15 @@ class FaultModel:
             "pause": self._longest_pause,
             "delay": lambda: self._delay,
         }
-        cluster.closing.append(self._close)
-        cluster.trace.listen("paused", self._paused)
-        cluster.trace.listen("resumed", self._resumed)
-        cluster.trace.listen("crashed", self._resumed)
-        cluster.trace.listen("condition_broken", self._lapse)
+        world.finalizers.append(self._close)
+        world.trace.listen("paused", self._paused)
+        world.trace.listen("resumed", self._resumed)
+        world.trace.listen("crashed", self._resumed)
+        world.trace.listen("condition_broken", self._lapse)
         if any(each and each.down_at_once is not None for each in (assumed, *self._conditions.values())):
             self._count_down(not self._stable_storage)
 
-    def broken(self, assumption: str) -> None:
+    def break_assumption(self, assumption: str) -> None:
         """Remember that storage was not stable, which the protocol assumes."""
         if self._stable_storage:
             self._broken = self._broken or assumption
@@ -109,7 +110,7 @@ class FaultModel:
 
         Timing messages costs time, so a run without such a bound does not do it.
         """
-        roles, link = self._cluster.roles, f"{source}>{target}"
+        roles, link = self._world.roles, f"{source}>{target}"
         bounded = any(each and each.delay_ns is not None for each in self._conditions.values())
         if source not in roles or target not in roles or not (self.bounds[-1].of_interest or bounded):
             return None
@@ -120,7 +121,7 @@ class FaultModel:
 
         return took
 
-    def judge(self) -> tuple[str, str]:
+    def broken_assumptions(self) -> tuple[str, str]:
         """Return which assumption was broken before a violation that happens now, and a second text.
 
         Each is "" if there is nothing. The second text names bounds that the protocol does not tolerate but
@@ -134,9 +135,9 @@ class FaultModel:
     @property
     def lapsed(self) -> frozenset[str]:
         """The promises that are not judged any more."""
-        return frozenset(name for name in self._conditions if not self.is_promised(name))
+        return frozenset(name for name in self._conditions if not self.is_guaranteed(name))
 
-    def is_promised(self, property: str) -> bool:
+    def is_guaranteed(self, property: str) -> bool:
         """Return whether the protocol promises that, and the condition of the promise was kept so far."""
         condition = self._conditions.get(property, Assumptions())
         if condition is None:
@@ -157,7 +158,7 @@ class FaultModel:
     def _said(self, bound: Bound, measured: int, who: str) -> str:
         assert bound.assumed is not None
         show = ratio if bound.name == "clock_rate" else length
-        protocol, more = self._cluster.protocol.name, show(measured - bound.assumed)
+        protocol, more = self._world.protocol.name, show(measured - bound.assumed)
         text = f"{bound.meaning.format(who)} {show(measured)}; {protocol} tolerates {show(bound.assumed)}"
         if bound.granted is not None:
             text += f", {show(bound.granted)} are granted"
@@ -165,7 +166,7 @@ class FaultModel:
 
     def _count_down(self, until_led: bool) -> None:
         """Watch how many nodes are down at once; `until_led`: until they know again who leads."""
-        listen, roles = self._cluster.trace.listen, self._cluster.roles
+        listen, roles = self._world.trace.listen, self._world.roles
 
         def down(node: str) -> None:
             if node in roles:
@@ -174,7 +175,7 @@ class FaultModel:
             if self._down_at_once is not None and self._most_down > self._down_at_once:
                 self._broken = self._broken or (
                     f"{self._most_down} nodes were down at once; "
-                    f"{self._cluster.protocol.name} tolerates {self._down_at_once}"
+                    f"{self._world.protocol.name} tolerates {self._down_at_once}"
                 )
 
         listen("crashed", down)
@@ -182,16 +183,16 @@ class FaultModel:
             listen(kind, lambda node, *values: self._down.discard(node))
 
     def _paused(self, node: str) -> None:
-        self._paused_at[node] = self._cluster.now
+        self._paused_at[node] = self._world.now
 
     def _resumed(self, node: str) -> None:
         if node in self._paused_at:
-            length_ns = self._cluster.now - self._paused_at.pop(node)
-            if node in self._cluster.roles:
+            length_ns = self._world.now - self._paused_at.pop(node)
+            if node in self._world.roles:
                 self._pause = max(self._pause, (length_ns, node))
 
     def _longest_pause(self) -> Measured:
-        now, roles = self._cluster.now, self._cluster.roles
+        now, roles = self._world.now, self._world.roles
         lasting = [(now - since, node) for node, since in self._paused_at.items() if node in roles]
         return max([self._pause, *lasting])
 
@@ -201,9 +202,9 @@ class FaultModel:
             if bound.of_interest:
                 worst, who = self._measures[bound.name]()
                 record = BoundMeasured(
-                    self._cluster.now, bound.name, bound.assumed, bound.granted, worst, who if worst else ""
+                    self._world.now, bound.name, bound.assumed, bound.granted, worst, who if worst else ""
                 )
-                self._cluster.trace.milestone(record)
+                self._world.trace.milestone(record)
 
 
 def ratio(ppb: int) -> str:

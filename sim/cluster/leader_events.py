@@ -111,7 +111,7 @@ class LeaderEvents:
 
     def committed(self, node: str, index: int, term: int) -> None:
         """Note the first commit of a leader, and one that took longer than the bound."""
-        if (node, term) not in self._served and self._nodes[node].belief == term:
+        if (node, term) not in self._served and self._nodes[node].leading_term == term:
             self._serve(node, term)
         pending = self._pending
         if pending and pending[0][0] <= index:
@@ -126,7 +126,7 @@ class LeaderEvents:
         """
         if accepted and (node, term) not in self._served:
             leader = self._nodes[node]
-            if leader.belief == term and not hasattr(leader.process, "log"):
+            if leader.leading_term == term and not hasattr(leader.process, "log"):
                 self._serve(node, term)
 
     def _serve(self, node: str, term: int) -> None:
@@ -165,7 +165,7 @@ class LeaderEvents:
 Members = tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]]
 
 
-class MemberWatch:
+class MembershipEvents:
     """Writes MembersChanged: the first configuration of all, and each new one of the newest leader."""
 
     __slots__ = ("_known", "_leader", "_trace", "_written")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults.network import around
@@ -10,7 +12,7 @@ from sim.schema.selectors import Moment, Nodes, Selector, resolve
 from sim.trace.records import Led, Served
 
 
-class Convergence:
+class LivenessPhase:
     """Restarts everybody, and judges what comes of it where a majority of the servers lives."""
 
     def __init__(self, world: World, liveness: Liveness) -> None:
@@ -29,9 +31,11 @@ class Convergence:
         self._joint_since: dict[str, int] = {}
         world.trace.listen("membership", self._changed)
 
-    def judge(self) -> Steps:
-        """Restart everybody; a leader must serve within the time that the scenario says."""
+    def run(self, end_faults: Callable[[], None]) -> Steps:
+        """Wait for the time of healing, call `end_faults`, restart all nodes and check the recovery."""
         world, liveness = self._world, self._liveness
+        yield world.kernel.timeout(liveness.heal_at_ns)
+        end_faults()
         if liveness.settle_ns:
             for node in world.nodes.values():
                 node.start()
@@ -106,23 +110,24 @@ class Convergence:
     def _serves(self, node: str, term: int, accepted: bool = True) -> None:
         world = self._world
         if accepted and not self._served:
-            self._served = world.believes(node) == term and node == self._leader()
+            self._served = world.leading_term(node) == term and node == self._leader()
 
     # What is judged at the end ------------------------------------------------------------------
 
     def _leader_has_served(self) -> bool:
         leader = self._leader()
         return leader is not None and any(
-            type(record) is Served and (record.node, record.term) == (leader, self._world.believes(leader))
+            type(record) is Served
+            and (record.node, record.term) == (leader, self._world.leading_term(leader))
             for record in self._world.trace.milestones
         )
 
     def _leaders(self) -> tuple[str, ...]:
         there = (node for node in self._world.contenders if node not in self._away)
-        return tuple(node for node in there if self._world.believes(node) is not None)
+        return tuple(node for node in there if self._world.leading_term(node) is not None)
 
     def _leader(self) -> str | None:
-        return max(self._leaders(), key=lambda node: (self._world.believes(node), node), default=None)
+        return max(self._leaders(), key=lambda node: (self._world.leading_term(node), node), default=None)
 
     def _look_for_two(self) -> None:
         """Report leaders that lead side by side for long."""
@@ -160,7 +165,9 @@ class Convergence:
         """Report a leader that goes on alone, if its protocol promises that none does."""
         world = self._world
         for node in self._away:
-            if world.believes(node) is not None and "step_down" in world.protocol.promised(world.parameters):
+            if world.leading_term(node) is not None and "step_down" in world.protocol.guarantees_for(
+                world.parameters
+            ):
                 world.report("step_down", (node,), f"{node} still leads, long after it was cut off")
 
     def _watch_leader(self, until_ns: int) -> None:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import cache
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from protocols.api import Group, ProtocolSpec, Role
+from protocols.api import Group, ProtocolSpec, Role, Workload
 from sim.engine.network.latency import FirstDraws
 from sim.engine.network.spec import LinkSpec
 from sim.rng.distributions import Constant
@@ -32,10 +32,13 @@ class Topology:
         }
         clients: tuple[str, ...] = ()
         resources: tuple[str, ...] = ()
-        self.workload = self.protocol.workload or scenario.workload
+        self.workload: Workload | None = self.protocol.workload
+        self.workload_parameters: Any = None
+        if self.workload is None and scenario.workload is not None:
+            self.workload, self.workload_parameters = scenario.workload.spec, scenario.workload.parameters
         if self.workload is not None:
-            clients = self.workload.spec.clients(self.workload.parameters)
-            resources = self.workload.spec.resources(self.workload.parameters, self.protocol)
+            clients = self.workload.clients(self.workload_parameters)
+            resources = self.workload.resources(self.workload_parameters, self.protocol)
         contenders = tuple(name for name, role in self.roles.items() if role.name == "contender")
         servers = tuple(name for name, role in self.roles.items() if role.name == "server")
         # Where the protocol has no servers of their own, the contenders decide among themselves.

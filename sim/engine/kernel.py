@@ -30,6 +30,8 @@ Steps = Generator[Event, Any, Any]
 
 INSTANT_MAX = 1_000_000
 """Where so many events happen at one instant, time will not go on."""
+KEY_SPACE = 1 << 61
+"""The number of distinct tie-breaking keys."""
 
 
 class TimeStandsStill(RuntimeError):
@@ -286,7 +288,7 @@ def seeded_keys(counter: Callable[[], int]) -> Callable[[], int]:
     Distinct counters give distinct keys, since adding, multiplying by an odd number modulo a power
     of two and x ^= x >> s can all be undone.
     """
-    mask = (1 << 61) - 1
+    mask = KEY_SPACE - 1
 
     def next_key() -> int:
         mixed = counter() * 0x1BF58476D1CE4E5B & mask

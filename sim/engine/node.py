@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from sim.rng.streams import Stream
 
 
-class Alike(dict[type, Handler]):
+class UniformHandlers(dict[type, Handler]):
     """A table of handlers that treats all messages alike: of a node that is down, paused or busy."""
 
     __slots__ = ("_handler",)
@@ -82,9 +82,9 @@ class Node:
     """A machine: its clock and disk stay, its process comes and goes."""
 
     __slots__ = (
-        "_cpu", "_create", "_random", "_table", "belief", "clock", "contends", "disk", "down_table",
-        "handlers", "host", "host_up", "inbox", "incarnation", "kernel", "late", "name",
-        "network", "numbering", "paused", "process", "token", "trace",
+        "_cpu", "_create", "_random", "_table", "clock", "contends", "disk", "down_table", "handlers",
+        "host", "host_up", "inbox", "incarnation", "kernel", "late", "leading_term", "name", "network",
+        "numbering", "paused", "process", "token", "trace",
     )  # fmt: skip
 
     def __init__(
@@ -104,13 +104,13 @@ class Node:
         self.incarnation = -1
         self.contends = True  # False: a server that may lead the members of its service
         self.numbering: AcquisitionOrder | None = None
-        self.belief: int | None = None  # the term under which it leads
+        self.leading_term: int | None = None  # the term under which it leads
         self.token: int | None = None  # what its protocol has for it; the same where terms are ordered
         self.paused = False
         self.host_up = True
         self.inbox: deque[tuple[str, Any]] = deque()  # arrivals during a pause
         self.late: list[NodeTimer] = []  # timers due during a pause
-        self.down_table = Alike(self._refuse)
+        self.down_table = UniformHandlers(self._refuse)
         self._table: dict[type, Handler] = {}  # what process and application do with messages
         # For each class of message: what to do with it. Others are ignored.
         self.handlers: dict[type, Handler] = self.down_table
@@ -155,7 +155,7 @@ class Node:
         """End the process at once; return how many records a lying disk lost."""
         if self.process is None:
             return 0
-        self.disbelieve("crashed")
+        self.stop_leading("crashed")
         self.process = None
         self.host = None
         self.host_up = host_up
@@ -173,7 +173,7 @@ class Node:
         self.network.disconnect(self)
         return lost
 
-    def dies(self, cause: str) -> None:
+    def crash_after_step(self, cause: str) -> None:
         """Let the process crash by itself, as soon as its current step is over."""
         process = self.process
         self.handlers = self.down_table
@@ -189,7 +189,7 @@ class Node:
         if self.process is None or self.paused:
             return
         self.paused = True
-        self.handlers = Alike(self._hold)
+        self.handlers = UniformHandlers(self._hold)
         self._divert_timers()
         self.trace.happened(Paused(self.now, self.name))
 
@@ -235,7 +235,7 @@ class Node:
     def _running_table(self) -> dict[type, Handler]:
         assert self.process is not None
         if self._cpu is not None:
-            return Alike(self._queue_up)
+            return UniformHandlers(self._queue_up)
         return dict(self._table)  # a plain one: those of subclasses take twice as long
 
     def _hold(self, source: str, message: Any) -> None:
@@ -309,10 +309,10 @@ class Node:
         token: int | None = self.token if ask is None else ask()
         return token
 
-    def believe(self, token: int) -> None:
+    def start_leading(self, token: int) -> None:
         """Record that the process thinks that it leads."""
         self.token = token
-        self.belief = term = token if self.numbering is None else self.numbering.begin(token)
+        self.leading_term = term = token if self.numbering is None else self.numbering.begin(token)
         led = Led if self.contends else ServiceLed
         self.trace.happened(led(self.now, self.name, term), term)
 
@@ -320,9 +320,9 @@ class Node:
         """Return the term in records for the protocol's own token."""
         return token if self.numbering is None else self.numbering.of(token)
 
-    def disbelieve(self, reason: str) -> None:
+    def stop_leading(self, reason: str) -> None:
         """Record that the process no longer thinks that it leads, if it did."""
-        term, self.belief, self.token = self.belief, None, None
+        term, self.leading_term, self.token = self.leading_term, None, None
         if term is not None:
             followed = Followed if self.contends else ServiceFollowed
             self.trace.happened(followed(self.now, self.name, term, reason), reason)
@@ -393,7 +393,7 @@ class NodeHost:
         try:
             disk.write(record)
         except DiskFull:
-            self._node.dies("disk full")
+            self._node.crash_after_step("disk full")
 
     def _on_durable(self, count: int) -> None:
         letters, routes = self._waiting, self._routes
@@ -419,11 +419,11 @@ class NodeHost:
 
     def lead(self, term: int) -> None:
         """Record that the process thinks that it leads."""
-        self._node.believe(term)
+        self._node.start_leading(term)
 
     def follow(self, reason: str) -> None:
         """Record that it no longer does."""
-        self._node.disbelieve(reason)
+        self._node.stop_leading(reason)
 
     def note(self, kind: str, *values: Any) -> None:
         """Tell those who listen to `kind`."""

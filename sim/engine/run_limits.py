@@ -17,7 +17,7 @@ from itertools import count, islice
 from math import inf
 from typing import Any, ClassVar
 
-from sim.engine.kernel import Kernel
+from sim.engine.kernel import KEY_SPACE, Kernel
 from sim.engine.recorder import Trace
 from sim.errors import UserError
 
@@ -28,7 +28,7 @@ RECORDS_MAX = 1_500_000
 MEMORY_MAX_GB = 2.0
 """By how much a run may enlarge its process, unless the environment variable `MEMORY_VARIABLE` is set."""
 MEMORY_VARIABLE = "LEADERSIM_MAX_MEMORY_GB"
-_TELLING_EVENTS, _TELLING_RECORDS = 300_000, 50_000
+_SAMPLE_EVENTS, _SAMPLE_RECORDS = 300_000, 50_000
 """From so many on it is clear where a run is going; all begin with a burst."""
 _FIRST_NS = 1000
 _BEFORE_ALL = -(1 << 70)
@@ -70,18 +70,19 @@ class RunLimits:
         RunLimits.newest = self
         self._first = first
         self._reserved = 0
-        self._counter = count(first)
-        self.count = self._counter.__next__
+        # Unlike `itertools.count`, which is as fast, a range iterator can report its position.
+        self._numbers: Any = iter(range(first, first + KEY_SPACE))
+        self.next_number: Callable[[], int] = self._numbers.__next__
 
     @property
     def events(self) -> int:
         """How many events there have been, or are queued."""
-        return int(repr(self._counter)[len("count(") : -1]) - self._first
+        return KEY_SPACE - int(self._numbers.__length_hint__())
 
     def reserve(self, events: int) -> Callable[[], int]:
         """Count events that will be queued later, and return what hands out their numbers."""
         reserved = count(self._first + self.events)
-        deque(islice(self._counter, events), maxlen=0)  # skips them
+        deque(islice(self._numbers, events), maxlen=0)  # skips them
         self._reserved += events
         return reserved.__next__
 
@@ -105,7 +106,7 @@ class RunLimits:
         kernel.checks.append(check)
         kernel.check_every = max(10, min(5000, 10**7 // nodes**2))  # one event can touch every link
 
-    def watch(self, trace: Trace, duration_ns: int) -> None:
+    def limit_work(self, trace: Trace, duration_ns: int) -> None:
         """Refuse the run with a UserError as soon as it is clear that it does or keeps too much."""
 
         def kept() -> int:
@@ -120,9 +121,9 @@ class RunLimits:
 
         def look(_: Any) -> None:
             now_ns, events, records = trace.now, self.events - self._reserved, kept()
-            if events > _TELLING_EVENTS and events * duration_ns > EVENTS_MAX * now_ns:
+            if events > _SAMPLE_EVENTS and events * duration_ns > EVENTS_MAX * now_ns:
                 _refuse("do", events * duration_ns // now_ns, "events", duration_ns)
-            if records > _TELLING_RECORDS and records * duration_ns > RECORDS_MAX * now_ns:
+            if records > _SAMPLE_RECORDS and records * duration_ns > RECORDS_MAX * now_ns:
                 _refuse("keep", records * duration_ns // now_ns, "records", duration_ns)
             at(2 * now_ns)
 

@@ -10,7 +10,70 @@ from sim.engine.kernel import Kernel
 from sim.engine.network.network import Network
 from sim.engine.node import Node
 from sim.engine.recorder import Trace
+from sim.rng.distributions import Distribution
 from sim.rng.streams import Seed
+from sim.trace.client_stats import OperationTally
+
+
+class DiskSettings(Protocol):
+    """The `disk:` block of a scenario."""
+
+    @property
+    def write(self) -> Distribution:
+        """The time to write one record, in nanoseconds."""
+
+    @property
+    def fsync(self) -> Distribution:
+        """The time of one fsync, in nanoseconds."""
+
+    @property
+    def torn_writes(self) -> float:
+        """The probability that a crash leaves some of the unsynced records on the disk."""
+
+
+class NodeSettings(Protocol):
+    """The `nodes:` block of a scenario."""
+
+    @property
+    def service_time(self) -> Distribution:
+        """The time to handle one message, in nanoseconds."""
+
+
+class WorkloadSettings(Protocol):
+    """The `workload:` block of a scenario."""
+
+    @property
+    def parameters(self) -> Any:
+        """An instance of the workload's parameters dataclass."""
+
+
+class ScenarioSettings(Protocol):
+    """The parts of a scenario that faults and workloads read. `sim.scenario.Scenario` implements it."""
+
+    @property
+    def duration_ns(self) -> int:
+        """The planned duration of the run."""
+
+    @property
+    def disk(self) -> DiskSettings:
+        """How disks behave without faults."""
+
+    @property
+    def nodes(self) -> NodeSettings:
+        """How processors behave without faults."""
+
+    @property
+    def workload(self) -> WorkloadSettings | None:
+        """The workload, if the scenario has one."""
+
+
+class AnswerLog(Protocol):
+    """Records the first successful answer that a client receives from each term."""
+
+    newest_answer: int  # the highest term that has answered a client, or -1
+
+    def answered(self, client: str, node: str, term: int) -> None:
+        """Report that `client` received a successful answer from `node`, the leader of `term`."""
 
 
 class World(Protocol):
@@ -21,14 +84,23 @@ class World(Protocol):
     network: Network
     trace: Trace
     seed: Seed
-    scenario: Any  # a `sim.scenario.Scenario`, which is made of faults, and these act on a world
     regions: dict[str, str]  # node -> region
     protocol: ProtocolSpec
     parameters: Any  # of the protocol
     roles: dict[str, Role]  # of each node of the protocol
     group: Group
-    torn: list[str]  # nodes whose crashes leave torn writes just now
-    closing: list[Callable[[], None]]  # what is to be done at the end of the run
+    tally: OperationTally
+    effects_accepted: int
+    torn_write_nodes: list[str]  # nodes whose crashes leave torn writes just now
+    finalizers: list[Callable[[], None]]  # what is to be done at the end of the run
+
+    @property
+    def scenario(self) -> ScenarioSettings:
+        """The scenario that is being run."""
+
+    @property
+    def leader_events(self) -> AnswerLog:
+        """Where clients report successful answers."""
 
     @property
     def now(self) -> int:
@@ -48,22 +120,25 @@ class World(Protocol):
     def service_leader(self) -> str | None:
         """Return the same of the servers: in Raft the leader, else the leader of the service's members."""
 
-    def believes(self, node: str) -> int | None:
+    def leading_term(self, node: str) -> int | None:
         """Return the term under which the node thinks that it leads."""
 
     def log(self, node: str) -> ReplicatedLog | None:
         """Return the replicated log of a live process, if it has one."""
 
+    def may_duplicate(self, client: str) -> bool:
+        """Return whether the network can ever duplicate a message from this client to a contender."""
+
     def reserve_keys(self, count: int) -> Callable[[], int]:
         """Set aside the next `count` tie-breaking keys of the kernel, and return what hands them out."""
 
-    def set_usual_disk_speed(self, node: Node, stream: str) -> None:
+    def reset_disk_speed(self, node: Node, stream: str) -> None:
         """Let a disk be as fast as the scenario says; draws come from streams of that name."""
 
-    def set_usual_service_time(self, node: Node) -> None:
+    def reset_service_time(self, node: Node) -> None:
         """Let a node's processor be as fast as the scenario says."""
 
-    def broken(self, assumption: str) -> None:
+    def break_assumption(self, assumption: str) -> None:
         """Remember that an assumption of the protocol does not hold from here on."""
 
     def report(self, property: str, nodes: tuple[str, ...], evidence: str) -> None:

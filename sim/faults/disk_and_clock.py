@@ -71,11 +71,11 @@ class DiskFault(Fault):
                 case "lying":
                     disk.lying = True
                     # From here on, not from the crash that exposes it: what commits now is on no disk.
-                    on.world.broken(f"stable storage (the disk of {name} lies)")
+                    on.world.break_assumption(f"stable storage (the disk of {name} lies)")
                     on.hold(("lying", name), disk.tell_truth)
                 case "torn":
-                    on.world.torn.append(name)
-                    on.at_end(partial(on.world.torn.remove, name))
+                    on.world.torn_write_nodes.append(name)
+                    on.at_end(partial(on.world.torn_write_nodes.remove, name))
                 case "full":
                     disk.full = True
                     on.hold(("full", name), partial(self._make_room, disk))
@@ -90,7 +90,7 @@ class DiskFault(Fault):
         world = on.world
         stream = f"{node.name} {when} {on.stream_number} at {world.now}"
         if fsync is None:
-            world.set_usual_disk_speed(node, stream)
+            world.reset_disk_speed(node, stream)
         else:
             node.disk.set_speed(world.scenario.disk.write, fsync, world.seed, stream)
 

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
-from sim.cluster.liveness import Convergence
 from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults import Fault
@@ -20,20 +19,17 @@ from sim.trace.records import AT_ONCE, FaultEnded, FaultStarted
 class Nemesis:
     """Applies the faults of one run. Each fault draws from a stream of its own."""
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: World, faults: Sequence[Fault], heal_at_ns: int | None) -> None:
+        """Schedule `faults`. None of them begins at or after `heal_at_ns`."""
         self._world = world
         self._env = world.kernel
-        self._scenario = scenario = world.scenario
+        self._scenario = world.scenario
+        self._heal_at_ns = heal_at_ns
         self._ongoing: dict[ActiveFault, None] = {}  # in the order in which they began
         self._held: Held = {}
         self._lengths: dict[int, Draws] = {}  # of faults that draw them, by their index
-        for index, fault in enumerate(scenario.faults):
+        for index, fault in enumerate(faults):
             self._schedule(index, fault, world.seed.stream(f"fault {fault.stream_at(index)}"))
-        if scenario.stop_when is not None:
-            stream = world.seed.stream("stop when")
-            scenario.stop_when.watch(world, stream, lambda node: world.stop("stop_when"))
-        if scenario.liveness is not None:
-            self._env.task(self._heal(Convergence(world, scenario.liveness), scenario.liveness.heal_at_ns))
 
     def _schedule(self, index: int, fault: Fault, stream: Stream) -> None:
         begin = partial(self._begin, index, fault, stream)
@@ -80,8 +76,8 @@ class Nemesis:
 
     def _apply(self, index: int, fault: Fault, stream: Stream, event_node: str) -> Steps:
         """Begin a fault, and end it when its time is over."""
-        world, liveness = self._world, self._scenario.liveness
-        if world.now > self._scenario.duration_ns or (liveness and world.now >= liveness.heal_at_ns):
+        world, heal_at_ns = self._world, self._heal_at_ns
+        if world.now > self._scenario.duration_ns or (heal_at_ns is not None and world.now >= heal_at_ns):
             return
         groups = resolve_all(fault.selectors, Moment(world, stream, event_node))
         on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all)
@@ -92,7 +88,7 @@ class Nemesis:
         if steps is not None:
             process = self._env.task(self._follow(on, steps))
             on.at_end(process.cancel)
-            world.closing.append(process.cancel)  # else it would clean up whenever Python collects it
+            world.finalizers.append(process.cancel)  # else it would clean up whenever Python collects it
         if fault.at_once and fault.name not in AT_ONCE:
             self._record_end(on)
         if fault.lasts and fault.length_ns is not None:
@@ -126,11 +122,9 @@ class Nemesis:
         for on in [each for each in self._ongoing if chosen(each.fault)]:
             self._end(on)
 
-    def _heal(self, convergence: Convergence, at_ns: int) -> Steps:
-        """End all faults for good; then the cluster must recover."""
-        yield self._env.timeout(at_ns)
+    def heal(self) -> None:
+        """End every active fault."""
         self._end_all(lambda fault: True)
-        yield from convergence.judge()
 
 
 def _jitter(fault: Fault, stream: Stream) -> int:

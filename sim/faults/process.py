@@ -36,10 +36,10 @@ class Crash(Fault):
         world = on.world
         for node in on.nodes:
             # In a share of crashes a part of what was not synchronised survives.
-            torn = on.stream.chance(world.scenario.disk.torn_writes) or node.name in world.torn
+            torn = on.stream.chance(world.scenario.disk.torn_writes) or node.name in world.torn_write_nodes
             survivors = on.stream.randrange(0, len(node.disk.unsynced) + 1)
             if node.crash("crash", self.host == "up", survivors if torn else 0):
-                world.broken(f"stable storage (the disk of {node.name} lied)")
+                world.break_assumption(f"stable storage (the disk of {node.name} lied)")
             on.hold(("down", node.name), node.start)
 
 
@@ -66,7 +66,7 @@ class Stop(Fault):
     @staticmethod
     def _ended(node: Node, incarnation: int) -> None:
         if node.process is not None and node.incarnation == incarnation:
-            node.dies("stop")
+            node.crash_after_step("stop")
 
     @staticmethod
     def _start(node: Node, incarnation: int) -> None:
@@ -128,7 +128,7 @@ class Slow(Fault):
     @staticmethod
     def _set_speed(on: ActiveFault, node: Node, factor: float | None) -> None:
         if factor is None:
-            on.world.set_usual_service_time(node)
+            on.world.reset_service_time(node)
             return
         from sim.rng.sampling import Draws, Sampler  # loads numpy, which reading a scenario does without
 

@@ -172,7 +172,7 @@ def _if_it_lasts(world: World, node: str, term: int, length_ns: int, then: Calla
     incarnation = leader.incarnation
 
     def look(_: Any) -> None:
-        if leader.belief == term and leader.incarnation == incarnation:
+        if leader.leading_term == term and leader.incarnation == incarnation:
             then(node)
 
     world.kernel.call_at(world.now + length_ns, look)

@@ -16,7 +16,7 @@ from protocols.api import SECOND, Group, Process, ProtocolSpec, Role, parameter
 from sim.errors import UserError, install_command
 from sim.hosted import fork_server
 from sim.hosted.servers import Ensemble
-from sim.workloads.hosted_writes import OwnWrites
+from sim.workloads.hosted_writes import OWN_WRITES
 from sim.workloads.registry import NoStorage
 
 if TYPE_CHECKING:
@@ -119,7 +119,7 @@ def service(
         check=lambda parameters: (),
         exclusive_leadership=True,
         times_ns=(SECOND // 10, 10 * SECOND),
-        workload=OwnWrites() if writes else None,
+        workload=OWN_WRITES if writes else None,
         runner=None if fork_server.inside else fork_server.call,
     )
 

@@ -112,7 +112,7 @@ _ready: dict[tuple[int, str], Pinned] = {}
 _choosing = Lock()
 
 
-def call(function: Callable[..., Any], scenario: Scenario, *arguments: Any, **named: Any) -> Any:
+def call(function: Callable[..., Any], scenario: Scenario, /, *arguments: Any, **named: Any) -> Any:
     """Call a function of `sim.run` that runs a scenario with a service, in a process of its own."""
     module = scenario.protocol.name.partition(":")[0]
     with _choosing:

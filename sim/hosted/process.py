@@ -135,7 +135,7 @@ class Service:
         """End the process; it is started again soon."""
         node, kernel = self._node, self._node.kernel
         if not self.program.over:
-            node.dies(why)
+            node.crash_after_step(why)
             kernel.call_at(node.now + RESTART_NS, lambda _: node.start())
         self.program.end()
 

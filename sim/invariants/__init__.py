@@ -72,7 +72,7 @@ def applicable(spec: ProtocolSpec, parameters: Any) -> tuple[type[Invariant], ..
     Raises:
         ValueError: the protocol promises something that nobody judges.
     """
-    promised = spec.promised(parameters)
+    promised = spec.guarantees_for(parameters)
     unknown = {*promised, *spec.conditions(parameters)} - PROPERTIES.keys()
     if unknown:
         raise ValueError(f"{spec.name} promises what is no property: {', '.join(sorted(unknown))}")

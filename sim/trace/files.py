@@ -18,8 +18,8 @@ from pathlib import Path
 from types import UnionType
 from typing import Any, Literal, get_args, get_origin, get_type_hints
 
-from sim.errors import TraceError, in_a_line
-from sim.files import write_whole
+from sim.errors import TraceError, one_line
+from sim.files import write_atomically
 from sim.trace.records import BY_KIND, Record, as_dict
 
 FORMAT = "leadersim-trace"
@@ -46,7 +46,7 @@ def write_jsonl(path: Path, records: Iterable[Record]) -> None:
             file.write(json.dumps({"format": FORMAT, "version": VERSION}) + "\n")
             file.writelines(f"{_text(as_dict(record))}\n" for record in in_order(records))
 
-    write_whole(path, write)
+    write_atomically(path, write)
 
 
 def write_parquet(path: Path, records: Iterable[Record]) -> None:
@@ -73,7 +73,7 @@ def write_parquet(path: Path, records: Iterable[Record]) -> None:
                 ]
                 file.write_table(pa.table(columns, schema=layout))
 
-    write_whole(path, write)
+    write_atomically(path, write)
 
 
 def read(path: Path, leave_out: Collection[str] = ()) -> list[Record]:
@@ -142,7 +142,7 @@ def _parquet_rows(path: Path, leave_out: Collection[str]) -> Iterator[tuple[int,
         with path.open("rb") as file:  # Python's errors say why a file cannot be opened
             table = pq.read_table(file)
     except pa.ArrowException as error:
-        raise TraceError(f"{path}: not a Parquet file: {in_a_line(error)}") from error
+        raise TraceError(f"{path}: not a Parquet file: {one_line(error)}") from error
     metadata = {
         k.decode(errors="replace"): v.decode(errors="replace")
         for k, v in (table.schema.metadata or {}).items()
@@ -165,7 +165,7 @@ def _parse(path: Path, number: int, text: str | bytes) -> Any:
             raise ValueError("found a control character")
         return json.loads(text)
     except (ValueError, TypeError, AttributeError, RecursionError) as error:
-        raise TraceError(f"{path}:{number}: not a record: {in_a_line(error)}") from error
+        raise TraceError(f"{path}:{number}: not a record: {one_line(error)}") from error
 
 
 def _check_header(path: Path, header: Any) -> None:

@@ -19,8 +19,8 @@ from sim.workloads.registry import RESOURCE
 from sim.workloads.resource import Action, Effect, EffectReply, Inquiry
 
 if TYPE_CHECKING:
-    from sim.cluster.cluster import Cluster
     from sim.engine.node import Node
+    from sim.engine.world import World
 
 T = TypeVar("T")
 Then = Callable[[EffectReply], None]
@@ -150,7 +150,7 @@ class Application:
     def __init__(
         self,
         node: Node,
-        cluster: Cluster,
+        world: World,
         fenced: bool = False,
         retry_ns: int = 0,
         work: Distribution = Constant(0),
@@ -158,14 +158,14 @@ class Application:
         assert node.host is not None
         self.node = node
         self.host: Host = node.host
-        needs_claim = fenced and not cluster.protocol.ordered_terms
+        needs_claim = fenced and not world.protocol.ordered_terms
         self.claim = Claim(node, RESOURCE) if needs_claim else None
         self.calls = Calls(node, retry_ns, self.claim)
         self.handlers: dict[type, Handler] = {
             EffectReply: self.calls.on_reply,
             **({} if self.claim is None else self.claim.handlers),
         }
-        lengths = Draws(Sampler(work, cluster.seed.key(f"{node.name} work")))
+        lengths = Draws(Sampler(work, world.seed.key(f"{node.name} work")))
         self._lengths = None if work == Constant(0) else lengths
         self._work: Alarms[Callable[[], None]] = Alarms(self.host, "work", lambda then: then())
 
@@ -194,11 +194,11 @@ class Application:
 class Applications:
     """Gives each process of a contender its application, and tells that when it leads."""
 
-    def __init__(self, cluster: Cluster, create: Callable[[Node], Application]) -> None:
-        self._cluster = cluster
+    def __init__(self, world: World, create: Callable[[Node], Application]) -> None:
+        self._world = world
         self._create = create
         self._running: dict[str, Application] = {}
-        listen = cluster.trace.listen
+        listen = world.trace.listen
         listen("started", self._started)
         listen("acquiring", self._acquiring)
         listen("led", self._led)
@@ -206,8 +206,8 @@ class Applications:
         listen("crashed", self._crashed)
 
     def _started(self, name: str, incarnation: int) -> None:
-        if name in self._cluster.contenders:
-            node = self._cluster.nodes[name]
+        if name in self._world.contenders:
+            node = self._world.nodes[name]
             self._running[name] = application = self._create(node)
             node.attach(application.handlers)
 
@@ -217,10 +217,10 @@ class Applications:
             claim.begin(token)
 
     def _led(self, name: str, term: int) -> None:
-        application, token = self._running[name], self._cluster.nodes[name].token
+        application, token = self._running[name], self._world.nodes[name].token
         assert token is not None
         if application.claim is not None:
-            application.claim.check(self._cluster.protocol.name, token)
+            application.claim.check(self._world.protocol.name, token)
         application.start(token)
 
     def _followed(self, name: str, reason: str) -> None:

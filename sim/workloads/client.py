@@ -20,7 +20,7 @@ from sim.workloads.application import Alarms
 from sim.workloads.registry import Added, WorkloadSpec, keeps_log
 
 if TYPE_CHECKING:
-    from sim.cluster.cluster import Cluster
+    from sim.engine.world import World
     from sim.rng.streams import Stream
 
 SERIALS = 1_000_000_000  # so many numbers for its commands has each incarnation of a client
@@ -58,14 +58,14 @@ Told = Callable[[NodeId, int], None]
 
 
 def clients(
-    cluster: Cluster,
+    world: World,
     parameters: ClientParameters,
     draw: Draw,
     told: Told | None = None,
 ) -> dict[str, Added]:
     """Return the clients; `told` is called with each command that a client was told is done."""
     return {
-        name: Added(lambda host, image: OpenLoopClient(host, cluster, parameters, draw, told))
+        name: Added(lambda host, image: OpenLoopClient(host, world, parameters, draw, told))
         for name in client_names(parameters)
     }
 
@@ -95,31 +95,33 @@ class Caller:
     """Sends commands to the server that it takes for the leader, and retries at others."""
 
     def __init__(
-        self, host: Host, cluster: Cluster, parameters: ClientParameters, told: Told | None = None
+        self, host: Host, world: World, parameters: ClientParameters, told: Told | None = None
     ) -> None:
         self._host = host
         self._told = told
-        self._cluster = cluster
-        self._kernel = cluster.kernel
+        self._world = world
+        self._kernel = world.kernel
         self._parameters = parameters
-        self._servers = cluster.contenders
-        self._target = self._servers[cluster.group.clients.index(host.id) % len(self._servers)]
-        self._duplicates = _may_duplicate(cluster, host.id)
+        self._servers = world.contenders
+        self._target = self._servers[world.group.clients.index(host.id) % len(self._servers)]
+        self._duplicates = world.may_duplicate(host.id)
         self._open: dict[int, _Command] = {}  # by serial, the oldest first
         # A client that starts again must not reuse numbers: its new commands would pass for old ones.
-        self._serial = cluster.nodes[host.id].incarnation * SERIALS
+        self._serial = world.nodes[host.id].incarnation * SERIALS
         self._timeouts = Alarms(host, "attempt timeout", self._on_timeout, self._is_unanswered)
         self._retries = Alarms(host, "retry", self._on_retry)
         self.handlers: Mapping[type, Handler] = {Reply: self.on_reply, Refused: self.on_refused}
         # Of each incarnation: a crash of the client leaves commands open as well.
-        cluster.closing.append(self._record_what_is_open)
+        world.finalizers.append(self._record_what_is_open)
 
     def submit(self, command: tuple[Any, ...]) -> int:
         """Begin a command, and return its serial number."""
         self._serial += 1
         now: int = self._kernel._now
-        cluster = self._cluster
-        begun = _Command(self._serial, command, now, cluster.watch.newest_answer, cluster.tally.invoked(now))
+        world = self._world
+        begun = _Command(
+            self._serial, command, now, world.leader_events.newest_answer, world.tally.invoked(now)
+        )
         self._open[self._serial] = begun
         self._attempt(begun)
         return self._serial
@@ -138,12 +140,12 @@ class Caller:
         if command is None:
             return
         if reply.outcome == "ok":
-            cluster = self._cluster
+            world = self._world
             if source != self._target:
                 self._turn_to(source)
-            cluster.watch.answered(self._host.id, source, reply.term)
-            if not cluster.group.resources:  # of a log, and not of a store outside
-                for listener in cluster.trace.listeners["answered_client"]:
+            world.leader_events.answered(self._host.id, source, reply.term)
+            if not world.group.resources:  # of a log, and not of a store outside
+                for listener in world.trace.listeners["answered_client"]:
                     listener(source, reply.term, command.after)
             if self._told is not None:
                 self._told(self._host.id, command.serial)
@@ -199,7 +201,7 @@ class Caller:
         self._attempt_or_give_up(command)
 
     def _attempt_or_give_up(self, command: _Command) -> None:
-        if self._cluster.now - command.invoked_at >= self._parameters.deadline:
+        if self._world.now - command.invoked_at >= self._parameters.deadline:
             self._give_up(command)
         else:
             self._attempt(command)
@@ -211,11 +213,11 @@ class Caller:
 
     def _complete(self, command: _Command, outcome: Any, value: Any, node: str, term: int) -> None:
         del self._open[command.serial]
-        cluster = self._cluster
+        world = self._world
         now: int = self._kernel._now
-        cluster.tally.completed(command.slot, now, outcome)
-        cluster.tally.attempts += command.attempts
-        if cluster.trace.details is not None:
+        world.tally.completed(command.slot, now, outcome)
+        world.tally.attempts += command.attempts
+        if world.trace.details is not None:
             self._record(command, now, outcome, value, node, term)
 
     def _record_what_is_open(self) -> None:
@@ -230,7 +232,7 @@ class Caller:
             command.invoked_at, completed_at, self._host.id, command.serial, command.command,
             outcome, value, command.attempts, node, term,
         )  # fmt: skip
-        self._cluster.trace.detail(done)
+        self._world.trace.detail(done)
 
 
 class OpenLoopClient(Caller):
@@ -239,17 +241,17 @@ class OpenLoopClient(Caller):
     def __init__(
         self,
         host: Host,
-        cluster: Cluster,
+        world: World,
         parameters: ClientParameters,
         draw: Draw,
         told: Told | None,
     ) -> None:
-        super().__init__(host, cluster, parameters, told)
+        super().__init__(host, world, parameters, told)
         self._draw = draw
         mean = parameters.rate * parameters.clients
         gaps = Constant(mean) if parameters.arrival == "steady" else Exponential(mean)
-        self._gaps = Draws(Sampler(gaps, cluster.seed.key(f"{host.id} arrivals")))
-        self._choices = cluster.seed.stream(f"{host.id} commands")
+        self._gaps = Draws(Sampler(gaps, world.seed.key(f"{host.id} arrivals")))
+        self._choices = world.seed.stream(f"{host.id} commands")
         self._next = host.timer("next command", self._invoke)
 
     def start(self) -> None:
@@ -261,21 +263,14 @@ class OpenLoopClient(Caller):
         self.submit(self._draw(self._choices, self._serial + 1))
 
 
-def _may_duplicate(cluster: Cluster, client: NodeId) -> bool:
-    """Return whether a message from `client` to a server may arrive twice, now or after some fault."""
-    faulty = any(fault.duplicates for fault in cluster.scenario.faults)
-    link = cluster.layout.link
-    return faulty or any(link(client, server).duplicate > 0 for server in cluster.contenders)
-
-
 # Clients of a user's own -------------------------------------------------------------------------
 
 
 class Client(Caller):
     """One client of a user's workload: a SimPy process that sends commands and waits for them."""
 
-    def __init__(self, host: Host, cluster: Cluster, does: Does, parameters: Any) -> None:
-        super().__init__(host, cluster, ClientParameters())
+    def __init__(self, host: Host, world: World, does: Does, parameters: Any) -> None:
+        super().__init__(host, world, ClientParameters())
         self.random = host.random
         self._process = does(self, parameters)
         self._answers: dict[int, Event] = {}  # for each command that is open
@@ -285,7 +280,7 @@ class Client(Caller):
     def start(self) -> None:
         """Begin its process. After a crash nothing wakes that any more, and the next start has a new one."""
         process = self._kernel.task(self._process)
-        self._cluster.closing.append(process.cancel)  # else it would clean up whenever Python collects it
+        self._world.finalizers.append(process.cancel)  # else it would clean up whenever Python collects it
 
     def sleep(self, length_ns: int) -> Event:
         """Return an event to wait for: that much later on the client's own clock, one at a time."""
@@ -320,15 +315,15 @@ def workload(does: Does, parameters: type) -> WorkloadSpec:
     `clients` says how many clients there are; without one there is a single client.
     """
 
-    def attach(chosen: Any, cluster: Cluster) -> dict[str, Added]:
-        name = cluster.protocol.name
-        if not keeps_log(cluster.protocol):
+    def attach(chosen: Any, world: World) -> dict[str, Added]:
+        name = world.protocol.name
+        if not keeps_log(world.protocol):
             raise UserError(f"{does.__name__}: the nodes of {name} keep no log for clients to write to")
 
         def client(host: Host, image: Storage) -> Client:
-            return Client(host, cluster, does, chosen)
+            return Client(host, world, does, chosen)
 
-        return {name: Added(client) for name in cluster.group.clients}
+        return {name: Added(client) for name in world.group.clients}
 
     return WorkloadSpec(
         name=does.__name__,

@@ -21,8 +21,8 @@ from sim.workloads.registry import BUILT_IN, RESOURCE, Added, WorkloadSpec
 from sim.workloads.resource import Action, Effect, EffectReply, Resource, ResourceImage, Truth
 
 if TYPE_CHECKING:
-    from sim.cluster.cluster import Cluster
     from sim.engine.node import Node
+    from sim.engine.world import World
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,8 +50,8 @@ def subscribers(parameters: Parameters) -> tuple[str, ...]:
 class Publisher(Application):
     """The leader: commits a configuration now and then, and pushes it."""
 
-    def __init__(self, node: Node, cluster: Cluster, parameters: Parameters) -> None:
-        super().__init__(node, cluster, parameters.fenced, parameters.retry, Constant(parameters.work))
+    def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
+        super().__init__(node, world, parameters.fenced, parameters.retry, Constant(parameters.work))
         self._parameters = parameters
         self._next = self.host.timer("next configuration", self._check)
         self._newest = 0
@@ -157,8 +157,8 @@ class Subscriber(Resource):
 class Configurations(Truth):
     """The truth about the configurations: who made which number, and what subscribers have."""
 
-    def __init__(self, cluster: Cluster, parameters: Parameters) -> None:
-        super().__init__(cluster, SPEC.damage)
+    def __init__(self, world: World, parameters: Parameters) -> None:
+        super().__init__(world, SPEC.damage)
         self._makers: dict[int, tuple[NodeId, int]] = {}
         self._newest_at = dict.fromkeys(subscribers(parameters), (0, 0))  # number and when it came
 
@@ -181,18 +181,18 @@ class Configurations(Truth):
             self.count("older_after_newer", subscriber, node, term, detail)
         newest, since = self._newest_at[subscriber]
         if number > newest:
-            self.measure("staleness", self.cluster.now - since)
-            self._newest_at[subscriber] = number, self.cluster.now
+            self.measure("staleness", self.world.now - since)
+            self._newest_at[subscriber] = number, self.world.now
 
     def close(self) -> None:
         """Nothing newer has come to any subscriber until the end."""
         for _, since in self._newest_at.values():
-            self.measure("staleness", self.cluster.now - since)
+            self.measure("staleness", self.world.now - since)
 
 
-def _attach(parameters: Parameters, cluster: Cluster) -> dict[str, Added]:
-    truth = Configurations(cluster, parameters)
-    Applications(cluster, lambda node: Publisher(node, cluster, parameters))
+def _attach(parameters: Parameters, world: World) -> dict[str, Added]:
+    truth = Configurations(world, parameters)
+    Applications(world, lambda node: Publisher(node, world, parameters))
 
     def added(resource: type[Resource]) -> Added:
         def create(host: Host, image: ResourceImage) -> Resource:

@@ -22,8 +22,8 @@ from sim.workloads.registry import BUILT_IN, RESOURCE, UPDATES_LOST, Added, Work
 from sim.workloads.resource import Action, Effect, EffectReply, Resource, ResourceImage, Truth
 
 if TYPE_CHECKING:
-    from sim.cluster.cluster import Cluster
     from sim.engine.node import Node
+    from sim.engine.world import World
     from sim.rng.streams import Stream
 
 
@@ -48,9 +48,9 @@ def check(parameters: Parameters) -> Iterable[str]:
 class Primary(Application):
     """The leader of a store outside: does the commands on one key one after the other."""
 
-    def __init__(self, node: Node, cluster: Cluster, parameters: Parameters) -> None:
+    def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
         work = Constant(parameters.work)
-        super().__init__(node, cluster, parameters.fenced, parameters.attempt_timeout, work)
+        super().__init__(node, world, parameters.fenced, parameters.attempt_timeout, work)
         self._waiting: defaultdict[Any, deque[Request]] = defaultdict(deque)
         self.handlers[Request] = self.on_request
 
@@ -168,8 +168,8 @@ class Store(Resource):
 class Updates(Truth):
     """The truth about the updates: which made each version, and which the clients were told are done."""
 
-    def __init__(self, cluster: Cluster) -> None:
-        super().__init__(cluster, SPEC.damage)
+    def __init__(self, world: World) -> None:
+        super().__init__(world, SPEC.damage)
         self._made: defaultdict[Any, list[Update]] = defaultdict(list)
         self._gone: dict[Update, tuple[NodeId, int]] = {}  # overwritten, by which leader
         self._told: dict[Update, None] = {}
@@ -205,25 +205,25 @@ class LostUpdates(Truth):
 
     def close(self) -> None:
         """Look for these violations."""
-        for found in [*self.cluster.trace.milestones]:
+        for found in [*self.world.trace.milestones]:
             if type(found) is Violated and found.property in LOST_STATE:
                 detail = f"{found.property}: {found.evidence}"
                 self.count("updates_lost", "log", found.nodes[0], -1, detail)
 
 
-def _attach(parameters: Parameters, cluster: Cluster) -> dict[str, Added]:
+def _attach(parameters: Parameters, world: World) -> dict[str, Added]:
     def draw(choices: Stream, serial: int) -> Action:
         key = choices.randrange(0, parameters.keys)
         return ("get", key) if choices.chance(parameters.reads) else ("put", key, serial)
 
-    if not _resources(parameters, cluster.protocol):
-        if cluster.trace.level != "off":
-            LostUpdates(cluster, UPDATES_LOST)
-        return clients(cluster, parameters, draw)
-    updates = Updates(cluster)
-    Applications(cluster, lambda node: Primary(node, cluster, parameters))
+    if not _resources(parameters, world.protocol):
+        if world.trace.level != "off":
+            LostUpdates(world, UPDATES_LOST)
+        return clients(world, parameters, draw)
+    updates = Updates(world)
+    Applications(world, lambda node: Primary(node, world, parameters))
     store = Added(lambda host, image: Store(host, image, parameters.fenced, updates), StoreImage())
-    return {RESOURCE: store, **clients(cluster, parameters, draw, updates.told)}
+    return {RESOURCE: store, **clients(world, parameters, draw, updates.told)}
 
 
 def _resources(parameters: Parameters, protocol: ProtocolSpec) -> tuple[str, ...]:

@@ -21,8 +21,8 @@ from sim.workloads.registry import BUILT_IN, RESOURCE, Added, WorkloadSpec
 from sim.workloads.resource import Action, Effect, EffectReply, Resource, ResourceImage, Truth
 
 if TYPE_CHECKING:
-    from sim.cluster.cluster import Cluster
     from sim.engine.node import Node
+    from sim.engine.world import World
 
 VISITS = 1_000_000
 """Each incarnation of a process has so many numbers for its visits."""
@@ -53,8 +53,8 @@ def check(parameters: Parameters) -> Iterable[str]:
 class Holder(Application):
     """The holder of the lock: enters, holds on, writes and leaves, and resigns."""
 
-    def __init__(self, node: Node, cluster: Cluster, parameters: Parameters, visits: Visits) -> None:
-        super().__init__(node, cluster, parameters.fenced, parameters.retry, Uniform(*parameters.hold))
+    def __init__(self, node: Node, world: World, parameters: Parameters, visits: Visits) -> None:
+        super().__init__(node, world, parameters.fenced, parameters.retry, Uniform(*parameters.hold))
         self._parameters = parameters
         self._visits = visits
         self._next = self.host.timer("next section", self._check)
@@ -133,15 +133,15 @@ class Section(Resource):
 class Visits(Truth):
     """The truth about the section: who is in it, what was overwritten, and how long nobody was."""
 
-    def __init__(self, cluster: Cluster, parameters: Parameters) -> None:
-        super().__init__(cluster, SPEC.damage)
+    def __init__(self, world: World, parameters: Parameters) -> None:
+        super().__init__(world, SPEC.damage)
         self._parameters = parameters
         self._inside: dict[NodeId, tuple[int, int]] = {}  # term and visit
         self._over: dict[NodeId, int] = {}  # the last visit that each node ended
         self._holder = ""  # who entered last
         self._free_since: int | None = None
-        cluster.trace.listen("followed", self._followed)
-        cluster.trace.listen("crashed", self._crashed)
+        world.trace.listen("followed", self._followed)
+        world.trace.listen("crashed", self._crashed)
 
     def happened(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
         """A node entered, or wrote over version `result` what it made of another version, and left."""
@@ -176,15 +176,15 @@ class Visits(Truth):
 
     def _crashed(self, node: NodeId) -> None:
         if node in self._over or node in self._inside:
-            self.leave(node, (self.cluster.nodes[node].incarnation + 1) * VISITS - 1)
+            self.leave(node, (self.world.nodes[node].incarnation + 1) * VISITS - 1)
 
     def _followed(self, node: NodeId, reason: str) -> None:
         if node == self._holder:
-            self._free_since = self.cluster.now
+            self._free_since = self.world.now
 
     def _hand_over(self, node: NodeId, term: int) -> None:
         if self._free_since is not None:
-            length = self.cluster.now - self._free_since
+            length = self.world.now - self._free_since
             if node != self._holder:
                 self.measure("hand_over", length)
             self._never_told(node, term, length)
@@ -198,12 +198,12 @@ class Visits(Truth):
     def close(self) -> None:
         """A lock that is free at the end may have waiters that were never told."""
         if self._free_since is not None:
-            self._never_told("", -1, self.cluster.now - self._free_since)
+            self._never_told("", -1, self.world.now - self._free_since)
 
 
-def _attach(parameters: Parameters, cluster: Cluster) -> dict[str, Added]:
-    visits = Visits(cluster, parameters)
-    Applications(cluster, lambda node: Holder(node, cluster, parameters, visits))
+def _attach(parameters: Parameters, world: World) -> dict[str, Added]:
+    visits = Visits(world, parameters)
+    Applications(world, lambda node: Holder(node, world, parameters, visits))
     return {
         RESOURCE: Added(lambda host, image: Section(host, image, parameters.fenced, visits), SectionImage())
     }

@@ -18,8 +18,8 @@ from sim.workloads.registry import BUILT_IN, RESOURCE, Added, WorkloadSpec
 from sim.workloads.resource import Resource, ResourceImage, Truth
 
 if TYPE_CHECKING:
-    from sim.cluster.cluster import Cluster
     from sim.engine.node import Node
+    from sim.engine.world import World
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,8 +40,8 @@ def check(parameters: Parameters) -> Iterable[str]:
 class Writer(Application):
     """The leader: writes at its rate while it thinks that it leads."""
 
-    def __init__(self, node: Node, cluster: Cluster, parameters: Parameters) -> None:
-        super().__init__(node, cluster, parameters.fenced, work=Constant(parameters.work))
+    def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
+        super().__init__(node, world, parameters.fenced, work=Constant(parameters.work))
         self._rate = parameters.rate
         self._next = self.host.timer("next write", self._check)
 
@@ -60,9 +60,9 @@ class Writer(Application):
             self.work(lambda: self.calls.tell(term, ()))
 
 
-def _attach(parameters: Parameters, cluster: Cluster) -> dict[str, Added]:
-    truth = Truth(cluster, SPEC.damage)
-    Applications(cluster, lambda node: Writer(node, cluster, parameters))
+def _attach(parameters: Parameters, world: World) -> dict[str, Added]:
+    truth = Truth(world, SPEC.damage)
+    Applications(world, lambda node: Writer(node, world, parameters))
     return {
         RESOURCE: Added(lambda host, image: Resource(host, image, parameters.fenced, truth), ResourceImage())
     }

@@ -10,7 +10,7 @@ from sim.workloads.registry import BUILT_IN, RESOURCE, Added, WorkloadSpec
 from sim.workloads.resource import Action, Resource, ResourceImage, Truth
 
 if TYPE_CHECKING:
-    from sim.cluster.cluster import Cluster
+    from sim.engine.world import World
 
 
 class _Lines(Truth):
@@ -28,14 +28,11 @@ class _Lines(Truth):
         super().count(harm, resource, node, term, detail + MADE_AT + self._line, amount)
 
 
-def _attach(parameters: None, cluster: Cluster) -> dict[str, Added]:
-    fenced = getattr(getattr(cluster.scenario.workload, "parameters", None), "fenced", False)
-    truth = _Lines(cluster, BUILT_IN["external-store"])
+def _attach(parameters: None, world: World) -> dict[str, Added]:
+    fenced = getattr(getattr(world.scenario.workload, "parameters", None), "fenced", False)
+    truth = _Lines(world, BUILT_IN["external-store"])
     return {RESOURCE: Added(lambda host, image: Resource(host, image, fenced, truth), ResourceImage())}
 
 
-class OwnWrites:
-    """The workload of a service that says which of its functions write."""
-
-    spec = WorkloadSpec("own-writes", "what the service itself writes", type(None), _attach)
-    parameters = None
+OWN_WRITES = WorkloadSpec("own-writes", "what the service itself writes", type(None), _attach)
+"""The workload of a service that declares which of its functions write."""

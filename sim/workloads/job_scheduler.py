@@ -19,8 +19,8 @@ from sim.workloads.registry import BUILT_IN, RESOURCE, Added, WorkloadSpec
 from sim.workloads.resource import Action, Effect, EffectReply, Resource, ResourceImage, Truth
 
 if TYPE_CHECKING:
-    from sim.cluster.cluster import Cluster
     from sim.engine.node import Node
+    from sim.engine.world import World
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,8 +44,8 @@ def check(parameters: Parameters) -> Iterable[str]:
 class Scheduler(Application):
     """The leader: has each job started when its wall clock says so."""
 
-    def __init__(self, node: Node, cluster: Cluster, parameters: Parameters) -> None:
-        super().__init__(node, cluster, parameters.fenced, parameters.retry, Constant(parameters.work))
+    def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
+        super().__init__(node, world, parameters.fenced, parameters.retry, Constant(parameters.work))
         self._parameters = parameters
         self._tick = self.host.timer("next job", self._check)
         self._next = 0
@@ -127,8 +127,8 @@ class Executor(Resource):
 class Schedule(Truth):
     """The truth about the jobs: which ran when, and how often."""
 
-    def __init__(self, cluster: Cluster, parameters: Parameters) -> None:
-        super().__init__(cluster, SPEC.damage)
+    def __init__(self, world: World, parameters: Parameters) -> None:
+        super().__init__(world, SPEC.damage)
         self._parameters = parameters
         self._ran: dict[int, tuple[NodeId, int]] = {}
 
@@ -142,7 +142,7 @@ class Schedule(Truth):
             detail = f"job {job} ran before, started by {first[0]} in term {first[1]}"
             self.count("jobs_run_twice", resource, node, term, detail)
             return
-        late_ns = self.cluster.now - job * self._parameters.interval
+        late_ns = self.world.now - job * self._parameters.interval
         self.measure("late_start", max(0, late_ns))
         if late_ns > self._parameters.late_after:
             detail = f"job {job} started {late_ns / 1e6:g} ms after its time"
@@ -150,17 +150,17 @@ class Schedule(Truth):
 
     def close(self) -> None:
         """Count the jobs that never ran, of those that could not have been on time any more."""
-        last = (self.cluster.now - self._parameters.late_after) // self._parameters.interval
+        last = (self.world.now - self._parameters.late_after) // self._parameters.interval
         for job in range(1, last + 1):
             if job not in self._ran:
                 self.count("jobs_missed", RESOURCE, "", -1, f"job {job} never ran")
-            if job % self.cluster.kernel.check_every == 0:
-                self.cluster.kernel.check_limits()
+            if job % self.world.kernel.check_every == 0:
+                self.world.kernel.check_limits()
 
 
-def _attach(parameters: Parameters, cluster: Cluster) -> dict[str, Added]:
-    truth = Schedule(cluster, parameters)
-    Applications(cluster, lambda node: Scheduler(node, cluster, parameters))
+def _attach(parameters: Parameters, world: World) -> dict[str, Added]:
+    truth = Schedule(world, parameters)
+    Applications(world, lambda node: Scheduler(node, world, parameters))
     return {
         RESOURCE: Added(lambda host, image: Executor(host, image, parameters.fenced, truth), ExecutorImage())
     }

@@ -20,8 +20,8 @@ from sim.workloads.registry import BUILT_IN, RESOURCE, Added, WorkloadSpec
 from sim.workloads.resource import Action, Effect, EffectReply, Resource, ResourceImage, Truth
 
 if TYPE_CHECKING:
-    from sim.cluster.cluster import Cluster
     from sim.engine.node import Node
+    from sim.engine.world import World
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,8 +46,8 @@ def check(parameters: Parameters) -> Iterable[str]:
 class Limiter(Application):
     """The leader: admits and counts."""
 
-    def __init__(self, node: Node, cluster: Cluster, parameters: Parameters, windows: Windows) -> None:
-        super().__init__(node, cluster, parameters.fenced, parameters.retry, Constant(parameters.work))
+    def __init__(self, node: Node, world: World, parameters: Parameters, windows: Windows) -> None:
+        super().__init__(node, world, parameters.fenced, parameters.retry, Constant(parameters.work))
         self._parameters = parameters
         self._windows = windows
         self._admitted: Counter[int] = Counter()
@@ -136,8 +136,8 @@ class Backend(Resource):
 class Windows(Truth):
     """The truth about the windows: what was served and what was refused in each."""
 
-    def __init__(self, cluster: Cluster, limit: int) -> None:
-        super().__init__(cluster, SPEC.damage)
+    def __init__(self, world: World, limit: int) -> None:
+        super().__init__(world, SPEC.damage)
         self._limit = limit
         self._served: Counter[int] = Counter()
         self.refused: Counter[int] = Counter()  # by leaders
@@ -161,11 +161,11 @@ class Windows(Truth):
                 self.count("refused_below_limit", RESOURCE, "", -1, detail, room)
 
 
-def _attach(parameters: Parameters, cluster: Cluster) -> dict[str, Added]:
-    windows = Windows(cluster, parameters.limit)
-    Applications(cluster, lambda node: Limiter(node, cluster, parameters, windows))
+def _attach(parameters: Parameters, world: World) -> dict[str, Added]:
+    windows = Windows(world, parameters.limit)
+    Applications(world, lambda node: Limiter(node, world, parameters, windows))
     backend = Added(lambda host, image: Backend(host, image, parameters.fenced, windows), BackendImage())
-    return {RESOURCE: backend, **clients(cluster, parameters, lambda choices, serial: ("admit",))}
+    return {RESOURCE: backend, **clients(world, parameters, lambda choices, serial: ("admit",))}
 
 
 SPEC = WorkloadSpec(

@@ -13,6 +13,7 @@ from protocols.registry import imported
 
 if TYPE_CHECKING:
     from protocols.api import Host, Process, ProtocolSpec, Storage
+    from sim.engine.world import World
 
 RESOURCE = "r1"
 """The name of what a leader acts on."""
@@ -84,8 +85,8 @@ class WorkloadSpec:
     name: str
     summary: str
     parameters: type  # a frozen dataclass of `protocols.api.parameter` fields
-    attach: Callable[[Any, Any], dict[str, Added]]
-    """Called with the parameters and the `sim.cluster.cluster.Cluster` that is being built; returns its
+    attach: Callable[[Any, World], dict[str, Added]]
+    """Called with the parameters and the `World` that is being built; returns its
     new nodes."""
     check: Callable[[Any], Iterable[str]] = lambda parameters: ()  # returns the rules that they break
     clients: Callable[[Any], tuple[str, ...]] = lambda parameters: ()

@@ -20,7 +20,7 @@ from sim.trace.records import Damaged, DamageTotal, EffectJudged
 from sim.workloads.fencing import NOBODY, Admitted, OwnerQuery, OwnerReply, fence_for
 
 if TYPE_CHECKING:
-    from sim.cluster.cluster import Cluster
+    from sim.engine.world import World
 
 Action = tuple[Any, ...]
 """What an effect does, or an inquiry asks for: each workload has its own."""
@@ -108,13 +108,13 @@ class Truth:
     (`sim.workloads.registry.BUILT_IN`). Subclasses say what is harm; here it is a stale write.
     """
 
-    def __init__(self, cluster: Cluster, damage: Iterable[str]) -> None:
-        self.cluster = cluster
+    def __init__(self, world: World, damage: Iterable[str]) -> None:
+        self.world = world
         self._damage = tuple(damage)
         self._counts = {name: 0 for name in self._damage if "." not in name}
         self._lengths: dict[str, tuple[int, int, int]] = {}  # how many, their sum, the longest
         self._newest = -1
-        cluster.closing.append(self._finish)
+        world.finalizers.append(self._finish)
 
     def happened(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
         """Take note of an effect that took place; `node` decided it under `term`."""
@@ -133,8 +133,8 @@ class Truth:
     def count(self, harm: str, resource: str, node: str, term: int, detail: str, amount: int = 1) -> None:
         """Record a harm that `node` did under `term`, as often as `amount` says."""
         self._counts[harm] += amount
-        now = self.cluster.now
-        self.cluster.trace.milestone(Damaged(now, harm, resource, node, term, amount, detail))
+        now = self.world.now
+        self.world.trace.milestone(Damaged(now, harm, resource, node, term, amount, detail))
 
     def measure(self, name: str, length_ns: int) -> None:
         """Add a length of time to those of that name, whose totals are `<name>.mean` and `<name>.max`."""
@@ -149,7 +149,7 @@ class Truth:
             totals |= {f"{name}.mean": total // number, f"{name}.max": longest}
         for name in self._damage:
             if name in totals:
-                self.cluster.trace.milestone(DamageTotal(self.cluster.now, name, totals[name]))
+                self.world.trace.milestone(DamageTotal(self.world.now, name, totals[name]))
 
 
 class Resource:
@@ -162,7 +162,7 @@ class Resource:
         self.host = host
         self.image = image
         self.truth = truth
-        ordered = truth.cluster.protocol.ordered_terms
+        ordered = truth.world.protocol.ordered_terms
         self.fence = fence_for(fenced, ordered or self.ordered)
         # The highest term of the leaders that have written or read, as far as the disk tells.
         self._judged = image.admitted.token if ordered else -1
@@ -224,21 +224,21 @@ class Resource:
 
     def _answered(self, node: NodeId, inquiry: Inquiry) -> None:
         """From now on this leader acts on what it has read; a write of an older one is stale."""
-        term = self.truth.cluster.nodes[node].term_of(inquiry.term)
+        term = self.truth.world.nodes[node].term_of(inquiry.term)
         self._judged = max(self._judged, term)
-        self.truth.cluster.trace.emit("answered_leader", self.host.id, node, term)
+        self.truth.world.trace.emit("answered_leader", self.host.id, node, term)
         self.truth.touched(term)
 
     def _judge(self, node: NodeId, effect: Effect, accepted: bool, result: Any) -> None:
-        cluster, resource, highest = self.truth.cluster, self.host.id, self._judged
-        term = cluster.nodes[node].term_of(effect.term)
+        world, resource, highest = self.truth.world, self.host.id, self._judged
+        term = world.nodes[node].term_of(effect.term)
         self._judged = max(highest, term)
-        cluster.effects_accepted += accepted
-        cluster.trace.emit("effect", resource, node, term, accepted, self.fence.fenced)
-        judged = EffectJudged(cluster.now, resource, node, term, accepted, highest)
+        world.effects_accepted += accepted
+        world.trace.emit("effect", resource, node, term, accepted, self.fence.fenced)
+        judged = EffectJudged(world.now, resource, node, term, accepted, highest)
         if term < highest or not accepted:
-            cluster.trace.milestone(judged)
+            world.trace.milestone(judged)
         else:
-            cluster.trace.detail(judged)
+            world.trace.detail(judged)
         if accepted:
             self.truth.happened(resource, node, term, effect.action, result)

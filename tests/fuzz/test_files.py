@@ -57,7 +57,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.chdir(inside)
     monkeypatch.syspath_prepend(inside)
     monkeypatch.setattr(run_limits, "EVENTS_MAX", 10**5)  # what would take long is not what is tested here
-    monkeypatch.setattr(run_limits, "_TELLING_EVENTS", 5000)
+    monkeypatch.setattr(run_limits, "_SAMPLE_EVENTS", 5000)
     return inside
 
 

@@ -49,7 +49,7 @@ def state(cluster: Cluster) -> dict[str, Any]:
         "paused": [node.paused for node in cluster.nodes.values()],
         "disks": [(n.disk.full, n.disk.lying, n.disk.corrupt) for n in cluster.nodes.values()],
         "rates": [node.clock.rate_ppb for node in cluster.nodes.values()],
-        "torn": list(cluster.torn),
+        "torn": list(cluster.torn_write_nodes),
         "cut": [link.name for link in links if link.is_cut],
     }
 

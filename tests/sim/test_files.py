@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from sim.errors import UserError
-from sim.files import write_text, write_whole
+from sim.files import write_atomically, write_text
 
 
 @pytest.mark.parametrize(
@@ -25,5 +25,5 @@ def test_a_write_that_fails_leaves_the_old_file_and_nothing_else(
         raise error
 
     with pytest.raises(UserError if isinstance(error, OSError) else type(error)):
-        write_whole(path, fail)
+        write_atomically(path, fail)
     assert {entry.name: entry.read_text() for entry in tmp_path.iterdir()} == {"result.txt": "old"}

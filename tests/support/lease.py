@@ -57,7 +57,7 @@ def outcome(layout: Topology, seed: int = 1) -> Outcome:
         longest_overlap_s(cluster),
         frozenset(record.property for record in records if type(record) is Violated),
         led[0] / SECOND if led else None,
-        any(cluster.believes(node) is not None for node in cluster.contenders),
+        any(cluster.leading_term(node) is not None for node in cluster.contenders),
         longest_gap_s(cluster),
         sum(type(r) is EffectJudged and not r.accepted and r.term >= r.highest for r in records),
         (cluster.now - taken[-1]) / SECOND,

@@ -12,8 +12,8 @@ from typing import Any
 import click
 
 from leadersim.cli.output.console import Exit, color_option, import_matplotlib, read_duration, say
-from sim.errors import LeadersimError, UserError, in_a_line
-from sim.files import write_text, write_whole
+from sim.errors import LeadersimError, UserError, one_line
+from sim.files import write_atomically, write_text
 
 # As in `analysis.plots`, which imports matplotlib; a test compares the two.
 KINDS = (
@@ -87,7 +87,7 @@ def report(
         if sys.flags.dev_mode:  # python -X dev -m leadersim report ...
             raise
         raise UserError(
-            f"{results[0]}: its records contradict each other ({type(error).__name__}: {in_a_line(error)}). "
+            f"{results[0]}: its records contradict each other ({type(error).__name__}: {one_line(error)}). "
             "If nobody changed them, this is a bug of ours: please report it"
         ) from error
     say(f"wrote {out}")
@@ -140,7 +140,7 @@ def _draw(results: Sequence[Path], out: Path, kind: str | None, options: Mapping
     from analysis.plots import draw, save
 
     picture = draw(kind or ("lanes" if is_one else "cdf"), found[0] if len(found) == 1 else found, **options)
-    write_whole(out, partial(save, picture, kind=out.suffix.lower().removeprefix(".")))
+    write_atomically(out, partial(save, picture, kind=out.suffix.lower().removeprefix(".")))
 
 
 def _read(paths: Sequence[Path], leave_out: Collection[str] = ()) -> list[Any]:

@@ -31,8 +31,8 @@ def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
     protocol = {"name": "zookeeper", "nodes": 2, "servers": 1, "session_timeout": "60s"}
     cluster = at(world(faults, protocol=protocol, duration="100s"), 93_000)
 
-    assert sum(cluster.believes(node) is not None for node in cluster.contenders) == leaders
-    assert ("exclusive_leadership" in cluster.bounds.lapsed) == lapsed
+    assert sum(cluster.leading_term(node) is not None for node in cluster.contenders) == leaders
+    assert ("exclusive_leadership" in cluster.fault_model.lapsed) == lapsed
     assert of(cluster, Violated) == []
 
 
@@ -44,7 +44,7 @@ def test_kubernetes_promises_one_leader_until_one_releases_while_it_leads(cut_of
     cluster = at(world(faults, protocol=protocol, duration="40s"), 35_000)
 
     assert of(cluster, Followed)[0].reason == ("renewal failed" if cut_off else "cancelled")
-    assert cluster.bounds.is_promised("exclusive_leadership") != cut_off
+    assert cluster.fault_model.is_guaranteed("exclusive_leadership") != cut_off
 
 
 def test_a_promise_without_a_condition_cannot_be_taken_back() -> None:
@@ -52,7 +52,7 @@ def test_a_promise_without_a_condition_cannot_be_taken_back() -> None:
     for listener in cluster.trace.listeners["condition_broken"]:
         listener("n1", "log_matching")
 
-    assert cluster.bounds.is_promised("log_matching")
+    assert cluster.fault_model.is_guaranteed("log_matching")
 
 
 @pytest.mark.parametrize(("name", "size"), [("zookeeper", "servers"), ("zookeeper-ensemble", "nodes")])

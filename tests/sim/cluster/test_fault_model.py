@@ -40,7 +40,7 @@ def lock(*faults: dict[str, Any], **parts: Any) -> Cluster:
 
 def judged(cluster: Cluster, time_ms: float) -> tuple[str, str]:
     """Return the judgement on a violation that would be found just before that time."""
-    return at(cluster, time_ms).bounds.judge()
+    return at(cluster, time_ms).fault_model.broken_assumptions()
 
 
 @pytest.mark.parametrize(("length", "excess"), [(199, ""), (201, "1ms too much"), (1500, "1.3s too much")])

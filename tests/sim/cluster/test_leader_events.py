@@ -34,7 +34,7 @@ class Play:
     def milestones(self) -> list[object]:
         """Return what the watch wrote, after the end of the run."""
         self.world.run(S)
-        self.world.cluster.watch.finish()
+        self.world.cluster.leader_events.finish()
         return self.world.milestones(*KINDS)
 
 
@@ -161,7 +161,7 @@ def test_a_lease_holder_serves_in_a_term_that_came_before() -> None:
     """A lock service that lost its table counts from 1 again: each node serves once in each term."""
     play = Play()
     play.world.on_start = lambda probe: None
-    watch = play.world.cluster.watch
+    watch = play.world.cluster.leader_events
     for ms, node, term in ((1, "n1", 2), (2, "n2", 1), (3, "n3", 1)):
         play.at(ms, node, "lead", term)
         for later in (10, 20):
@@ -175,7 +175,7 @@ def test_a_lease_holder_serves_in_a_term_that_came_before() -> None:
 def test_the_first_success_of_any_client_from_an_term_is_an_answer() -> None:
     """One for each term, and none for a term that is over."""
     play = Play()
-    watch = play.world.cluster.watch
+    watch = play.world.cluster.leader_events
     for ms, client, term in ((1, "c1", 1), (2, "c2", 1), (3, "c2", 3), (4, "c1", 2)):
         answer = (client, f"n{term}", term)
         play.world.at(ms * MS, lambda answer=answer: watch.answered(*answer))  # type: ignore[misc]

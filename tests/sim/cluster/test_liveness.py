@@ -120,7 +120,7 @@ def test_cluster_without_clients_or_leader_has_not_converged() -> None:
         for name in cluster.servers[:2]:
             cluster.nodes[name].crash()
         for name in cluster.servers[2:]:
-            cluster.nodes[name].disbelieve("test")
+            cluster.nodes[name].stop_leading("test")
 
     assert converged("8s", kill) == ["convergence"]
 
@@ -174,7 +174,7 @@ def test_leader_that_stops_without_a_reason_is_a_violation(crash_ms: int, violat
     """Within the time in which it must be steady."""
     cluster = world(liveness={"heal_at": "3s", "within": "3s", "steady": "3s"})
     cluster.kernel.call_at(
-        crash_ms * 1_000_000, lambda _: cluster.nodes[cluster.leader() or ""].disbelieve("a whim")
+        crash_ms * 1_000_000, lambda _: cluster.nodes[cluster.leader() or ""].stop_leading("a whim")
     )
     at(cluster, 9900)
 
@@ -228,10 +228,10 @@ def test_a_leader_that_comes_back_in_its_term_has_converged() -> None:
 
     def flicker(cluster: Cluster) -> None:
         leader = cluster.nodes[cluster.leader() or ""]
-        term = leader.belief or 0
-        leader.disbelieve("disconnected")
-        leader.believe(term)
-        leader.disbelieve("disconnected")
+        term = leader.leading_term or 0
+        leader.stop_leading("disconnected")
+        leader.start_leading(term)
+        leader.stop_leading("disconnected")
 
     assert converged("8s", flicker, protocol={"name": "zookeeper"}) == []
 
@@ -308,7 +308,7 @@ def test_report_of_a_violation_names_the_assumption_that_was_broken() -> None:
     cluster = world()
     report: Report = cluster.report
     report("a property", ("n1",), "before")
-    cluster.broken("stable storage")
+    cluster.break_assumption("stable storage")
     report("a property", ("n1",), "after")
 
     assert [record.broken_assumption for record in of(cluster, Violated)] == ["", "stable storage"]

@@ -134,7 +134,9 @@ def test_the_first_accepted_effect_is_service_where_there_are_resources() -> Non
     cluster = world(resources=("r1",))
 
     def effect(ms: int, node: str, term: int, accepted: bool) -> None:
-        cluster.kernel.call_at(ms * MS, lambda _: cluster.watch.effect("r1", node, term, accepted, True))
+        cluster.kernel.call_at(
+            ms * MS, lambda _: cluster.leader_events.effect("r1", node, term, accepted, True)
+        )
 
     effect(2, "n1", 1, False)
     effect(3, "n1", 1, True)
@@ -161,7 +163,7 @@ def test_terms_without_order_are_counted() -> None:
     assert found(cluster, Campaigned) == [Campaigned(2 * MS, "n2", 2)]
     assert found(cluster, LeaderKnown) == [LeaderKnown(5 * MS, "n1", "n2", 2)]
     assert found(cluster, ServiceLed) == [ServiceLed(6 * MS, "s1", 4)]
-    assert (cluster.nodes["n2"].belief, cluster.nodes["n2"].leads()) == (2, 17)
+    assert (cluster.nodes["n2"].leading_term, cluster.nodes["n2"].leads()) == (2, 17)
     assert [row.new_term for row in elections(cluster.trace.milestones)] == [1, 2]
 
 
@@ -179,7 +181,7 @@ def test_a_process_is_asked_for_its_own_predicate(process: type[Idle], expected:
     cluster = play(world(process), (1, "n1", "lead", 3))
 
     assert cluster.nodes["n1"].leads() == expected
-    assert cluster.believes("n1") == 3
+    assert cluster.leading_term("n1") == 3
 
 
 def test_a_raft_leader_with_every_switch_can_be_asked_whether_it_leads() -> None:

@@ -36,7 +36,7 @@ def test_repetitions_are_queued_one_at_a_time(parts: dict[str, Any]) -> None:
     cluster = at(world(**parts), 5)
 
     assert len(cluster.kernel.queue) < 30
-    assert cluster.load.events < 20_000
+    assert cluster.limits.events < 20_000
 
 
 def test_jitter_beyond_the_period_loses_no_occurrence() -> None:
@@ -58,7 +58,7 @@ def test_many_occurrences_late_in_a_run_do_not_count_as_work_at_its_start(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Extrapolated from the first microsecond, these 2,000 would be 2e10 events."""
-    monkeypatch.setattr(run_limits, "_TELLING_EVENTS", 1000)
+    monkeypatch.setattr(run_limits, "_SAMPLE_EVENTS", 1000)
 
     assert run(scenario([{"every": "1ms", "first": "8s", **STEP}], duration="10s")).verdict.status == "pass"
 

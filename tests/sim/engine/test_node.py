@@ -77,12 +77,12 @@ def test_a_crash_ends_a_belief() -> None:
     """A crashed leader does not lead: one record, at the instant of the crash."""
     world = World().start()
     world.probes["n1"].host.lead(3)
-    assert world.node("n1").belief == 3
+    assert world.node("n1").leading_term == 3
     world.at(MS, world.node("n1").crash)
     world.at(2 * MS, world.node("n1").crash)
     world.run()
 
-    assert world.node("n1").belief is None
+    assert world.node("n1").leading_term is None
     assert [Led(0, "n1", 3), Followed(MS, "n1", 3, "crashed")] == world.milestones(Led, Followed)
     assert len(world.milestones(Crashed)) == 1
 

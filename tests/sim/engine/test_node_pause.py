@@ -89,7 +89,7 @@ def test_the_clock_goes_on_and_so_does_belief_during_a_pause() -> None:
     world.probes["n2"].host.lead(1)
     _pause(world, MS, S, timers_first=True)
     world.run(S // 2)
-    assert (world.node("n2").belief, world.node("n2").clock.now()) == (1, S // 2)
+    assert (world.node("n2").leading_term, world.node("n2").clock.now()) == (1, S // 2)
     world.run()
 
     assert world.milestones(Followed) == []
@@ -163,7 +163,7 @@ def test_a_slow_node_takes_so_much_longer_until_it_recovers() -> None:
     node = world.node("n2")
     node.set_service_time(_lengths(MS), 5)
     world.send("n1", "n2", 1, 2, 3)
-    world.at(7 * MS, lambda: world.cluster.set_usual_service_time(node))
+    world.at(7 * MS, lambda: world.cluster.reset_service_time(node))
     world.at(7 * MS, lambda: world.send("n1", "n2", 4))
     world.run()
 

@@ -95,7 +95,7 @@ def test_counts_and_times_have_limits(parts: dict[str, Any], told: str) -> None:
 
 def test_a_run_that_would_take_days_is_refused_early(monkeypatch: pytest.MonkeyPatch) -> None:
     """Here by a link that flaps; which part of the scenario asks for too much does not matter."""
-    monkeypatch.setattr(run_limits, "_TELLING_EVENTS", 2000)
+    monkeypatch.setattr(run_limits, "_SAMPLE_EVENTS", 2000)
     flapping = {"at": "0s", "flap": {"between": ["n1", "n2"], "down": "1ns", "up": "1ns"}, "for": "20s"}
 
     with pytest.raises(
@@ -107,7 +107,7 @@ def test_a_run_that_would_take_days_is_refused_early(monkeypatch: pytest.MonkeyP
 def test_a_trace_that_would_fill_the_memory_is_refused_early(monkeypatch: pytest.MonkeyPatch) -> None:
     """It says what to take instead."""
     monkeypatch.setattr(run_limits, "RECORDS_MAX", 1000)
-    monkeypatch.setattr(run_limits, "_TELLING_RECORDS", 100)
+    monkeypatch.setattr(run_limits, "_SAMPLE_RECORDS", 100)
 
     with pytest.raises(UserError, match=r"would keep about .* records, .* take a smaller trace"):
         run(scenario(duration="30s"), trace="full")

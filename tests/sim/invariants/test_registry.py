@@ -30,7 +30,7 @@ def test_some_properties_apply_only_to_protocols_that_promise_them() -> None:
     random = replace(leases, ordered_terms=False)
     assert applicable(random, NoParameters()) == (*GENERIC, ExclusiveLeadership)
     for cls in PROMISED:
-        assert applicable(replace(SPEC, promises=(cls.name,)), NoParameters()) == (*GENERIC, cls)
+        assert applicable(replace(SPEC, guarantees=(cls.name,)), NoParameters()) == (*GENERIC, cls)
 
 
 def test_a_promise_that_nobody_judges_is_refused() -> None:

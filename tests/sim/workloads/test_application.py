@@ -137,7 +137,7 @@ class Caller:
         self.sent: list[tuple[int, Any]] = []
         self.cluster.network.routes["n1"]["r1"] = lambda m: self.sent.append((self.cluster.now // MS, m))
         self.calls = Calls(self.node, 300 * MS)
-        self.node.belief = self.node.token = 7
+        self.node.leading_term = self.node.token = 7
         self.replies: list[EffectReply] = []
 
 
@@ -161,7 +161,7 @@ def test_call_is_not_repeated_when_its_term_is_over(belief: int | None) -> None:
     caller = Caller()
     caller.calls.inquire(7, ("what",), caller.replies.append)
     at(caller.cluster, 150)
-    caller.node.belief = caller.node.token = belief
+    caller.node.leading_term = caller.node.token = belief
     at(caller.cluster, 2000)
 
     assert [(time, type(message)) for time, message in caller.sent] == [(100, Inquiry)]
