@@ -94,9 +94,9 @@ class Result(Run):
         return frame(self.metrics.facts, "elections")
 
     @cached_property
-    def losses(self) -> pd.DataFrame:
+    def failovers(self) -> pd.DataFrame:
         """One row per loss of the leader, from the last working leader to the next."""
-        return frame(self.metrics.facts, "losses")
+        return frame(self.metrics.facts, "failovers")
 
     @cached_property
     def leaderships(self) -> pd.DataFrame:
@@ -109,9 +109,9 @@ class Result(Run):
         return frame(self.metrics.facts, "incidents")
 
     @cached_property
-    def damage(self) -> pd.DataFrame:
-        """One row per harm that the workload counted at its resource."""
-        return frame(self.metrics.facts, "damage")
+    def anomalies(self) -> pd.DataFrame:
+        """One row per anomaly that the workload counted at its resource."""
+        return frame(self.metrics.facts, "anomalies")
 
     @cached_property
     def assumptions(self) -> pd.DataFrame:

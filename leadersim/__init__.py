@@ -29,24 +29,24 @@ if TYPE_CHECKING:  # Tables and pictures of a result, of its files, or of many r
     from analysis import plots as plots
     from analysis.report import report as report
     from analysis.result import read as read
+    from analysis.tables import anomalies as anomalies
     from analysis.tables import availability as availability
     from analysis.tables import compare as compare
-    from analysis.tables import damage as damage
+    from analysis.tables import durations as durations
     from analysis.tables import elections as elections
     from analysis.tables import events as events
+    from analysis.tables import failover_phases as failover_phases
     from analysis.tables import failover_times as failover_times
+    from analysis.tables import failovers as failovers
     from analysis.tables import incidents as incidents
     from analysis.tables import leaderships as leaderships
-    from analysis.tables import ledger as ledger
-    from analysis.tables import lengths as lengths
-    from analysis.tables import losses as losses
     from analysis.tables import messages as messages
     from analysis.tables import nines as nines
     from analysis.tables import operations as operations
     from analysis.tables import outages as outages
     from analysis.tables import phases as phases
     from analysis.tables import runs as runs
-    from analysis.tables import waterfall as waterfall
+    from analysis.tables import split_brain_writes as split_brain_writes
 
 if TYPE_CHECKING:  # Faults and workloads of your own: docs/extend.md.
     from sim.faults import Fault as Fault

@@ -61,7 +61,7 @@ class Outage:
     cause: str
 
     @property
-    def length_ns(self) -> int:
+    def duration_ns(self) -> int:
         """How long it lasted."""
         return self.to_ns - self.from_ns
 

@@ -29,8 +29,8 @@ _MARKS = {"#": "int", "?": "bool", "*": "any", "+": "texts", "^": "ints", "%": "
 def columns(names: str) -> Columns:
     """Return columns by name; a mark before the name says of which kind it is, if it is no text.
 
-    >>> columns("node #term from_s ?unfinished")
-    {'node': 'text', 'term': 'int', 'from_s': 'float', 'unfinished': 'bool'}
+    >>> columns("node #term from_s ?not_recovered")
+    {'node': 'text', 'term': 'int', 'from_s': 'float', 'not_recovered': 'bool'}
     """
     return {
         name.lstrip("".join(_MARKS)): "float" if name.endswith("_s") else _MARKS.get(name[0], "text")
@@ -41,23 +41,23 @@ def columns(names: str) -> Columns:
 KEY: Columns = columns("scenario protocol #seed")
 """The first columns of every table of many runs; in those of a sweep `vary.<path>` comes before the seed."""
 
-OUTCOME: Columns = columns("digest verdict reason violated error length_s")
+OUTCOME: Columns = columns("digest verdict reason violated error duration_s")
 
 TABLES: dict[str, Columns] = {
     "elections": columns(
         """fault_at_s cause old_leader #old_term new_leader #new_term serving_leader #serving_term
-        elected_s announced_s served_s answered_s end_s ?unfinished
+        elected_s announced_s served_s answered_s end_s ?not_recovered
         led_on_s detection_s candidacy_s failed_rounds_s last_round_s votes_s first_service_s #split_rounds"""
     ),
-    "losses": columns(
-        """from_s to_s length_s ?planned #fault cause old_leader new_leader led_on_s election_s down_s
+    "failovers": columns(
+        """from_s to_s duration_s ?planned #fault cause old_leader new_leader led_on_s election_s down_s
         recovery_s"""
     ),
-    "leaderships": columns("node #term from_s to_s length_s ended_by"),
-    "incidents": columns("kind from_s to_s length_s +nodes ^terms cause detail"),
-    "damage": columns("at_s harm resource node #term #amount detail"),
+    "leaderships": columns("node #term from_s to_s duration_s ended_by"),
+    "incidents": columns("kind from_s to_s duration_s +nodes ^terms cause detail"),
+    "anomalies": columns("at_s anomaly resource node #term #amount detail"),
     "assumptions": columns("bound unit %assumed %granted %measured worst_of %exceeded_by"),
-    "outages": columns("view from_s to_s length_s no_majority_s with_majority_s cause"),
+    "outages": columns("view from_s to_s duration_s no_majority_s with_majority_s cause"),
     "operations": columns(
         """invoked_at_s completed_at_s latency_s client #serial *command outcome *value #attempts
         node #term"""
@@ -94,8 +94,9 @@ def _values(row: Any) -> dict[str, Any]:
 
 
 _OTHERS: dict[tuple[str, str], Callable[[Any], Any]] = {
-    ("losses", "fault"): lambda loss: loss.fault and loss.fault.fault,
-    ("losses", "cause"): lambda loss: loss.fault and loss.fault.action,
+    ("anomalies", "anomaly"): attrgetter("harm"),
+    ("failovers", "fault"): lambda loss: loss.fault and loss.fault.fault,
+    ("failovers", "cause"): lambda loss: loss.fault and loss.fault.action,
     ("operations", "invoked_at_s"): reader("at_s"),
     ("operations", "completed_at_s"): lambda row: (
         row.completed_at_ns / 1e9 if row.completed_at_ns >= 0 else None
@@ -122,10 +123,10 @@ LEVELS = {"operations": ("summary", "full"), "messages": ("full",)}
 
 _ROWS: dict[str, Callable[[Facts], Iterable[Any]]] = {
     "elections": lambda facts: facts.elections,
-    "losses": lambda facts: facts.losses,
+    "failovers": lambda facts: facts.failovers,
     "leaderships": lambda facts: facts.leaderships,
-    "incidents": lambda facts: facts.ledger,
-    "damage": lambda facts: facts.of(Damaged),
+    "incidents": lambda facts: facts.incidents,
+    "anomalies": lambda facts: facts.of(Damaged),
     "assumptions": lambda facts: bounds(facts.run.records),
     "outages": lambda facts: facts.outages,
     "operations": lambda facts: sorted(

@@ -69,7 +69,7 @@ class Election:
     led_on_ns: int = 0
 
     @property
-    def unfinished(self) -> bool:
+    def not_recovered(self) -> bool:
         """Whether no node thought it leads in a higher term by the end of the run."""
         return self.elected_ns is None
 

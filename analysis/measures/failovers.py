@@ -5,8 +5,8 @@ longer than the bound (`analysis.measures.availability`). A *loss* is a time wit
 after the first
 one. The start of a run is no loss.
 
-    losses(records) -> list[Loss]      of one run
-    by_fault(rows) -> list[Caused]     of many
+    failovers(records) -> list[Failover]      of one run
+    by_fault(rows) -> list[FailoverGroup]     of many
 
 All times are integer nanoseconds since the start of the run.
 """
@@ -30,7 +30,7 @@ _AT = attrgetter("at_ns")
 
 
 @dataclass(frozen=True, slots=True)
-class Loss:
+class Failover:
     """One loss, from the last working leader to the next one.
 
     planned: the leader gave up by itself, or had got one of `ORDERS` within the bound before.
@@ -52,7 +52,7 @@ class Loss:
     recovery_ns: int
 
     @property
-    def length_ns(self) -> int:
+    def duration_ns(self) -> int:
         """How long it lasted: the fail-over time, or the hand-over time if it was planned."""
         return self.to_ns - self.from_ns
 
@@ -67,7 +67,7 @@ class Loss:
         return self.new_leader == self.old_leader
 
 
-def losses(records: Sequence[Record], line: Timeline | None = None) -> list[Loss]:
+def failovers(records: Sequence[Record], line: Timeline | None = None) -> list[Failover]:
     """Return the losses of a run in order; `line` is the timeline of the records, if it is known already.
 
     Unplanned losses with less than the bound of service between them are one. Else a protocol that elects
@@ -75,7 +75,7 @@ def losses(records: Sequence[Record], line: Timeline | None = None) -> list[Loss
     """
     line = timeline(records) if line is None else line
     bound_ns = started(records).bound_ns
-    found: list[Loss] = []
+    found: list[Failover] = []
     for loss in _single(records, line):
         if found and not (found[-1].planned or loss.planned) and loss.from_ns - found[-1].to_ns < bound_ns:
             found[-1] = _joined(found[-1], loss)
@@ -84,7 +84,7 @@ def losses(records: Sequence[Record], line: Timeline | None = None) -> list[Loss
     return found
 
 
-def _single(records: Sequence[Record], line: Timeline) -> Iterator[Loss]:
+def _single(records: Sequence[Record], line: Timeline) -> Iterator[Failover]:
     """Yield a loss for each gap, in order."""
     leaders = [*line.leaders, (line.to_ns, None)]
     missing = [i for i, (_, leader) in enumerate(leaders) if leader == "" and i > 0]
@@ -100,7 +100,7 @@ def _single(records: Sequence[Record], line: Timeline) -> Iterator[Loss]:
     for i, (since, to), recovery_ns, (recent, others) in zip(missing, gaps, recovery, suspects, strict=True):
         old, new = str(leaders[i - 1][1]), leaders[i + 1][1]
         orders = [fault for fault in recent if fault.action in ORDERS and old in fault.targets]
-        yield Loss(
+        yield Failover(
             from_ns=since,
             to_ns=to,
             planned=bool(orders) or (since, old) in released,
@@ -125,7 +125,7 @@ def _election_ns(led: Sequence[Led], old: str, new: str | None, since: int, to: 
     return max(0, at_ns - since)
 
 
-def _joined(first: Loss, second: Loss) -> Loss:
+def _joined(first: Failover, second: Failover) -> Failover:
     """Return two losses as one, which is named after the first."""
     election_ns = None if second.new_leader is None else first.election_ns
     if second.election_ns is not None:
@@ -179,57 +179,59 @@ def _blamed(suspects: Sequence[FaultStarted], leader: str, start: RunStarted) ->
 
 
 @dataclass(slots=True)
-class Caused:
+class FailoverGroup:
     """The losses that one fault of a scenario caused in many runs, in seconds.
 
     fault: its number in the scenario; None if none hit the leader. lengths: the losses of each run that had
-    any. unfinished: how many had no end, since no leader worked again.
+    any. not_recovered: how many had no end, since no leader worked again.
     """
 
     fault: int | None
     cause: str
     planned: bool
-    lengths: dict[Hashable, list[float]] = field(default_factory=dict)
-    unfinished: int = 0
+    durations: dict[Hashable, list[float]] = field(default_factory=dict)
+    not_recovered: int = 0
 
     @property
     def median(self) -> Estimate:
         """The median, with its interval."""
-        return quantile([*self.lengths.values()], 0.5)
+        return quantile([*self.durations.values()], 0.5)
 
     @property
     def worst(self) -> float:
         """The longest."""
-        return max(map(max, self.lengths.values()))
+        return max(map(max, self.durations.values()))
 
 
-def by_fault(rows: Iterable[tuple[Hashable, Mapping[str, Any]]], length: str = "length_s") -> list[Caused]:
+def by_fault(
+    rows: Iterable[tuple[Hashable, Mapping[str, Any]]], length: str = "duration_s"
+) -> list[FailoverGroup]:
     """Return the losses of many runs by the fault that caused them, in the order of the scenario.
 
-    `rows` are the name of a run and a row of its table `losses`; `length` is the column that counts. A loss
+    `rows` are the name of a run and a row of its table `failovers`; `length` is the column that counts. A loss
     without it, such as one without an election, is left out.
     """
-    found: dict[tuple[bool, int, bool], Caused] = {}
+    found: dict[tuple[bool, int, bool], FailoverGroup] = {}
     for run, row in rows:
         if row[length] is None:
             continue
         fault, planned = row["fault"], bool(row["planned"])
         key = fault is not None, fault or 0, planned
-        each = found.setdefault(key, Caused(fault, row["cause"] or "", planned))
-        each.lengths.setdefault(run, []).append(row[length])
-        each.unfinished += row["new_leader"] is None
+        each = found.setdefault(key, FailoverGroup(fault, row["cause"] or "", planned))
+        each.durations.setdefault(run, []).append(row[length])
+        each.not_recovered += row["new_leader"] is None
     return [found[key] for key in sorted(found)]
 
 
-def together(caused: Iterable[Caused]) -> Caused | None:
+def merge_groups(caused: Iterable[FailoverGroup]) -> FailoverGroup | None:
     """Return the losses of several faults as those of one; None if there are none."""
-    made: Caused | None = None
+    made: FailoverGroup | None = None
     for each in caused:
         if made is None:
-            made = Caused(each.fault, each.cause, each.planned)
+            made = FailoverGroup(each.fault, each.cause, each.planned)
         if each.cause != made.cause:
             made.cause = "fault"
-        made.unfinished += each.unfinished
-        for run, lengths in each.lengths.items():
-            made.lengths.setdefault(run, []).extend(lengths)
+        made.not_recovered += each.not_recovered
+        for run, lengths in each.durations.items():
+            made.durations.setdefault(run, []).extend(lengths)
     return made

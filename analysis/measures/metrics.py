@@ -10,7 +10,7 @@ from itertools import pairwise
 
 from analysis.measures.availability import Outage, Timeline, outages, overlaps_ns, timeline, total_ns
 from analysis.measures.election_phases import Election, elections
-from analysis.measures.failovers import Loss, losses
+from analysis.measures.failovers import Failover, failovers
 from analysis.measures.split_brain import (
     Incident,
     Leadership,
@@ -61,14 +61,14 @@ class Facts:
         return found
 
     @property
-    def length_ns(self) -> int:
+    def duration_ns(self) -> int:
         """The length of the run."""
         return int(self.run.records[-1].at_ns - self.run.records[0].at_ns)
 
     @cached_property
     def elections(self) -> list[Election]:
         """See `analysis.measures.election_phases`."""
-        led_on = {loss.fault.at_ns: loss.led_on_ns for loss in self.losses if loss.fault is not None}
+        led_on = {loss.fault.at_ns: loss.led_on_ns for loss in self.failovers if loss.fault is not None}
         found = elections(self.run.records)
         return [replace(one, led_on_ns=led_on.get(one.fault_at_ns, 0)) for one in found]
 
@@ -78,11 +78,11 @@ class Facts:
         return leaderships(self.run.records)
 
     @cached_property
-    def ledger(self) -> list[Incident]:
+    def incidents(self) -> list[Incident]:
         """Every incident with its cause; see `analysis.measures.split_brain`."""
         return incidents(self.run.records, self.leaderships)
 
-    def incidents(self, kind: str) -> list[Incident]:
+    def incidents_of(self, kind: str) -> list[Incident]:
         """Return the incidents of one kind without their causes, which take time to find."""
         if kind in ("overlap", "same_term"):
             return {"overlap": overlaps, "same_term": same_terms}[kind](self.leaderships)
@@ -94,14 +94,14 @@ class Facts:
         return timeline(self.run.records)
 
     @cached_property
-    def losses(self) -> list[Loss]:
+    def failovers(self) -> list[Failover]:
         """See `analysis.measures.failovers`."""
-        return losses(self.run.records, self.timeline)
+        return failovers(self.run.records, self.timeline)
 
     @property
-    def failovers(self) -> list[Loss]:
+    def unplanned_failovers(self) -> list[Failover]:
         """The losses that nobody had planned."""
-        return [loss for loss in self.losses if not loss.planned]
+        return [loss for loss in self.failovers if not loss.planned]
 
     @property
     def first_worked_ns(self) -> int | None:
@@ -178,21 +178,27 @@ Part = tuple[int, bool]
 
 def _startup(facts: Facts) -> list[Part]:
     first_ns = facts.first_worked_ns
-    return [(facts.length_ns, True)] if first_ns is None else [(first_ns - facts.timeline.from_ns, False)]
+    return [(facts.duration_ns, True)] if first_ns is None else [(first_ns - facts.timeline.from_ns, False)]
 
 
 def _elections_won(facts: Facts) -> list[Part]:
-    won = [(loss.election_ns, False) for loss in facts.failovers if loss.election_ns is not None]
-    lost = (loss for loss in facts.failovers if loss.new_leader is None and loss.election_ns is None)
-    return won + [(loss.length_ns, True) for loss in lost]
+    won = [(loss.election_ns, False) for loss in facts.unplanned_failovers if loss.election_ns is not None]
+    lost = (
+        loss for loss in facts.unplanned_failovers if loss.new_leader is None and loss.election_ns is None
+    )
+    return won + [(loss.duration_ns, True) for loss in lost]
 
 
 _LONGEST: dict[str, Callable[[Facts], list[Part]]] = {
-    "failover_time": lambda facts: [(loss.length_ns, loss.new_leader is None) for loss in facts.failovers],
+    "failover_time": lambda facts: [
+        (loss.duration_ns, loss.new_leader is None) for loss in facts.unplanned_failovers
+    ],
     "election_time": _elections_won,
-    "recovery_time": lambda facts: [(loss.recovery_ns, loss.new_leader is None) for loss in facts.failovers],
+    "recovery_time": lambda facts: [
+        (loss.recovery_ns, loss.new_leader is None) for loss in facts.unplanned_failovers
+    ],
     "handover_time": lambda facts: [
-        (loss.length_ns, loss.new_leader is None) for loss in facts.losses if loss.planned
+        (loss.duration_ns, loss.new_leader is None) for loss in facts.failovers if loss.planned
     ],
     "startup_time": _startup,
 }
@@ -207,18 +213,18 @@ def _downtime_ns(facts: Facts) -> int:
 
 def _availability_after_start(facts: Facts) -> Value:
     startup_ns, is_open = _startup(facts)[0]
-    length_ns = facts.length_ns - (0 if is_open else startup_ns)
+    length_ns = facts.duration_ns - (0 if is_open else startup_ns)
     return 1 - _downtime_ns(facts) / length_ns if length_ns else None
 
 
 def _stale_writes(facts: Facts) -> Value:
-    return len(facts.incidents("stale_write")) if started(facts.run.records).resources else None
+    return len(facts.incidents_of("stale_write")) if started(facts.run.records).resources else None
 
 
 def _lost_writes(facts: Facts) -> Value:
     """Return how many were lost; None if nobody was there who could miss one."""
     totals = [total.value for total in facts.of(DamageTotal) if total.metric == "updates_lost"]
-    count = len(facts.incidents("lost_write")) + sum(totals)
+    count = len(facts.incidents_of("lost_write")) + sum(totals)
     return count if count or totals or facts.run.tally.ended else None
 
 
@@ -235,7 +241,7 @@ _HEADLINES: dict[str, Callable[[Facts], Value]] = {
     "split_brain_incidents": lambda facts: len(facts.timeline.two_leaders),
     "stale_writes": _stale_writes,
     "lost_writes": _lost_writes,
-    "same_term": lambda facts: len(facts.incidents("same_term")),
+    "same_term": lambda facts: len(facts.incidents_of("same_term")),
     "failed_writes": _failed_writes,
     "messages_per_second": lambda facts: _messages_per_second(facts),
 }
@@ -353,7 +359,7 @@ def _bytes(facts: Facts, rest: str) -> Value:
 
 
 def _messages_per_second(facts: Facts) -> Value:
-    return facts.run.costs.messages * SECOND / facts.length_ns if facts.length_ns else None
+    return facts.run.costs.messages * SECOND / facts.duration_ns if facts.duration_ns else None
 
 
 def _violations(facts: Facts, rest: str) -> Value:
@@ -366,7 +372,7 @@ def _violations(facts: Facts, rest: str) -> Value:
 _GROUPS: dict[str, Callable[[Facts, str], Value]] = {
     "election": _election,
     "elections": lambda facts, rest: (
-        sum(row.unfinished for row in facts.elections) if rest else len(facts.elections)
+        sum(row.not_recovered for row in facts.elections) if rest else len(facts.elections)
     ),
     "early_faults": _early_faults,
     "split_votes": _split_votes,
@@ -374,7 +380,7 @@ _GROUPS: dict[str, Callable[[Facts, str], Value]] = {
     "leaderships": lambda facts, rest: len(facts.leaderships),
     "highest_term": _highest_term,
     "overlaps": lambda facts, rest: _of_lengths(
-        [each.length_ns for each in facts.incidents("overlap")], rest
+        [each.duration_ns for each in facts.incidents_of("overlap")], rest
     ),
     "writes": _writes,
     "anomalies": _damage,

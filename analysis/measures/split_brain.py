@@ -27,7 +27,7 @@ class Leadership:
     ended_by: str
 
     @property
-    def length_ns(self) -> int:
+    def duration_ns(self) -> int:
         """How long it lasted."""
         return self.to_ns - self.from_ns
 
@@ -99,7 +99,7 @@ class Incident:
     detail: str = ""
 
     @property
-    def length_ns(self) -> int:
+    def duration_ns(self) -> int:
         """How long it lasted."""
         return self.to_ns - self.from_ns
 

@@ -46,8 +46,8 @@ from analysis.plots.style import save as save
 from analysis.result import Result
 from analysis.summary.lanes import parts
 from analysis.tables.across_runs import grouped
-from analysis.tables.failover_phases import PHASES
 from analysis.tables.per_run import Source, run_columns
+from analysis.tables.phase_breakdown import PHASES
 from sim.errors import UserError
 from sim.metrics import METRICS, VIEWS
 from sim.trace.records import Violated
@@ -195,7 +195,7 @@ def split_brain(source: Source, ax: Axes | None = None) -> Axes:
             ax.plot(
                 rows["from_s"], [place] * len(rows), linestyle="", marker=marker, color=color, markersize=5
             )
-        total = rows["length_s"].sum()
+        total = rows["duration_s"].sum()
         told = (
             f" in {rows['run'].nunique()} runs"
             if several and len(rows)
@@ -272,7 +272,7 @@ def failover_tail(
 def _curves(ax: Axes, source: Source, metric: str, by: str | Sequence[str], tail: bool) -> bool:
     """Draw a curve for each group; return whether there is any."""
     keys = [by] if isinstance(by, str) else list(by)
-    found = tables.lengths(source, metric)
+    found = tables.durations(source, metric)
     for number, (key, rows) in enumerate(grouped(found, keys)):
         x = np.sort(rows["lasted_s"].to_numpy(dtype="float64"))
         over = np.arange(1, len(x) + 1) / len(x)
@@ -307,14 +307,14 @@ Row = tuple[str, dict[str, float], str]
 
 
 @picture
-def failover_waterfall(
+def failover_phases(
     source: Source, by: str | Sequence[str] | None = "protocol", ax: Axes | None = None
 ) -> Axes:
     """Draw the phases of fail-overs end to end: the mean of each by group, or, with `by` None, every one.
 
     A phase that no fail-over of the group completed is not drawn. The remark says how many were not finished.
     """
-    table = tables.waterfall(source)
+    table = tables.failover_phases(source)
     table = table[table["cause"] != "start"]
     if not len(table):
         return nothing(axes(ax), "no fail-overs")
@@ -340,7 +340,7 @@ def _means(table: pd.DataFrame, keys: list[str]) -> list[Row]:
     rows: list[Row] = []
     for key, found in grouped(tables.phases(table, keys), keys):
         lengths = dict(zip(found["phase"], found["mean_s"], strict=True))
-        count, still_open = int(found["failovers"].max()), int(found["open"].iloc[0])
+        count, still_open = int(found["failovers"].max()), int(found["not_recovered"].iloc[0])
         rows.append((label(key), lengths, f"n = {count}" + (f", {still_open} open" if still_open else "")))
     return rows
 
@@ -350,7 +350,7 @@ def _every(table: pd.DataFrame) -> list[Row]:
         (
             label((row["protocol"], f"seed {row['seed']}, {row['cause']} at {row['fault_at_s']:.4g} s")),
             {phase: row[f"{phase}_s"] for phase in PHASES},
-            "open" if row["unfinished"] else "",
+            "open" if row["not_recovered"] else "",
         )
         for row in rows_of(table.head(MOST_FAILOVERS))
     ]
@@ -370,7 +370,7 @@ def comparison_forest(source: Source, by: str = "protocol", ax: Axes | None = No
     `source` may be a table from `compare`. Without an interval all differences were alike. The number at the
     right is the difference in the metric's own unit.
     """
-    is_made = isinstance(source, pd.DataFrame) and "lower_share" in source.columns
+    is_made = isinstance(source, pd.DataFrame) and "lower_fraction" in source.columns
     found = source if isinstance(source, pd.DataFrame) and is_made else tables.compare(source, by=by)
     found = found[found["pairs"] > 0]
     ax = axes(ax, 1.2 + 0.3 * max(2, len(found)))
@@ -524,7 +524,7 @@ KINDS: dict[str, Callable[..., Axes]] = {
     "lanes": lanes,
     "cdf": failover_cdf,
     "tail": failover_tail,
-    "waterfall": failover_waterfall,
+    "phases": failover_phases,
     "availability": availability_over_time,
     "incidents": split_brain,
     "messages": message_cost,

@@ -62,7 +62,7 @@ def _of_run(run: Result) -> dict[str, Any]:
         "events": events(run.metrics),
         "element": element(run.metrics, run.close_up),
         "expectations": run.as_dict()["expectations"],
-        "incidents": run.metrics.facts.ledger,
+        "incidents": run.metrics.facts.incidents,
         "faults": bands(run.records),
         "groups": _groups(run.metrics),
         "plots": [_image(title, ax) for title, ax in _plots(run)],
@@ -93,8 +93,8 @@ def _groups(metrics: Mapping[str, Any]) -> dict[str, list[tuple[str, str, str]]]
 
 def _plots(run: Result) -> Iterator[tuple[str, Any]]:
     yield "When there was service", plots.availability_over_time(run)
-    if run.metrics.facts.failovers:
-        yield "Where each fail-over spent its time", plots.failover_waterfall(run, by=None)
+    if run.metrics.facts.unplanned_failovers:
+        yield "Where each fail-over spent its time", plots.failover_phases(run, by=None)
     if _has_messages(run):
         yield "Messages by type", plots.message_cost(run)
 
@@ -129,7 +129,7 @@ def _together(source: Any) -> dict[str, Any]:
     times = tables.failover_times(source, by=by)
     found = [
         ("How long there was no leader", plots.failover_cdf(source, by=by)),
-        ("Where fail-overs spent their time", plots.failover_waterfall(source, by=by)),
+        ("Where fail-overs spent their time", plots.failover_phases(source, by=by)),
     ]
     if len(by) == 1 and runs[by[0]].nunique() > 1 and by[0] != "scenario":
         found.append((f"Differences by {by[0]}, on the same seeds", plots.comparison_forest(runs, by=by[0])))

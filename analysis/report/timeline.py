@@ -54,7 +54,7 @@ def timeline(run: Result) -> dict[str, Any]:
         "bands": [[band.from_ns, band.to_ns, band.about] for band in bands(run.records)],
         "incidents": [
             [found.from_ns, found.to_ns, found.kind, ", ".join(found.nodes)]
-            for found in run.metrics.facts.ledger
+            for found in run.metrics.facts.incidents
         ],
         "marks": list(_marks(run, place)),
         "clocks": clock_errors(run, nodes),

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from math import inf
 
-from analysis.measures.failovers import Loss
+from analysis.measures.failovers import Failover
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import started
 from sim.metrics import COUNTED, DAMAGE
@@ -88,7 +88,7 @@ def _count(number: int, thing: str) -> str:
 
 def _damage(metrics: Metrics) -> Iterator[str]:
     """Yield a sentence for each harm but stale writes, which are counted at the store itself."""
-    changed = len(metrics.facts.incidents("lost_write"))
+    changed = len(metrics.facts.incidents_of("lost_write"))
     if lost := int(metrics["lost_writes"] or 0) - changed:
         yield f"Lost: {_count(lost, 'confirmed write')}."
     elif changed:
@@ -108,7 +108,7 @@ def _leader(metrics: Metrics) -> list[str]:
     facts = metrics.facts
     if facts.first_worked_ns is None:
         return ["The cluster never had a working leader."]
-    sudden, planned = facts.failovers, [loss for loss in facts.losses if loss.planned]
+    sudden, planned = facts.unplanned_failovers, [loss for loss in facts.failovers if loss.planned]
     stopped = metrics.facts.run.records[-1].reason == "stop_when"
     told = []
     if sudden:
@@ -118,10 +118,10 @@ def _leader(metrics: Metrics) -> list[str]:
             told.append(f"The cluster lost its leader {times} and {again}.")
         else:
             word = "after" if len(sudden) == 1 else "within"
-            longest = spoken(max(loss.length_ns for loss in sudden))
+            longest = spoken(max(loss.duration_ns for loss in sudden))
             told.append(f"The cluster lost its leader {times} and was back {word} {longest}.")
     if planned:
-        longest = spoken(max(loss.length_ns for loss in planned))
+        longest = spoken(max(loss.duration_ns for loss in planned))
         upto = "in" if len(planned) == 1 else "each within"
         told.append(f"The leader handed over {_times(len(planned))}, {upto} {longest}.")
     return told or [f"The cluster had a leader after {spoken(facts.first_worked_ns)} and never lost it."]
@@ -138,24 +138,24 @@ def events(metrics: Metrics) -> list[Event]:
     """Return the losses of a leader, and the old leaders that went on writing, in order of time."""
     records = metrics.facts.run.records
     crashes = {(record.at_ns, record.node) for record in records if type(record) is Crashed}
-    found = [_lost(loss, (loss.from_ns, loss.old_leader) in crashes) for loss in metrics.facts.losses]
+    found = [_lost(loss, (loss.from_ns, loss.old_leader) in crashes) for loss in metrics.facts.failovers]
     found += [_went_on(each, records) for each in old_leaders(records)]
     return sorted(found, key=lambda event: event.at_ns)
 
 
-def _lost(loss: Loss, crashed: bool) -> Event:
+def _lost(loss: Failover, crashed: bool) -> Event:
     """Return a loss as an event; it begins with its fault, which a leader may outlast for a while."""
-    effect = f"no leader for {spoken(loss.length_ns)}, "
+    effect = f"no leader for {spoken(loss.duration_ns)}, "
     if loss.new_leader is None:
-        effect = f"no working leader for {spoken(loss.length_ns)}, to the end of the run"
+        effect = f"no working leader for {spoken(loss.duration_ns)}, to the end of the run"
     else:
         effect += f"then {loss.new_leader}{' again' if loss.same_leader else ''}"
     if loss.led_on_ns >= 1_000_000_000:
         effect = f"led on for {spoken(loss.led_on_ns)}; {effect}"
-    return Event(loss.from_ns - loss.led_on_ns, _blame(loss, crashed), effect, loss.length_ns)
+    return Event(loss.from_ns - loss.led_on_ns, _blame(loss, crashed), effect, loss.duration_ns)
 
 
-def _blame(loss: Loss, crashed: bool) -> str:
+def _blame(loss: Failover, crashed: bool) -> str:
     fault = loss.fault
     if fault is None:
         return (

@@ -10,7 +10,7 @@ import pandas as pd
 
 from analysis.confidence import Estimate, difference, mean
 from analysis.measures.columns import OUTCOME
-from analysis.measures.failovers import Caused, by_fault
+from analysis.measures.failovers import FailoverGroup, by_fault
 from analysis.tables.per_run import Source, run_columns, runs, table
 from sim.errors import UserError
 from sim.metrics import METRICS
@@ -56,19 +56,19 @@ def empty(columns: dict[str, str]) -> pd.DataFrame:
 # Fail-over times ---------------------------------------------------------------------------------
 
 LENGTHS = {
-    # The metric: the column of `losses` that it comes from, and whether the losses were planned.
-    "failover_time": ("length_s", False),
+    # The metric: the column of `failovers` that it comes from, and whether the losses were planned.
+    "failover_time": ("duration_s", False),
     "election_time": ("election_s", False),
     "recovery_time": ("recovery_s", False),
-    "handover_time": ("length_s", True),
+    "handover_time": ("duration_s", True),
 }
 _CAUSED = {
     "fault": "Int64", "cause": "string", "median_s": "float64", "low_s": "float64", "high_s": "float64",
-    "worst_s": "float64", "runs": "int64", "unfinished": "int64",
+    "worst_s": "float64", "runs": "int64", "not_recovered": "int64",
 }  # fmt: skip
 
 
-def lengths(source: Source, metric: str = "failover_time") -> pd.DataFrame:
+def durations(source: Source, metric: str = "failover_time") -> pd.DataFrame:
     """Return the losses of a leader that a metric is about, with `lasted_s`: how long it was, of each.
 
     metric: "failover_time", "election_time", "recovery_time" or "handover_time".
@@ -77,14 +77,14 @@ def lengths(source: Source, metric: str = "failover_time") -> pd.DataFrame:
         UserError: there is no such time.
 
     >>> from analysis.examples import three_elections
-    >>> lengths(three_elections(), "election_time")[["cause", "old_leader", "lasted_s"]]
+    >>> durations(three_elections(), "election_time")[["cause", "old_leader", "lasted_s"]]
        cause old_leader  lasted_s
     0  crash         n1      0.25
     """
     if metric not in LENGTHS:
         raise UserError(f"metric {metric!r} is not one of {', '.join(LENGTHS)}")
     column, planned = LENGTHS[metric]
-    found = table(source, "losses")
+    found = table(source, "failovers")
     found = found[(found["planned"] == planned) & found[column].notna()]
     return found.assign(lasted_s=found[column])
 
@@ -102,13 +102,13 @@ def failover_times(
       are too few to tell
     - worst_s: the longest
     - runs: that had such a loss
-    - unfinished: how many had no end, since no leader worked again
+    - not_recovered: how many had no end, since no leader worked again
 
-    metric: as in `lengths`.
+    metric: as in `durations`.
 
     >>> from analysis.examples import three_elections
-    >>> failover_times([three_elections()])[["protocol", "cause", "median_s", "worst_s", "unfinished"]]
-      protocol  cause  median_s  worst_s  unfinished
+    >>> failover_times([three_elections()])[["protocol", "cause", "median_s", "worst_s", "not_recovered"]]
+      protocol  cause  median_s  worst_s  not_recovered
     0     raft  crash      0.28     0.28           0
     1     raft  crash      5.00     5.00           1
     """
@@ -118,14 +118,14 @@ def failover_times(
         told: list[dict[Any, Any]] = found.astype(object).where(found.notna(), None).to_dict("records")
         return [_caused(each) for each in by_fault(zip(runs, told, strict=True), "lasted_s")]
 
-    return by_group(lengths(source, metric), by, _CAUSED, rows_of)
+    return by_group(durations(source, metric), by, _CAUSED, rows_of)
 
 
-def _caused(found: Caused) -> dict[str, Any]:
+def _caused(found: FailoverGroup) -> dict[str, Any]:
     low, high = _limits(found.median)
     return {
         "fault": found.fault, "cause": found.cause, "median_s": found.median.value, "low_s": low,
-        "high_s": high, "worst_s": found.worst, "runs": len(found.lengths), "unfinished": found.unfinished,
+        "high_s": high, "worst_s": found.worst, "runs": len(found.durations), "not_recovered": found.not_recovered,
     }  # fmt: skip
 
 
@@ -179,7 +179,7 @@ def _available(found: pd.DataFrame) -> dict[str, Any]:
     share = float("nan") if estimate is None else estimate.value
     low, high = _limits(estimate)
     return {
-        "runs": len(found), "period_s": (found["length_s"] - found["startup_time"]).mean(),
+        "runs": len(found), "period_s": (found["duration_s"] - found["startup_time"]).mean(),
         "availability": share, "low": low, "high": high,
         "nines": nines(share), "nines_low": nines(low), "nines_high": nines(high),
         "downtime_s": found["downtime"].mean(),
@@ -199,7 +199,7 @@ COMPARED = (
 _DIFFERENCES = {
     "metric": "string", "unit": "string", "other": "string", "baseline": "string", "pairs": "int64",
     "unpaired": "int64", "baseline_mean": "float64", "other_mean": "float64", "difference": "float64",
-    "low": "float64", "high": "float64", "ratio": "float64", "lower_share": "float64",
+    "low": "float64", "high": "float64", "ratio": "float64", "lower_fraction": "float64",
 }  # fmt: skip
 
 
@@ -219,7 +219,7 @@ def compare(
       and no pair shows it.
     - baseline_mean, other_mean, ratio (of the means), difference (other minus baseline, in the unit)
     - low, high: its 95 % interval (see `analysis.confidence`); NaN for fewer than 100 pairs
-    - lower_share: the share of pairs in which other is lower, ties counted half; 0.5 is no effect
+    - lower_fraction: the share of pairs in which other is lower, ties counted half; 0.5 is no effect
 
     Raises:
         UserError: no such column, value or metric.
@@ -228,8 +228,8 @@ def compare(
     >>> table = pd.DataFrame({"scenario": "s", "protocol": ["a", "a", "b", "b"], "seed": [1, 2, 1, 2],
     ...     "availability": [0.90, 0.80, 0.95, 0.87]})
     >>> found = compare(table, metrics=["availability"])
-    >>> found[["other", "pairs", "difference", "lower_share"]].round(3)
-      other  pairs  difference  lower_share
+    >>> found[["other", "pairs", "difference", "lower_fraction"]].round(3)
+      other  pairs  difference  lower_fraction
     0     b      2        0.06          0.0
     """
     found = runs(source)
@@ -274,5 +274,5 @@ def _difference(first: pd.DataFrame, other: pd.DataFrame, metric: str) -> dict[s
         "difference": float("nan") if found is None else found.value,
         "low": low, "high": high,
         "ratio": means["other"] / means["first"] if means["first"] else float("nan"),
-        "lower_share": lower,
+        "lower_fraction": lower,
     }  # fmt: skip

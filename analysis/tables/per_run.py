@@ -23,7 +23,7 @@ Source = Result | str | Path | pd.DataFrame | Iterable[Any]
 A data frame is taken to be the table that is asked for.
 """
 
-_NOT_IN_SWEEPS = ("damage", "events", *LEVELS)
+_NOT_IN_SWEEPS = ("anomalies", "events", *LEVELS)
 
 
 def elections(source: Source) -> pd.DataFrame:
@@ -34,8 +34,8 @@ def elections(source: Source) -> pd.DataFrame:
     Raises TraceError, naming file and record, for a damaged, truncated or newer file.
 
     >>> from analysis.examples import three_elections
-    >>> elections(three_elections())[["seed", "cause", "elected_s", "served_s", "unfinished"]].round(3)
-       seed  cause  elected_s  served_s  unfinished
+    >>> elections(three_elections())[["seed", "cause", "elected_s", "served_s", "not_recovered"]].round(3)
+       seed  cause  elected_s  served_s  not_recovered
     0     1  start       0.15      0.18       False
     1     1  crash       0.25      0.28       False
     2     1  crash        NaN       NaN        True
@@ -43,19 +43,19 @@ def elections(source: Source) -> pd.DataFrame:
     return table(source, "elections")
 
 
-def losses(source: Source) -> pd.DataFrame:
+def failovers(source: Source) -> pd.DataFrame:
     """Return one row per loss of the leader, from the last working leader to the next.
 
     fault, cause: the number of the fault in the scenario and its action; <NA> if none hit the leader. See
-    `analysis.measures.failovers.Loss` for the others.
+    `analysis.measures.failovers.Failover` for the others.
 
     >>> from analysis.examples import three_elections
-    >>> losses(three_elections())[["from_s", "length_s", "cause", "old_leader", "new_leader"]].round(3)
-       from_s  length_s  cause old_leader new_leader
+    >>> failovers(three_elections())[["from_s", "duration_s", "cause", "old_leader", "new_leader"]].round(3)
+       from_s  duration_s  cause old_leader new_leader
     0    10.0      0.28  crash         n1         n2
     1    25.0      5.00  crash         n2       <NA>
     """
-    return table(source, "losses")
+    return table(source, "failovers")
 
 
 def leaderships(source: Source) -> pd.DataFrame:
@@ -76,15 +76,15 @@ def incidents(source: Source) -> pd.DataFrame:
     kind: "overlap", "same_term", "stale_write" or "lost_write" (see `sim.metrics.SPLIT_BRAIN`).
 
     >>> from analysis.examples import two_leaders
-    >>> incidents(two_leaders())[["kind", "from_s", "length_s", "nodes", "cause"]].round(3)
-              kind  from_s  length_s     nodes                cause
+    >>> incidents(two_leaders())[["kind", "from_s", "duration_s", "nodes", "cause"]].round(3)
+              kind  from_s  duration_s     nodes                cause
     0      overlap    5.25      2.76  (n1, n2)  partition (fault 0)
     1  stale_write    7.00      0.00     (n1,)  partition (fault 0)
     """
     return table(source, "incidents")
 
 
-def ledger(source: Source) -> pd.DataFrame:
+def split_brain_writes(source: Source) -> pd.DataFrame:
     """Return the incidents of split brain, each with the writes that resources accepted while it lasted.
 
     `effects` counts those of the nodes of the incident (<NA> where they were not recorded: trace level
@@ -92,25 +92,25 @@ def ledger(source: Source) -> pd.DataFrame:
     instant of the incident are included.
 
     >>> from analysis.examples import two_leaders
-    >>> ledger(two_leaders())[["kind", "nodes", "terms", "length_s", "effects", "stale_writes"]]
-              kind     nodes  terms  length_s  effects  stale_writes
+    >>> split_brain_writes(two_leaders())[["kind", "nodes", "terms", "duration_s", "writes", "stale_writes"]]
+              kind     nodes  terms  duration_s  effects  stale_writes
     0      overlap  (n1, n2)  (1, 2)      2.76        3              1
     1  stale_write     (n1,)    (1,)      0.00        1              1
     """
-    return collect(source, "incidents", _ledger_of_run, _ledger_of_table)
+    return collect(source, "incidents", _writes_of_run, _writes_of_table)
 
 
-def damage(source: Source) -> pd.DataFrame:
-    """Return one row per harm that a resource suffered, in order of time: at_s, harm, resource, node, ...
+def anomalies(source: Source) -> pd.DataFrame:
+    """Return one row per anomaly that a resource suffered, in order of time: at_s, anomaly, resource, node, ...
 
-    harm is a metric of the workload ("detail.anomalies.<harm>"), amount how much it counts there. Raises UserError for
+    anomaly is a metric of the workload ("detail.anomalies.<anomaly>"), amount how much it counts there. Raises UserError for
     sweeps, which keep only the sums, among the metrics of `runs`.
 
     >>> from analysis.examples import nothing_happened
-    >>> damage(nothing_happened()).columns.tolist()
-    ['scenario', 'protocol', 'seed', 'at_s', 'harm', 'resource', 'node', 'term', 'amount', 'detail']
+    >>> anomalies(nothing_happened()).columns.tolist()
+    ['scenario', 'protocol', 'seed', 'at_s', 'anomaly', 'resource', 'node', 'term', 'amount', 'detail']
     """
-    return table(source, "damage")
+    return table(source, "anomalies")
 
 
 def outages(source: Source) -> pd.DataFrame:
@@ -119,8 +119,8 @@ def outages(source: Source) -> pd.DataFrame:
     with_majority_s: the part of it in which a majority was up and connected; no_majority_s: the rest.
 
     >>> from analysis.examples import three_elections
-    >>> outages(three_elections()).query("view == 'system'")[["from_s", "length_s", "with_majority_s"]]
-       from_s  length_s  with_majority_s
+    >>> outages(three_elections()).query("view == 'system'")[["from_s", "duration_s", "with_majority_s"]]
+       from_s  duration_s  with_majority_s
     0     0.0      0.18           0.18
     1    10.0      0.28           0.28
     2    25.0      5.00           0.00
@@ -194,7 +194,7 @@ def _run(run: Result) -> pd.DataFrame:
         "reason": next(iter(verdict.reasons), ""),
         "violated": ", ".join(sorted({violation.property for violation in verdict.violations})),
         "error": "",
-        "length_s": run.metrics.facts.length_ns / 1e9,
+        "duration_s": run.metrics.facts.duration_ns / 1e9,
     }
     return pd.DataFrame(
         {
@@ -204,8 +204,8 @@ def _run(run: Result) -> pd.DataFrame:
     )
 
 
-def _ledger_of_run(run: Result) -> pd.DataFrame:
-    found = run.metrics.facts.ledger
+def _writes_of_run(run: Result) -> pd.DataFrame:
+    found = run.metrics.facts.incidents
     accepted = [r for r in (*run.records, *run.details) if type(r) is EffectJudged and r.accepted]
     within = [[effect for effect in accepted if each.from_ns <= effect.at_ns <= each.to_ns] for each in found]
     effects = [
@@ -213,14 +213,14 @@ def _ledger_of_run(run: Result) -> pd.DataFrame:
         for each, inside in zip(found, within, strict=True)
     ]
     stale = [sum(effect.term < effect.highest for effect in inside) for inside in within]
-    return run.incidents.assign(effects=series(effects, "int"), stale_writes=series(stale, "int"))
+    return run.incidents.assign(writes=series(effects, "int"), stale_writes=series(stale, "int"))
 
 
-def _ledger_of_table(found: pd.DataFrame) -> pd.DataFrame:
+def _writes_of_table(found: pd.DataFrame) -> pd.DataFrame:
     """Return the ledger of incidents alone: the stale writes are among them."""
     effects = series([None] * len(found), "int")
     if not len(found):
-        return found.assign(effects=effects, stale_writes=effects)
+        return found.assign(writes=effects, stale_writes=effects)
     run = found.groupby(run_columns(found), sort=False, dropna=False).ngroup().to_numpy()
     from_ns, to_ns = ((found[name] * 1e9).round().astype("int64").to_numpy() for name in ("from_s", "to_s"))
     span = int(to_ns.max()) + 1  # runs one after the other on one line
@@ -228,7 +228,7 @@ def _ledger_of_table(found: pd.DataFrame) -> pd.DataFrame:
     at = np.sort(run[stale] * span + from_ns[stale])
     upto = np.searchsorted(at, run * span + to_ns, side="right")
     before = np.searchsorted(at, run * span + from_ns, side="left")
-    return found.assign(effects=effects, stale_writes=series(upto - before, "int"))
+    return found.assign(writes=effects, stale_writes=series(upto - before, "int"))
 
 
 # Many runs ---------------------------------------------------------------------------------------

@@ -37,7 +37,14 @@ GOLDEN = 0.6180339887498949
 PLAIN_RUN = ("liveness", "stop_when", "preconditions", "expect", "faults")
 """What belongs to a plain run of the scenario."""
 ANYONE = ("a contender", "each contender")
-FIGURES = ("losses", "downtime", "split_brain_incidents", "split_brain_time", "stale_writes", "lost_writes")
+FIGURES = (
+    "failovers",
+    "downtime",
+    "split_brain_incidents",
+    "split_brain_time",
+    "stale_writes",
+    "lost_writes",
+)
 """What is measured of each incident, beside the harm that only its workload knows."""
 
 
@@ -202,10 +209,10 @@ def harm(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = ()) -> 
     since_ns -= started(run.records).bound_ns
     gaps = [to - since for since, to in line.system_gaps if since >= since_ns]
     two = [to - since for since, to in line.two_leaders if since >= since_ns]
-    stale = [each for each in facts.incidents("stale_write") if each.from_ns >= since_ns]
+    stale = [each for each in facts.incidents_of("stale_write") if each.from_ns >= since_ns]
     damaged = [each for each in facts.of(Damaged) if each.at_ns >= since_ns]
     return {
-        "losses": sum(loss.from_ns >= since_ns for loss in facts.losses),
+        "failovers": sum(loss.from_ns >= since_ns for loss in facts.failovers),
         "downtime": sum(gaps) / SECOND,
         "split_brain_incidents": len(two),
         "split_brain_time": sum(two) / SECOND,

@@ -169,7 +169,7 @@ class Playground:
         return [
             len(stale_writes(found.records)),
             sum(to - since for since, to in facts.timeline.two_leaders) // 1000,
-            sum(loss.down_ns for loss in facts.losses) // 1000,
+            sum(loss.down_ns for loss in facts.failovers) // 1000,
         ]
 
     def look(self, setup: Setup, from_us: int, to_us: int) -> list[list[Any]]:

@@ -2,7 +2,7 @@
 
     DIR/sweep.json                      what was run, by which code, with the texts of the scenarios
     DIR/runs/0000-000000000-000000499.parquet      cell 0, the first 500 seeds; likewise
-    DIR/elections/ incidents/ leaderships/ losses/ outages/  the rows of the same runs
+    DIR/elections/ incidents/ leaderships/ failovers/ outages/  the rows of the same runs
 
 Sorted by name, the parts are in the order of cells and seeds. The part in `runs` is written last:
 where it exists, the chunk is finished.
@@ -40,11 +40,11 @@ LOCK = ".lock"
 CRASHED = "crashed"
 """The verdict of a run that did not come to an end, by a bug of leadersim; `error` says which."""
 OUTCOME = ("digest", "verdict", "reason", "violated", "error")
-TABLES = ("elections", "incidents", "leaderships", "losses", "outages", "runs")
+TABLES = ("elections", "incidents", "leaderships", "failovers", "outages", "runs")
 """In the order of writing: `runs` last, so that a part of it vouches for the others."""
 COLUMNS: dict[str, Columns] = {
     **{name: {"seed": "seed", **analysis.measures.columns.TABLES[name]} for name in TABLES if name != "runs"},
-    "runs": {"seed": "seed", **dict.fromkeys(OUTCOME, "text"), "length_s": "float"}
+    "runs": {"seed": "seed", **dict.fromkeys(OUTCOME, "text"), "duration_s": "float"}
     | {name: "int" if each.unit in ("count", "bytes") else "float" for name, each in METRICS.items()},
 }
 _READERS = {table: readers(table) for table in TABLES if table != "runs"}
@@ -161,7 +161,7 @@ class Store:
 
     def read(self, span: Span) -> Rows:
         """Return the rows of a finished chunk that summaries are made of."""
-        return {table: self._load(table, span) for table in ("losses", "runs")}
+        return {table: self._load(table, span) for table in ("failovers", "runs")}
 
     def _load(self, table: str, span: Span) -> list[Row]:
         try:

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from analysis.confidence import Estimate, difference, mean
-from analysis.measures.failovers import Caused, by_fault, together
+from analysis.measures.failovers import FailoverGroup, by_fault, merge_groups
 from leadersim.sweeps.grid import Configuration
 from leadersim.sweeps.store import CRASHED, Row, Rows
 
@@ -35,7 +35,7 @@ class Summary:
     measured: Counter[str] = field(default_factory=Counter)  # runs that measured a damage
     affected: Counter[str] = field(default_factory=Counter)  # runs that had it
     bad: list[Row] = field(default_factory=list)  # the first runs that did not pass, with their replay
-    _losses: list[tuple[int, Row]] = field(default_factory=list)  # with their seeds
+    _failovers: list[tuple[int, Row]] = field(default_factory=list)  # with their seeds
 
     @property
     def runs(self) -> int:
@@ -57,7 +57,7 @@ class Summary:
                 self.bad.append({"seed": row["seed"], "verdict": verdict, "reason": reason, "replay": replay})
             if not row["error"]:
                 self._measure(row)
-        self._losses += [(row["seed"], row) for row in rows.get("losses", ())]
+        self._failovers += [(row["seed"], row) for row in rows.get("failovers", ())]
 
     def _measure(self, row: Row) -> None:
         for name in (*AVERAGED, self.goal):
@@ -74,13 +74,13 @@ class Summary:
         return self.goal in self.values and self.affected[EARLY] <= self.runs // 20
 
     @property
-    def by_fault(self) -> list[Caused]:
+    def by_fault(self) -> list[FailoverGroup]:
         """The losses by the fault that caused them."""
-        return by_fault(self._losses)
+        return by_fault(self._failovers)
 
-    def losses(self, planned: bool = False) -> Caused | None:
+    def failovers(self, planned: bool = False) -> FailoverGroup | None:
         """Return the losses of all faults together, or all planned ones; None if there are none."""
-        return together(each for each in self.by_fault if each.planned is planned)
+        return merge_groups(each for each in self.by_fault if each.planned is planned)
 
     def minus(self, other: Summary, name: str = "") -> Estimate | None:
         """Return the mean difference of a metric to another cell, seed by seed; None if no seed has both."""
@@ -100,10 +100,10 @@ class Summary:
             "verdicts": {
                 verdict: self.verdicts[verdict] for verdict in ("pass", "fail", "inconclusive", CRASHED)
             },
-            "losses": [
+            "failovers": [
                 {"fault": each.fault, "cause": each.cause or None, "planned": each.planned}
-                | {"median": as_dict(each.median), "worst": each.worst, "runs": len(each.lengths)}
-                | {"unfinished": each.unfinished}
+                | {"median": as_dict(each.median), "worst": each.worst, "runs": len(each.durations)}
+                | {"not_recovered": each.not_recovered}
                 for each in self.by_fault
             ],
             "means": {name: as_dict(self.mean(name)) for name in dict.fromkeys((*AVERAGED, self.goal))},

@@ -131,16 +131,16 @@ def _rows(scenario: Scenario, seed: int, names: Collection[str], tables: bool) -
         "reason": verdict.reasons[0] if verdict.reasons else "",
         "violated": ", ".join(sorted({found.property for found in verdict.violations})),
         "error": "",
-        "length_s": facts.length_ns / 1e9,
+        "duration_s": facts.duration_ns / 1e9,
     }
     rows = {
         "runs": [outcome | {name: measured[name] for name in names if name != "digest"}],
-        "losses": rows_of("losses", seed, facts.losses),
+        "failovers": rows_of("failovers", seed, facts.failovers),
     }
     if tables:
         rows |= {
             "elections": rows_of("elections", seed, facts.elections),
-            "incidents": rows_of("incidents", seed, facts.ledger),
+            "incidents": rows_of("incidents", seed, facts.incidents),
             "leaderships": rows_of("leaderships", seed, facts.leaderships),
             "outages": rows_of("outages", seed, facts.outages),
         }

@@ -80,13 +80,13 @@ def test_tail_is_logarithmic() -> None:
     assert line(ax)[1][:2] == [1, 0.5]
 
 
-def test_waterfall_has_a_bar_per_phase_and_says_how_many_are_open() -> None:
+def test_failover_phases_has_a_bar_per_phase_and_says_how_many_are_open() -> None:
     """200 ms detection, 50 ms votes, 30 ms first service, 20 ms client discovery; one fail-over is open."""
-    ax = plots.failover_waterfall(three_elections())
+    ax = plots.failover_phases(three_elections())
 
     assert [round(patch.get_width(), 3) for patch in ax.patches] == [0.2, 0.05, 0.03, 0.02]  # type: ignore[attr-defined]
     assert any("300 ms" in text and "1 open" in text for text in texts(ax))
-    assert len(plots.failover_waterfall(three_elections(), by=None).get_yticklabels()) == 2
+    assert len(plots.failover_phases(three_elections(), by=None).get_yticklabels()) == 2
 
 
 def test_availability_of_one_run_shows_faults_and_no_client() -> None:
@@ -172,7 +172,7 @@ def test_faults_without_an_end_last_to_the_end() -> None:
 EMPTY: dict[str, tuple[Callable[[], Any], str]] = {
     "cdf": (lambda: [], "no leader was lost"),
     "tail": (lambda: nothing_happened(), "no leader was lost"),
-    "waterfall": (lambda: nothing_happened(), "no fail-overs"),
+    "phases": (lambda: nothing_happened(), "no fail-overs"),
     "availability": (lambda: [], "no run"),
     "incidents": (lambda: nothing_happened(), "no incidents of split brain"),
     "messages": (lambda: [], "no runs"),

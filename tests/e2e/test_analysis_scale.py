@@ -22,18 +22,18 @@ SIZES = {
     "elections": 400_000,
     "incidents": 90_000,
     "leaderships": 280_000,
-    "losses": 20_000,
+    "failovers": 20_000,
     "outages": 200_000,
 }
 WHOLE = """
 import resource, sys, time
 begun = time.process_time()
 from analysis import frames
-names = ("runs", "elections", "incidents", "losses", "leaderships", "outages")
+names = ("runs", "elections", "incidents", "failovers", "leaderships", "outages")
 tables = [getattr(frames, name)(sys.argv[1]) for name in names]
 runs, elections, incidents, losses = tables[:4]
 frames.failover_times(losses, by="protocol")
-frames.phases(frames.waterfall(elections)), frames.ledger(incidents)
+frames.phases(frames.failover_phases(elections)), frames.split_brain_writes(incidents)
 frames.availability(runs), frames.compare(runs)
 used = resource.getrusage(resource.RUSAGE_SELF)
 print(sum(map(len, tables)), time.process_time() - begun, used.ru_maxrss / 1e6)

@@ -310,7 +310,7 @@ def test_json_is_one_object_with_every_cell(toy: Path) -> None:
     assert (found["planned"], found["runs"], found["seeds"]) == (40, 40, "0..19")
     assert [each["vary"] for each in found["cells"]] == [{"protocol.nodes": "3"}, {"protocol.nodes": "5"}]
     assert cell["verdicts"] == {"pass": 20, "fail": 0, "inconclusive": 0, "crashed": 0}
-    (lost,) = cell["losses"]
+    (lost,) = cell["failovers"]
     low, high = lost["median"]["interval"]
     assert (lost["cause"], lost["runs"]) == ("crash", 20)
     assert low <= lost["median"]["value"] <= high <= lost["worst"]

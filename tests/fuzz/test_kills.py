@@ -62,7 +62,7 @@ def _kill(process: int) -> None:
 
 
 def _rows(folder: Path) -> list[pd.DataFrame]:
-    return [leadersim.runs(folder), leadersim.elections(folder), leadersim.losses(folder)]
+    return [leadersim.runs(folder), leadersim.elections(folder), leadersim.failovers(folder)]
 
 
 @pytest.mark.soak

@@ -28,7 +28,7 @@ def test_everybody_says_the_same_of_the_same_runs(tmp_path: Path, capsys: pytest
     page = leadersim.report([], [runs])
 
     assert notebook["cause"].tolist() == ["crash", "partition"]
-    for row, told in zip(notebook.to_dict("records"), cell["losses"], strict=True):
+    for row, told in zip(notebook.to_dict("records"), cell["failovers"], strict=True):
         numbers = [row[f"{name}_s"] for name in ("median", "low", "high", "worst")]
         assert numbers == [told["median"]["value"], *told["median"]["interval"], told["worst"]]
         (line,) = [each for each in terminal.splitlines() if each.split()[:1] == [row["cause"]]]

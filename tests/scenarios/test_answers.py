@@ -34,10 +34,10 @@ def page(name: str, file: str) -> dict[str, Any]:
     return dict(yaml.safe_load(found[1]))
 
 
-def losses(scenario: dict[str, Any], **changes: Any) -> list[Any]:
+def failovers(scenario: dict[str, Any], **changes: Any) -> list[Any]:
     """Return the first loss of each run."""
     runs = (leadersim.run(scenario, seed=seed, **changes) for seed in range(RUNS))
-    return [run.losses.iloc[0] for run in runs]
+    return [run.failovers.iloc[0] for run in runs]
 
 
 def same(measured: Sequence[float], calculated: Times, besides: float = 0.0) -> bool:
@@ -71,7 +71,7 @@ def etcd(tick: float, heard: Sequence[float], trip: float) -> Times:
 
 def test_etcd_on_one_site() -> None:
     """etcd 3.5 with three members loses its leader: how long?"""
-    found = losses(page("etcd", "etcd.yaml"))
+    found = failovers(page("etcd", "etcd.yaml"))
     assert same([each["election_s"] for each in found], etcd(0.1, [0.0005, 0.0005], 0.0005), besides=0.02)
 
 
@@ -87,7 +87,7 @@ def test_etcd_over_three_regions() -> None:
 
     others = {"n1": ("n2", "n3"), "n2": ("n1", "n3"), "n3": ("n1", "n2")}
     calculated = {old: etcd(0.2, [trip(old, a), trip(old, b)], trip(a, b)) for old, (a, b) in others.items()}
-    found = losses(scenario)
+    found = failovers(scenario)
     expected = np.concatenate([calculated[each["old_leader"]] for each in found])
     assert same([each["election_s"] for each in found], expected, besides=0.05)
 
@@ -115,7 +115,9 @@ def test_kubernetes_frozen_for_20_s() -> None:
     calculated = kubernetes(15)
     early = float(np.mean(calculated < 20))  # replaced before it woke up
 
-    assert same([run.losses.iloc[0]["length_s"] for run in runs], np.minimum(calculated, 20), besides=0.2)
+    assert same(
+        [run.failovers.iloc[0]["duration_s"] for run in runs], np.minimum(calculated, 20), besides=0.2
+    )
     damaged = [float(run.metrics["split_brain_time"] or 0) for run in runs if run.metrics["stale_writes"]]
     assert len(damaged) == pytest.approx(early * RUNS, abs=3 * (RUNS * early * (1 - early)) ** 0.5)
     assert np.median(damaged) == pytest.approx(10, abs=0.5)
@@ -126,7 +128,7 @@ def test_best_of_three_leases() -> None:
     scenario = page("kubernetes", "freeze.yaml")
     assert kubernetes(30).min() > 20
     for lease in ("30s", "45s"):
-        found = losses(scenario, overrides=[f"protocol.lease_duration={lease}"])
+        found = failovers(scenario, overrides=[f"protocol.lease_duration={lease}"])
         assert all(each["new_leader"] == each["old_leader"] for each in found), lease
 
 
@@ -149,8 +151,8 @@ def test_same_crash(protocol: str) -> None:
         "protocol": {"name": protocol, "nodes": 5 if protocol == "raft" else 2},
         "faults": [{"at": "20s..30s", "crash": "leader"}],
     }  # fmt: skip
-    found = losses(scenario)
-    assert same([each["length_s"] for each in found], calculated[protocol], besides=0.02)
+    found = failovers(scenario)
+    assert same([each["duration_s"] for each in found], calculated[protocol], besides=0.02)
 
 
 def test_two_leaders_are_told_of_where_nobody_writes() -> None:

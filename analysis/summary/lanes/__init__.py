@@ -175,7 +175,7 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
             [one.number, one.what, [lane[n] for n in one.nodes if n in lane], *_times(one)]
             for one in strikes(records)
         ],
-        "losses": [_times(loss) for loss in facts.losses],
+        "losses": [_times(loss) for loss in facts.failovers],
         "two_leaders": [[_us(since), _us(to)] for since, to in facts.timeline.two_leaders],
         "stale": [[lane[r.node], _us(r.at_ns)] for r in judged if r.accepted and r.term < r.highest],
         "refused": [[lane[r.node], _us(r.at_ns)] for r in judged if not r.accepted],

@@ -13,7 +13,7 @@ import click
 
 from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
 from analysis.formatting import metric, spoken, three_digits
-from analysis.measures.failovers import Caused
+from analysis.measures.failovers import FailoverGroup
 from leadersim.cli.options import Request, is_several, need_paths, request_options, say_skipped
 from leadersim.cli.output.console import (
     OF_VERDICT,
@@ -252,7 +252,7 @@ def one_screen(found: Summary) -> str:
         for name in DAMAGE
         if found.affected[name]
     ]
-    lost, handed = found.losses(), found.losses(planned=True)
+    lost, handed = found.failovers(), found.failovers(planned=True)
     if lost:
         times = f"{_typical(lost)}, at worst in {_longest(lost)}"
         answer.append(f"After {after(lost.cause)} the cluster is back in {times}.")
@@ -260,8 +260,8 @@ def one_screen(found: Summary) -> str:
         answer.append(f"A planned hand-over takes {_typical(handed)}, at worst {_longest(handed)}.")
     if not lost and not handed:
         answer.append(f"The cluster never lost its leader in {found.runs} runs.")
-    if lost and lost.unfinished:
-        answer.append(f"No leader again in {lost.unfinished} of {found.runs} runs.")
+    if lost and lost.not_recovered:
+        answer.append(f"No leader again in {lost.not_recovered} of {found.runs} runs.")
     text = "".join(f"{wrapped(line)}\n" for line in answer)
     faults = found.cell.load().written.get("faults", ())
     causes = Counter(each.cause for each in found.by_fault if not each.planned)
@@ -273,7 +273,7 @@ def one_screen(found: Summary) -> str:
             _typical(each),
             interval(each.median) or "unknown",
             _longest(each),
-            f"{len(each.lengths)} of {found.runs}",
+            f"{len(each.durations)} of {found.runs}",
         )
         for each in found.by_fault
     ]
@@ -281,12 +281,12 @@ def one_screen(found: Summary) -> str:
     return text + ("\n" + columns(head, rows, current_look()) if rows else "")
 
 
-def _typical(lost: Caused) -> str:
+def _typical(lost: FailoverGroup) -> str:
     return spoken(lost.median.value * SECOND)
 
 
-def _longest(lost: Caused) -> str:
-    return ("> " if lost.unfinished else "") + spoken(lost.worst * SECOND)
+def _longest(lost: FailoverGroup) -> str:
+    return ("> " if lost.not_recovered else "") + spoken(lost.worst * SECOND)
 
 
 def interval(found: Estimate) -> str:
@@ -320,7 +320,7 @@ def several_screen(impacts: Sequence[Summary], marks: Mapping[int, str] | None =
         column("passed", (f"{each.verdicts['pass']} of {each.runs}" for each in impacts))
     if marks:
         column("", (marks.get(number, "") for number in range(len(impacts))))
-    lost = [each.losses() for each in impacts]
+    lost = [each.failovers() for each in impacts]
     column("longest", ("-" if each is None else _longest(each) for each in lost))
     rates = (each.mean("messages_per_second") for each in impacts)
     column("messages/s", ("-" if each is None else three_digits(each.value) for each in rates))

@@ -17,7 +17,7 @@ from sim.files import write_atomically, write_text
 
 # As in `analysis.plots`, which imports matplotlib; a test compares the two.
 KINDS = (
-    "lanes", "cdf", "tail", "waterfall", "availability", "incidents", "messages", "heatmap", "forest",
+    "lanes", "cdf", "tail", "phases", "availability", "incidents", "messages", "heatmap", "forest",
     "latency",
 )  # fmt: skip
 _FORMULA = r"^(?=[=@]|[+-].*[(|!])"

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 LABELS = {
     # The figure: its row, and its name in a sentence.
-    "losses": ("leader lost", "losses of the leader"),
+    "failovers": ("leader lost", "losses of the leader"),
     "downtime": ("without a leader", "time without a leader"),
     "split_brain_incidents": ("two at once", "times with two leaders"),
     "split_brain_time": ("two leaders for", "time with two leaders"),
@@ -200,7 +200,7 @@ def answer(found: Year) -> Iterator[str]:
     if harms:
         listed = (f"{_told(each.name)}: {amount(each.name, each.mean)}" for each in harms)
         yield f"Damage a year: {', '.join(listed)}."
-    losses, without = figures["losses"], figures["downtime"]
+    losses, without = figures["failovers"], figures["downtime"]
     if losses.hits:
         length = amount("downtime", without.mean)
         yield f"The cluster loses its leader {often(losses.mean)}: {length} without one."

@@ -62,7 +62,7 @@ def test_an_election_without_a_winner_is_censored() -> None:
     """Nobody ever leads: all lengths are None and the row says how long it was watched."""
     (row,) = elections(recorded(Campaigned(4, "a", 1), Campaigned(9, "b", 2)))
 
-    assert row.unfinished
+    assert row.not_recovered
     assert (row.elected_ns, row.announced_ns, row.served_ns, row.answered_ns) == (None, None, None, None)
     assert (row.end_ns, row.first_candidacy_ns, row.winning_candidacy_ns) == (END, 4, None)
     assert (row.detection_ns, row.candidacy_ns, row.votes_ns, row.first_service_ns) == (4, None, None, None)
@@ -88,7 +88,7 @@ def test_what_did_not_happen_by_the_end_is_censored_alone() -> None:
     row = elections(recorded(*SERVICE, *crash(40, "a", 1), Led(53, "b", 2), Served(57, "b", 2)))[1]
 
     assert (row.elected_ns, row.announced_ns, row.served_ns, row.answered_ns) == (13, None, 17, None)
-    assert not row.unfinished
+    assert not row.not_recovered
     assert row.end_ns == 60
     # Without a candidacy there are no phases before belief.
     assert (row.detection_ns, row.candidacy_ns, row.votes_ns, row.first_service_ns) == (None, None, None, 4)
@@ -196,4 +196,4 @@ def test_a_leader_that_falls_before_it_served_at_the_end() -> None:
     """Belief was reached, service was not: it is unfinished there only."""
     row = elections(recorded(*SERVICE, *crash(40, "a", 1), Led(53, "b", 2), *crash(54, "b", 2)))[1]
 
-    assert (row.elected_ns, row.served_ns, row.serving_leader, row.unfinished) == (13, None, None, False)
+    assert (row.elected_ns, row.served_ns, row.serving_leader, row.not_recovered) == (13, None, None, False)

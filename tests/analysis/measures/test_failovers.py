@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from analysis.measures.failovers import Loss, losses
+from analysis.measures.failovers import Failover, failovers
 from sim.trace.records import (
     FaultEnded,
     FaultStarted,
@@ -26,9 +26,9 @@ def struck(at_ns: int, action: str, *targets: str, number: int = 0) -> FaultStar
     return FaultStarted(at_ns, number, action, targets, "")
 
 
-def lost(*events: Record) -> list[Loss]:
+def lost(*events: Record) -> list[Failover]:
     """Return the losses after a came into service at 8."""
-    return losses(recorded(*SERVICE, *events))
+    return failovers(recorded(*SERVICE, *events))
 
 
 def test_a_loss_lasts_from_the_last_working_leader_to_the_next() -> None:
@@ -36,14 +36,14 @@ def test_a_loss_lasts_from_the_last_working_leader_to_the_next() -> None:
     fault = struck(20, "crash", "a")
 
     assert lost(fault, *crash(20, "a", 1), *SUCCESSOR) == [
-        Loss(20, 27, False, fault, "a", "b", election_ns=5, down_ns=7, recovery_ns=7)
+        Failover(20, 27, False, fault, "a", "b", election_ns=5, down_ns=7, recovery_ns=7)
     ]
 
 
 def test_the_start_of_a_run_is_no_loss() -> None:
     """Nor is a run that never had a leader."""
     assert lost() == []
-    assert losses(recorded()) == []
+    assert failovers(recorded()) == []
 
 
 def test_the_old_leader_may_come_back() -> None:
@@ -51,7 +51,7 @@ def test_the_old_leader_may_come_back() -> None:
     (kept,) = lost(Paused(20, "a"), Resumed(30, "a"))
     (won,) = lost(*crash(20, "a", 1), Started(21, "a", 1), Led(24, "a", 2), Served(26, "a", 2))
 
-    assert (kept.length_ns, kept.same_leader, kept.election_ns) == (10, True, None)
+    assert (kept.duration_ns, kept.same_leader, kept.election_ns) == (10, True, None)
     assert (won.old_leader, won.new_leader) == ("a", "a")
 
 
@@ -69,7 +69,7 @@ def test_a_loss_may_last_to_the_end_of_the_run() -> None:
     assert (elected.new_leader, elected.election_ns) == (None, 79)
 
 
-def test_losses_with_a_moment_of_service_between_them_are_one() -> None:
+def test_failovers_with_a_moment_of_service_between_them_are_one() -> None:
     """So a protocol whose leaders fail at once does not look fast. It is named after the first fault."""
     first, second = struck(20, "crash", "a"), struck(27 + BOUND - 1, "crash", "b", number=1)
     once = [first, *crash(20, "a", 1), Started(21, "a", 1), *SUCCESSOR]

@@ -25,7 +25,7 @@ def test_pairs_are_made_by_seed_not_by_place() -> None:
 
     assert (found["pairs"], found["difference"], math.isnan(found["low"])) == (2, 2, True)
     assert (found["baseline_mean"], found["other_mean"], found["ratio"]) == (15, 17, pytest.approx(17 / 15))
-    assert found["lower_share"] == 0
+    assert found["lower_fraction"] == 0
 
 
 def test_run_that_measured_nothing_is_counted_not_averaged() -> None:
@@ -34,7 +34,7 @@ def test_run_that_measured_nothing_is_counted_not_averaged() -> None:
 
     assert (found["pairs"], found["unpaired"], found["difference"]) == (1, 1, -5)
     assert math.isnan(found["low"])
-    assert found["lower_share"] == 1
+    assert found["lower_fraction"] == 1
 
 
 def test_settings_are_compared_within_each_protocol() -> None:
@@ -75,7 +75,7 @@ def test_availability_of_several_runs() -> None:
     """Means over the runs that had a leader, with the time that they are the share of."""
     runs = pd.DataFrame(
         {
-            "scenario": "s", "protocol": "a", "seed": [1, 2, 3], "length_s": [101.0, 102.0, 10.0],
+            "scenario": "s", "protocol": "a", "seed": [1, 2, 3], "duration_s": [101.0, 102.0, 10.0],
             "startup_time": [1.0, 2.0, math.nan], "availability": [0.99, 0.95, 0.0],
             "downtime": [1.0, 5.0, 10.0],
         }

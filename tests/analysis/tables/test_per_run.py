@@ -30,26 +30,26 @@ COLUMNS = {
         "fault_at_s": "float64", "cause": "string", "old_leader": "string", "old_term": "Int64",
         "new_leader": "string", "new_term": "Int64", "serving_leader": "string", "serving_term": "Int64",
         "elected_s": "float64", "announced_s": "float64", "served_s": "float64", "answered_s": "float64",
-        "end_s": "float64", "unfinished": "bool", "led_on_s": "float64", "detection_s": "float64",
+        "end_s": "float64", "not_recovered": "bool", "led_on_s": "float64", "detection_s": "float64",
         "candidacy_s": "float64",
         "failed_rounds_s": "float64", "last_round_s": "float64",
         "votes_s": "float64", "first_service_s": "float64", "split_rounds": "Int64",
     },
-    "losses": {
-        "from_s": "float64", "to_s": "float64", "length_s": "float64", "planned": "bool", "fault": "Int64",
+    "failovers": {
+        "from_s": "float64", "to_s": "float64", "duration_s": "float64", "planned": "bool", "fault": "Int64",
         "cause": "string", "old_leader": "string", "new_leader": "string", "led_on_s": "float64",
         "election_s": "float64", "down_s": "float64", "recovery_s": "float64",
     },
     "leaderships": {
-        "node": "string", "term": "Int64", "from_s": "float64", "to_s": "float64", "length_s": "float64",
+        "node": "string", "term": "Int64", "from_s": "float64", "to_s": "float64", "duration_s": "float64",
         "ended_by": "string",
     },
     "incidents": {
-        "kind": "string", "from_s": "float64", "to_s": "float64", "length_s": "float64", "nodes": "object",
+        "kind": "string", "from_s": "float64", "to_s": "float64", "duration_s": "float64", "nodes": "object",
         "terms": "object", "cause": "string", "detail": "string",
     },
     "outages": {
-        "view": "string", "from_s": "float64", "to_s": "float64", "length_s": "float64",
+        "view": "string", "from_s": "float64", "to_s": "float64", "duration_s": "float64",
         "no_majority_s": "float64", "with_majority_s": "float64", "cause": "string",
     },
     "operations": {
@@ -117,11 +117,11 @@ def test_intervals_in_seconds() -> None:
     (incident,) = found.incidents.to_dict("records")
 
     assert incident == {
-        "kind": "overlap", "from_s": 20.0, "to_s": 25.0, "length_s": 5.0, "nodes": ("a", "b"),
+        "kind": "overlap", "from_s": 20.0, "to_s": 25.0, "duration_s": 5.0, "nodes": ("a", "b"),
         "terms": (1, 2), "cause": "b led", "detail": "",
     }  # fmt: skip
-    assert found.leaderships["length_s"].tolist() == [19, 10]
-    assert found.outages[["view", "length_s", "with_majority_s"]].values.tolist() == [
+    assert found.leaderships["duration_s"].tolist() == [19, 10]
+    assert found.outages[["view", "duration_s", "with_majority_s"]].values.tolist() == [
         ["system", 10, 10],
         ["system", 1, 1],
         ["leadership", 6, 6],

@@ -98,24 +98,24 @@ def test_trace_alone_does_not_say_what_was_expected(folder: Path, tmp_path: Path
 
 def test_table_passes_through(results: list[Result]) -> None:
     """What was selected by hand can be analysed like the whole."""
-    first = tables.losses(results).head(1)
+    first = tables.failovers(results).head(1)
 
     assert tables.failover_times(first)["runs"].tolist() == [1]
 
 
-def test_ledger_of_a_sweep_counts_like_that_of_runs() -> None:
+def test_writes_of_a_sweep_counts_like_that_of_runs() -> None:
     """Two runs, of which one has an accepted stale write; the incidents table alone finds it again."""
     runs = [two_leaders(), nothing_happened(), two_leaders()]
     runs[2].records = [*runs[2].records]
     runs[2].records[0] = type(runs[2].records[0])(
         0, "example", "raft", 2, 10**10, *[("n1", "n2", "n3")] * 2, (), (), 1
     )
-    whole = tables.ledger(runs)
+    whole = tables.split_brain_writes(runs)
 
     assert whole["stale_writes"].tolist() == [1, 1, 1, 1]
-    assert whole["effects"].tolist() == [3, 1, 3, 1]
+    assert whole["writes"].tolist() == [3, 1, 3, 1]
     pandas.testing.assert_series_equal(
-        whole["stale_writes"], tables.ledger(tables.incidents(runs))["stale_writes"]
+        whole["stale_writes"], tables.split_brain_writes(tables.incidents(runs))["stale_writes"]
     )
 
 
@@ -182,7 +182,9 @@ def _problem(path: Path) -> str:
     return str(raised.value)
 
 
-@pytest.mark.parametrize("name", [*TABLES, "operations", "messages", "runs", "ledger", "waterfall"])
+@pytest.mark.parametrize(
+    "name", [*TABLES, "operations", "messages", "runs", "split_brain_writes", "failover_phases"]
+)
 def test_nothing_gives_an_empty_table_with_the_right_columns(name: str, results: list[Result]) -> None:
     """So that what was written for some runs works for none."""
     nothing, some = getattr(tables, name)([]), getattr(tables, name)(results)
@@ -197,5 +199,5 @@ def test_sweep_in_memory_is_a_table_of_runs(results: list[Result]) -> None:
     found = tables.compare(table, metrics=["availability", "detail.election.served.longest"])
 
     assert found["difference"].tolist() == [0, 0]
-    assert found["lower_share"].tolist() == [0.5, 0.5]
+    assert found["lower_fraction"].tolist() == [0.5, 0.5]
     assert found["low"].isna().all()

@@ -148,7 +148,8 @@ class Toy(Year):
                 harm = (length - lease) * hit + 10 * rare
                 values = {name: 0.0 for name in self.incidents.figures}
                 sample.add(
-                    share, values | {"downtime": harm, "split_brain_time": float(hit), "losses": float(rare)}
+                    share,
+                    values | {"downtime": harm, "split_brain_time": float(hit), "failovers": float(rare)},
                 )
 
 
@@ -171,7 +172,7 @@ def test_intervals_hold_as_often_as_they_say() -> None:
     truth = {
         "split_brain_time": each * hit,
         "downtime": each * harm + 2 * each * 0.02 * 10,
-        "losses": 2 * each * 0.02,
+        "failovers": 2 * each * 0.02,
     }
     held: Counter[str] = Counter()
     for seed in range(200):

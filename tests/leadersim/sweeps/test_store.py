@@ -49,7 +49,7 @@ def rows_of_one() -> dict[str, list[Row]]:
     return run_one(from_dict(TOY), 3, Work(b"", (3,), tables=True))
 
 
-@pytest.mark.parametrize("table", ["elections", "incidents", "losses", "outages"])
+@pytest.mark.parametrize("table", ["elections", "incidents", "failovers", "outages"])
 def test_rows_are_those_of_the_result(table: str) -> None:
     """The columns and values of `Result.elections` and so on, computed by pandas there and not here."""
     expected = getattr(run(from_dict(TOY), seed=3), table)
@@ -100,9 +100,9 @@ def test_row_has_only_the_metrics_that_are_asked_for() -> None:
     rows = run_one(from_dict(TOY), 3, Work(b"", (3,), ("availability",)))
     ((row,), (whole,)) = rows["runs"], rows_of_one()["runs"]
 
-    assert list(rows) == ["runs", "losses"]
+    assert list(rows) == ["runs", "failovers"]
     assert whole["digest"]
-    assert row == {name: whole[name] for name in ("seed", *OUTCOME, "length_s", "availability")} | {
+    assert row == {name: whole[name] for name in ("seed", *OUTCOME, "duration_s", "availability")} | {
         "digest": ""
     }
 
@@ -149,7 +149,7 @@ def test_parts_give_back_what_was_written(tmp_path: Path) -> None:
     fresh = [batch.rows for batch in conduct(made, store, jobs=1)]
     again = [batch.rows for batch in conduct(made, made.store(tmp_path / "out", resume=True), jobs=1)]
 
-    assert [{table: rows[table] for table in ("losses", "runs")} for rows in fresh] == again
+    assert [{table: rows[table] for table in ("failovers", "runs")} for rows in fresh] == again
     assert sum(len(rows["runs"]) for rows in fresh) == 4
 
 

@@ -17,9 +17,9 @@ def run_of(**values: object) -> Row:
     return usual | values
 
 
-def lost(seed: int, length_s: float, **values: object) -> Row:
+def lost(seed: int, duration_s: float, **values: object) -> Row:
     """Return a row of a loss after the first fault."""
-    usual = {"seed": seed, "length_s": length_s, "planned": False, "fault": 0, "cause": "crash"}
+    usual = {"seed": seed, "duration_s": duration_s, "planned": False, "fault": 0, "cause": "crash"}
     return usual | {"new_leader": "n2"} | values
 
 
@@ -34,7 +34,12 @@ def test_impact_has_means_losses_and_damage() -> None:
                 run_of(seed=3, downtime=None, verdict="fail", reason="too slow"),
                 *crashed(4, "Traceback\nZeroDivisionError: a bug\n")["runs"],
             ],
-            "losses": [lost(1, 0.1), lost(2, 0.2), lost(2, 0.4, new_leader=None), lost(3, 0.3, planned=True)],
+            "failovers": [
+                lost(1, 0.1),
+                lost(2, 0.2),
+                lost(2, 0.4, new_leader=None),
+                lost(3, 0.3, planned=True),
+            ],
         }
     )
     told = found.as_dict()
@@ -42,11 +47,11 @@ def test_impact_has_means_losses_and_damage() -> None:
     assert told["verdicts"] == {"pass": 2, "fail": 1, "inconclusive": 0, "crashed": 1}
     assert told["means"]["downtime"] == {"value": 1.5, "interval": [None, None]}
     assert told["runs_with"]["stale_writes"] == 1
-    assert [(each["planned"], each["median"]["value"], each["worst"]) for each in told["losses"]] == [
+    assert [(each["planned"], each["median"]["value"], each["worst"]) for each in told["failovers"]] == [
         (False, 0.2, 0.4),
         (True, 0.3, 0.3),
     ]
-    assert [(each["runs"], each["unfinished"]) for each in told["losses"]] == [(2, 1), (1, 0)]
+    assert [(each["runs"], each["not_recovered"]) for each in told["failovers"]] == [(2, 1), (1, 0)]
     assert [(bad["seed"], bad["verdict"]) for bad in told["not_passed"]] == [(3, "fail"), (4, "crashed")]
     assert told["not_passed"][0]["replay"] == "leadersim run toy.yaml --seed 3 --set network.loss=5%"
 

@@ -38,11 +38,11 @@ def test_a_run_goes_on_until_a_leader_works() -> None:
     crash = {"at": "4900ms", "crash": "leader", "restart_after": "300ms"}
     later = {"when": {"event": "restarted"}, "delay": "100ms", "pause": "all", "for": "9s"}
     reason, at_s, result = ended(crash, later)
-    (loss,) = result.metrics.facts.losses
+    (loss,) = result.metrics.facts.failovers
 
     assert (reason, at_s in (6.0, 7.0, 8.0)) == ("duration", True)
     assert loss.new_leader is not None
-    assert 1.0 < loss.length_ns / SECOND < at_s - 4.9
+    assert 1.0 < loss.duration_ns / SECOND < at_s - 4.9
     assert [record.action for record in result.records if type(record) is FaultStarted] == ["crash"]
 
 

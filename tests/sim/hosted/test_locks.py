@@ -47,7 +47,7 @@ def test_a_run_is_the_same_alone_in_a_sequence_and_in_another_process(lock: str)
 def test_a_cut_lets_the_next_one_lead_when_the_lease_is_over(lock: str) -> None:
     """The lease of 5 s was renewed up to 1.5 s before the cut; others ask every 1.5 s."""
     result = leadersim.run(scenario(lock, CUT))
-    (loss,) = result.metrics.facts.losses
+    (loss,) = result.metrics.facts.failovers
     successor = next(r.at_ns for r in result.records if type(r) is Led and r.at_ns > 20e9)
 
     assert 5 - 1.5 - 0.01 <= successor / 1e9 - 20 <= 5 + 1.5 + 0.01

@@ -100,12 +100,12 @@ def _outage(runs: Sequence[leadersim.Result], fault: dict[str, str]) -> str:
     """Describe the longest time without a working leader."""
     if any(run.metrics["failover_time"] is None for run in runs):
         return "nobody leads any more"
-    losses = (loss for run in runs for loss in run.losses.to_dict("records"))
-    longest = max(losses, key=lambda loss: loss["length_s"])
+    losses = (loss for run in runs for loss in run.failovers.to_dict("records"))
+    longest = max(losses, key=lambda loss: loss["duration_s"])
     away_s = float((fault.get("for") or fault["restart_after"]).removesuffix("s"))
-    if longest["new_leader"] == longest["old_leader"] and abs(longest["length_s"] - away_s) < 0.5:
+    if longest["new_leader"] == longest["old_leader"] and abs(longest["duration_s"] - away_s) < 0.5:
         return "until the old leader is back"
-    return spoken(round(longest["length_s"] * 1e9))
+    return spoken(round(longest["duration_s"] * 1e9))
 
 
 def _damage(runs: Sequence[leadersim.Result]) -> str:

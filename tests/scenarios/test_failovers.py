@@ -13,7 +13,7 @@ import pytest
 
 import leadersim
 from analysis.confidence import quantile
-from analysis.measures.failovers import losses
+from analysis.measures.failovers import failovers
 from analysis.result import Result
 
 SEEDS = range(4)
@@ -53,8 +53,8 @@ def results(name: str) -> list[Result]:
 
 def lengths_s(name: str, planned: bool) -> list[list[float]]:
     """Return the lengths of the losses of each run."""
-    found = [losses(result.records) for result in results(name)]
-    return [[loss.length_ns / 1e9 for loss in run if loss.planned is planned] for run in found]
+    found = [failovers(result.records) for result in results(name)]
+    return [[loss.duration_ns / 1e9 for loss in run if loss.planned is planned] for run in found]
 
 
 FAILOVERS = [

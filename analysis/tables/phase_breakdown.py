@@ -25,12 +25,12 @@ PHASES = (
 _AT = attrgetter("at_ns")
 
 
-def waterfall(source: Source) -> pd.DataFrame:
+def failover_phases(source: Source) -> pd.DataFrame:
     """Return one row per fail-over: how long each phase of it took, in order of the fault.
 
     Columns scenario, protocol, (`vary.*`,) seed, fault_at_s, cause, new_leader, the phases in seconds and
     total_s, their sum: from the fault to the first success of a client, or as far as it came. NaN: the phase
-    was not finished by the end of the run, or the protocol has none of the kind. `unfinished`: no leader
+    was not finished by the end of the run, or the protocol has none of the kind. `not_recovered`: no leader
     served.
 
     - led_on_s: from the fault until the old leader stopped working; a lease holder may go on for long
@@ -46,7 +46,7 @@ def waterfall(source: Source) -> pd.DataFrame:
     Source: Dissertation §9.4 splits off detection and votes.
 
     >>> from analysis.examples import three_elections
-    >>> waterfall(three_elections())[["cause", "detection_s", "votes_s", "total_s"]].round(3)
+    >>> failover_phases(three_elections())[["cause", "detection_s", "votes_s", "total_s"]].round(3)
        cause  detection_s  votes_s  total_s
     0  start          0.1     0.05      0.2
     1  crash          0.2     0.05      0.3
@@ -62,10 +62,10 @@ def phases(source: Source, by: str | Sequence[str] = "protocol") -> pd.DataFrame
 
     Columns `by`, phase (in the order of `PHASES`), mean_s (seconds; NaN if none completed it), failovers
     (that did) and open (that had not served by the end of the run). The start of the run is no fail-over.
-    `source` may be a table from `waterfall`.
+    `source` may be a table from `failover_phases`.
 
     >>> from analysis.examples import three_elections
-    >>> phases(three_elections()).query("failovers > 0")[["phase", "mean_s", "failovers", "open"]].round(3)
+    >>> phases(three_elections()).query("failovers > 0")[["phase", "mean_s", "failovers", "not_recovered"]].round(3)
                   phase  mean_s  failovers  open
     0            led_on    0.00          2     1
     1         detection    0.20          1     1
@@ -78,14 +78,14 @@ def phases(source: Source, by: str | Sequence[str] = "protocol") -> pd.DataFrame
 
     def rows_of(found: pd.DataFrame) -> list[dict[str, Any]]:
         lengths = {phase: found[f"{phase}_s"].dropna() for phase in PHASES}
-        is_open = int(found["unfinished"].sum())
+        is_open = int(found["not_recovered"].sum())
         return [
-            {"phase": phase, "mean_s": each.mean(), "failovers": len(each), "open": is_open}
+            {"phase": phase, "mean_s": each.mean(), "failovers": len(each), "not_recovered": is_open}
             for phase, each in lengths.items()
         ]
 
-    found = waterfall(source)
-    columns = {"phase": "string", "mean_s": "float64", "failovers": "int64", "open": "int64"}
+    found = failover_phases(source)
+    columns = {"phase": "string", "mean_s": "float64", "failovers": "int64", "not_recovered": "int64"}
     return by_group(found[found["cause"] != "start"], by, columns, rows_of)
 
 
@@ -113,7 +113,7 @@ def _phases(
         first_service_s=table["first_service_s"] - service.fillna(0),
         client_discovery_s=(table["answered_s"] - table["served_s"]).clip(lower=0),
         total_s=table[["answered_s", "served_s", "elected_s"]].max(axis=1),
-        unfinished=table["served_s"].isna(),
+        not_recovered=table["served_s"].isna(),
     )
 
 

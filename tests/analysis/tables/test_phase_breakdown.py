@@ -1,4 +1,4 @@
-"""The waterfall of fail-overs, and what of it was waiting for disks."""
+"""The phases of failovers, and what of it was waiting for disks."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import pytest
 
 from analysis import tables
 from analysis.examples import nothing_happened, three_elections
-from analysis.tables.failover_phases import PHASES, writes_under_way
+from analysis.tables.phase_breakdown import PHASES, writes_under_way
 from sim.trace.records import Answered, Campaigned, Led, Message, Record, Saved, Served, Synced
 from tests.support.handmade_runs import crash, recorded, run
 
@@ -15,10 +15,10 @@ S = 10**9
 
 
 def failover(*events: Record, details: list[Record]) -> pd.Series:
-    """Return the waterfall's row of b's election after a, leader of term 1, has crashed at 10 s."""
+    """Return the row of phases of b's election after a, leader of term 1, has crashed at 10 s."""
     first = [Campaigned(1 * S, "a", 1), Led(2 * S, "a", 1), Served(3 * S, "a", 1)]
     records = recorded(*first, *crash(10 * S, "a", 1), *events, end=60 * S)
-    return tables.waterfall(run(records, details)).iloc[1]
+    return tables.failover_phases(run(records, details)).iloc[1]
 
 
 ELECTED: list[Record] = [
@@ -62,11 +62,11 @@ def test_a_crash_ends_what_was_being_written() -> None:
 
 def test_failover_that_is_not_over_is_open() -> None:
     """Its phases are missing, and means are over the others."""
-    rows = tables.waterfall(three_elections())
+    rows = tables.failover_phases(three_elections())
     means = tables.phases(rows)
 
-    assert rows["unfinished"].tolist() == [False, False, True]
-    assert means["open"].unique().tolist() == [1]
+    assert rows["not_recovered"].tolist() == [False, False, True]
+    assert means["not_recovered"].unique().tolist() == [1]
     assert means.set_index("phase")["mean_s"]["detection"] == pytest.approx(0.2)
 
 
@@ -74,4 +74,7 @@ def test_run_without_failovers_has_empty_phases() -> None:
     """The start of a run is no fail-over."""
     found = tables.phases(nothing_happened())
 
-    assert (len(found), list(found.columns)) == (0, ["protocol", "phase", "mean_s", "failovers", "open"])
+    assert (len(found), list(found.columns)) == (
+        0,
+        ["protocol", "phase", "mean_s", "failovers", "not_recovered"],
+    )
