@@ -56,10 +56,10 @@ bench: .venv/.installed-dev ## measure the speed, as ratios within one process
 soak: .venv/.installed-dev ## run the long random tests (minutes)
 	$(PYTEST) --numprocesses $(WORKERS) --hypothesis-profile=explore -m soak
 
-corpus: .venv/.installed-dev ## hunt for documented bugs of real systems, and renew docs/corpus.md (an hour)
+corpus: .venv/.installed-dev ## fuzz the mutants of tests/mutants, and renew docs/corpus.md (an hour)
 	$(BIN)/python -m tests.tools.corpus --write docs/corpus.md
 
-alarms: .venv/.installed-dev ## hunt on in the correct protocols, and add the minutes to docs/alarms.md (an hour)
+alarms: .venv/.installed-dev ## fuzz the correct protocols further, and add the minutes to docs/alarms.md (an hour)
 	$(BIN)/python -m tests.tools.corpus.alarms
 
 calibrate: .venv/.installed-dev ## compare with published and measured fail-overs, or with those of DATA=FILE (half an hour)

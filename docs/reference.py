@@ -30,8 +30,8 @@ LINKS = {  # from where the repository has a page to where the site has it
     "leases.md": "kubernetes.md",
     "trust.md": "measure.md",
     "gallery.md": "#how-libraries-fare",
-    "alarms.md": "#correct-protocols-hunted",
-    "corpus.md": "#documented-bugs-hunted",
+    "alarms.md": "#false-alarms-on-correct-protocols",
+    "corpus.md": "#mutants-that-fuzzing-finds",
     "reference/metrics.md": "#metrics",
 }
 

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:  # Run a scenario: once, under many seeds, with many settings.
     from analysis.result import Result as Result
     from leadersim.annual import year as year
-    from leadersim.fuzzing import hunt as hunt
+    from leadersim.fuzzing import fuzz as fuzz
     from leadersim.runner.single import run as run
     from leadersim.runner.single import verify_determinism as verify_determinism
     from leadersim.sweeps import sweep as sweep
@@ -110,6 +110,8 @@ def _homes() -> dict[str, str]:
 def __getattr__(name: str) -> Any:
     if name == "__all__":
         return list(_homes())
+    if name == "hunt":
+        raise AttributeError("leadersim.hunt was renamed to leadersim.fuzz, and its `worlds` to `cases`")
     if name.startswith("__") or name not in _homes():
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     # As `from home import name` does it: the name may be a module that is not imported yet.

@@ -31,7 +31,7 @@ COMMANDS = {
         "year": ("year", "How many minutes a year are we without a leader?"),
     },
     "Find bugs": {
-        "hunt": ("fuzz", "Can this protocol be broken? Tries random faults."),
+        "fuzz": ("fuzz", "Can this protocol be broken? Tries random faults."),
         "explain": ("explain", "Which fault broke it, and which setting prevents that?"),
         "play": ("play", "Watch a run in the browser and change it."),
     },
@@ -81,6 +81,8 @@ class _Commands(click.Group):
     ) -> tuple[str | None, click.Command | None, list[str]]:
         """Find the command; say what else may be meant by a word that is none."""
         word = args[0]
+        if word == "hunt":
+            raise click.UsageError("the command 'hunt' was renamed to 'fuzz', and --worlds to --cases", ctx)
         if word not in _MODULES and not word.startswith("-"):
             from difflib import get_close_matches
 

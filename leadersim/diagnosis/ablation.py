@@ -17,7 +17,7 @@ from analysis.measures.metrics import Metrics
 from leadersim.diagnosis.failure import Symptom
 from leadersim.diagnosis.fault_classes import HARDSHIPS, Hardship
 from leadersim.diagnosis.mitigations import Mitigation, mitigations
-from leadersim.fuzzing.shrink import put, smallest, spared
+from leadersim.fuzzing.shrink import put, shrink, without_faults
 from leadersim.runner.checked import simulate
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
@@ -86,7 +86,7 @@ def explain(world: World, symptom: Symptom, budget_s: float = 12.0) -> Explanati
     hardships = tuple(islice(_hardships(trials, world, end_s), 2)) if is_open and trials.sure else ()
     # A rare failure takes many clean runs to rule out: remedies also get what the faults have left.
     found, tried = _remedies(trials, world, max(budget_s / 3, end_s - work_s()))
-    least = smallest(world, symptom.shown_at, budget_s / 3)
+    least = shrink(world, symptom.shown_at, budget_s / 3)
     return Explanation(
         symptom, len(trials.seeds), len(trials.failing), trials.sure, faults, hardships, found, tried, least
     )
@@ -160,7 +160,7 @@ def _faults(trials: _Trials, world: World, end_s: float) -> tuple[Part, ...]:
     """Return each fault and, if none is necessary by itself, the pairs that are."""
 
     def part(*faults: int, most: int | None = None) -> Part:
-        left = trials.left(spared(world, *faults), most)
+        left = trials.left(without_faults(world, *faults), most)
         alike = 2 * left > len(trials.failing) and not trials.are_fewer(left)
         return Part(faults, left, trials.are_gone(left), alike)
 

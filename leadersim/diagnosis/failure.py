@@ -8,7 +8,7 @@ from typing import Any
 
 from analysis.measures.metrics import Metrics
 from analysis.measures.verdict import judge
-from leadersim.fuzzing.oracle import EXCEPTION, trial
+from leadersim.fuzzing.oracle import EXCEPTION, check_case
 from leadersim.runner.checked import simulate
 from sim.errors import BusyLoop, UserError
 from sim.scenario import Scenario, from_dict
@@ -77,7 +77,7 @@ class Symptom:
     def shown_at(self, world: World) -> int | None:
         """Return when a run of this world shows it, in ns; None if it does not."""
         if self.condition is None and not self.excused:
-            found = trial(world, loops=self.loops)
+            found = check_case(world, loops=self.loops)
             return found.at_ns if found is not None and found.property == self.name else None
         scenario = from_dict(world)
         run = simulate(scenario, world["seed"], digest=False)

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
-from leadersim.fuzzing.shrink import World, is_length, places, put, spared, without
+from leadersim.fuzzing.shrink import Case, is_duration, put, walk, without, without_faults
 from sim.faults import FAULTS, Fault
 from sim.schema.quantities import duration, written_duration
 
@@ -26,10 +26,10 @@ class Hardship:
     name: str
     instead: str
     advice: str
-    eased: Callable[[World], World]
+    eased: Callable[[Case], Case]
 
 
-def _cut_off_instead(kinds: tuple[str, ...], world: World) -> World:
+def _cut_off_instead(kinds: tuple[str, ...], world: Case) -> Case:
     """Return the world in which those nodes run on, and are cut off for as long."""
     common = {field.alias or name for name, field in Fault.model_fields.items()}
     for index, fault in enumerate(world.get("faults", ())):
@@ -41,32 +41,32 @@ def _cut_off_instead(kinds: tuple[str, ...], world: World) -> World:
     return world
 
 
-def _without_faults(kinds: tuple[str, ...], world: World) -> World:
+def _without_faults(kinds: tuple[str, ...], world: Case) -> Case:
     faults = enumerate(world.get("faults", ()))
     numbers = [index for index, fault in faults if any(kind in fault for kind in kinds)]
-    return spared(world, *numbers) if numbers else world
+    return without_faults(world, *numbers) if numbers else world
 
 
-def _perfect(block: str, kind: str, world: World) -> World:
+def _perfect(block: str, kind: str, world: Case) -> Case:
     """Return the world without that block, and without faults of that kind."""
     return _without_faults((kind,), without(world, (block,)) if world.get(block) else world)
 
 
-def _never(key: str, world: World) -> World:
+def _never(key: str, world: Case) -> Case:
     """Return the world in which that happens to no message."""
-    for path, _ in places(world):
+    for path, _ in walk(world):
         if path[-1] == key and path[0] in ("network", "faults"):
             world = put(world, path, "0%")
     return world
 
 
-def _lossless(world: World) -> World:
+def _lossless(world: Case) -> Case:
     return _without_faults(CUTS, _never("loss", world))
 
 
-def _faster(world: World) -> World:
-    for path, value in places(world):
-        if "latency" in path and is_length(value):
+def _faster(world: Case) -> Case:
+    for path, value in walk(world):
+        if "latency" in path and is_duration(value):
             world = put(world, path, written_duration(duration(value) // FASTER))
     return world
 

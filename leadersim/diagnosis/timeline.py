@@ -8,7 +8,7 @@ from typing import Any
 from analysis.measures.state_history import started
 from analysis.summary.narrative import spoken
 from leadersim.diagnosis.failure import Symptom
-from leadersim.fuzzing.oracle import EXCEPTION, attempted
+from leadersim.fuzzing.oracle import EXCEPTION, run_case
 from leadersim.runner.checked import simulate
 from sim.scenario import from_dict
 from sim.trace.records import (
@@ -53,7 +53,7 @@ def traced(world: Mapping[str, Any], symptom: Symptom) -> Run:
     """Return the run with every message. An exception that ends it stands there as a violation."""
     if symptom.name != EXCEPTION:
         return simulate(from_dict(world), world["seed"], "full", digest=False)
-    tried = attempted(world, trace="full", loops=symptom.loops)
+    tried = run_case(world, trace="full", loops=symptom.loops)
     if tried.error:
         records = tried.run.records
         records.insert(-1, Violated(records[-1].at_ns, EXCEPTION, (), tried.error, ""))

@@ -21,7 +21,7 @@ EXCEPTION = "exception"
 """What a find is called that is an exception in the protocol's code."""
 
 STEPS = (2_500, 7_500, 20_000)
-"""A run of a hunt ends after so many steps of the engine: short worlds are cheap, and long ones see more."""
+"""A run of fuzzing ends after so many steps of the engine: short worlds are cheap, and long ones see more."""
 
 STUCK = ("unfinished_change", "step_down")
 """What no settings excuse, however hopeless they are."""
@@ -29,13 +29,13 @@ STUCK = ("unfinished_change", "step_down")
 SLOW = ("convergence", "lasting_split", "left_behind", *STUCK)
 """What may only need more time."""
 
-PATIENCE = 16
+DEADLINE_FACTOR = 16
 """How many times as long such a world gets before it counts. Correct Raft has needed eleven."""
 
 FEW = Budget(configurations=1_000)
 """For the order of commands. What breaks it shows within 200; more would cost half as much as the runs."""
 
-World = Mapping[str, Any]
+Case = Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,12 +51,12 @@ class Finding:
         return self.evidence.startswith(TimeStandsStill.__name__)
 
 
-def attempted(world: World, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **how: Any) -> Attempt:
+def run_case(case: Case, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **how: Any) -> Attempt:
     """Run a world until something breaks, as `sim.run.attempt` does."""
-    return attempt(from_dict(world), world["seed"], steps, tuple(listen), **how)
+    return attempt(from_dict(case), case["seed"], steps, tuple(listen), **how)
 
 
-def broken(tried: Attempt) -> Finding | None:
+def first_finding(tried: Attempt) -> Finding | None:
     """Return what broke first in a run."""
     if tried.error:
         return Finding(EXCEPTION, tried.error, tried.run.records[-1].at_ns)
@@ -67,55 +67,55 @@ def broken(tried: Attempt) -> Finding | None:
     return None if found is None else Finding(PROPERTY, found.evidence, found.at_ns)
 
 
-def steps_of(world: World) -> int:
+def step_budget(case: Case) -> int:
     """Return how long a world of a hunt runs."""
-    return max(STEPS) if "liveness" in world else STEPS[world["seed"] % len(STEPS)]
+    return max(STEPS) if "liveness" in case else STEPS[case["seed"] % len(STEPS)]
 
 
-def trial(world: World, steps: int = EVENTS_MAX, loops: bool = False) -> Finding | None:
+def check_case(case: Case, steps: int = EVENTS_MAX, loops: bool = False) -> Finding | None:
     """Run a world; return what broke first."""
-    return broken(attempted(world, steps, loops=loops))
+    return first_finding(run_case(case, steps, loops=loops))
 
 
-def hunted(world: World, surely: bool = True) -> tuple[Finding | None, Run]:
+def judge(case: Case, surely: bool = True) -> tuple[Finding | None, Run]:
     """Run a world of a hunt; a cluster that only needs longer to recover is no finding.
 
     To make sure of that takes many times as long. A guess does without.
     """
-    most = steps_of(world)
-    tried = attempted(world, most)
-    found = broken(tried)
-    if found is None or not may_be_slow(world, found.property):
+    most = step_budget(case)
+    tried = run_case(case, most)
+    found = first_finding(tried)
+    if found is None or not may_need_more_time(case, found.property):
         return found, tried.run
-    if found.property not in STUCK and any(trial(twin, most) for twin in _without_faults(world)):
+    if found.property not in STUCK and any(check_case(twin, most) for twin in _without_faults(case)):
         return None, tried.run  # its settings are hopeless
-    later = trial(patient(world), PATIENCE * most) if surely else found
+    later = check_case(with_extended_deadline(case), DEADLINE_FACTOR * most) if surely else found
     return found if later is not None and later.property == found.property else None, tried.run
 
 
-def _without_faults(world: World) -> Iterator[World]:
+def _without_faults(case: Case) -> Iterator[Case]:
     """Yield the world without faults; where some servers stay dead, also with the leader among them."""
-    yield {**world, "faults": []}
-    if world["liveness"].get("without") == "minority":
+    yield {**case, "faults": []}
+    if case["liveness"].get("without") == "minority":
         yield {
-            **world,
+            **case,
             "faults": [],
-            "liveness": {**world["liveness"], "without": "minority with the leader"},
+            "liveness": {**case["liveness"], "without": "minority with the leader"},
         }
 
 
-def may_be_slow(world: World, broken_property: str) -> bool:
+def may_need_more_time(case: Case, broken_property: str) -> bool:
     """Return whether more time could mend what broke. A calm world had plenty."""
-    return broken_property in SLOW and "steady" not in world["liveness"]
+    return broken_property in SLOW and "steady" not in case["liveness"]
 
 
-def patient(world: World) -> dict[str, Any]:
+def with_extended_deadline(case: Case) -> dict[str, Any]:
     """Return the world with much longer to recover, also than the longest timer."""
-    within = duration(world["liveness"]["within"])
-    longer = max(PATIENCE * within, 3 * longest_timer(from_dict(world).protocol.parameters))
-    liveness = {**world["liveness"], "within": written_duration(longer)}
+    within = duration(case["liveness"]["within"])
+    longer = max(DEADLINE_FACTOR * within, 3 * longest_timer(from_dict(case).protocol.parameters))
+    liveness = {**case["liveness"], "within": written_duration(longer)}
     return {
-        **world,
+        **case,
         "liveness": liveness,
-        "duration": written_duration(duration(world["duration"]) - within + longer),
+        "duration": written_duration(duration(case["duration"]) - within + longer),
     }

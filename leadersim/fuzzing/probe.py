@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from leadersim.fuzzing.draws import us
-from leadersim.fuzzing.oracle import attempted
+from leadersim.fuzzing.oracle import run_case
+from leadersim.fuzzing.random_faults import us
 from protocols.api import ChangeMembers, TransferLeadership
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
@@ -24,7 +24,7 @@ STEPS = 3000
 
 
 @dataclass(frozen=True, slots=True)
-class Rehearsal:
+class ProbeResult:
     """What was seen; all is 0 or empty if the protocol fails at once, which is for the trial to tell.
 
     replaced_ns: how long nobody led after the leader had died for good; 0 if nobody took over.
@@ -38,20 +38,18 @@ class Rehearsal:
 
 
 @quiet_collector()
-def rehearse(
-    protocol: Mapping[str, Any], latency_ns: float, lasts_ns: int, silent: bool = False
-) -> Rehearsal:
+def probe(protocol: Mapping[str, Any], latency_ns: float, lasts_ns: int, silent: bool = False) -> ProbeResult:
     """Let a protocol elect a leader, and another one after it; `silent`: its machine dies with it."""
     about = {"schema": 2, "name": "rehearsal", "description": "The leader dies.", "duration": us(lasts_ns)}
-    world = {**about, "protocol": protocol, "network": {"latency": us(latency_ns)}}
-    cluster = build(Topology(from_dict(world)), 0, "off")
+    case = {**about, "protocol": protocol, "network": {"latency": us(latency_ns)}}
+    cluster = build(Topology(from_dict(case)), 0, "off")
     try:
         cluster.start()
         orders = _orders(cluster)
         replaced_ns, steps = _replaced(cluster, silent)
     except Exception:  # a bug of the protocol, which the trial will find
-        return Rehearsal()
-    return Rehearsal(replaced_ns, steps / max(1, cluster.now), orders)
+        return ProbeResult()
+    return ProbeResult(replaced_ns, steps / max(1, cluster.now), orders)
 
 
 def _replaced(cluster: Cluster, silent: bool) -> tuple[int, int]:
@@ -94,7 +92,7 @@ Event = tuple[str, str]
 
 
 @dataclass(frozen=True, slots=True)
-class Census:
+class EventProfile:
     """How often each event happened in the first `STEPS` steps of a world, and how long these took."""
 
     events: Mapping[Event, int]
@@ -106,10 +104,10 @@ class Census:
         return self.length_ns / STEPS
 
 
-def census(world: Mapping[str, Any]) -> Census:
+def profile_events(case: Mapping[str, Any]) -> EventProfile:
     """Run the beginning of a world, and count what faults could be aimed at."""
     # "saved" has the same records as "saving".
     names = {kind: event for event, kind in EVENTS.items() if event != "saved"}
-    tried = attempted(world, STEPS, names)
+    tried = run_case(case, STEPS, names)
     events = {(names[kind], about): count for (kind, about), count in sorted(tried.event_counts.items())}
-    return Census(events, max(1, tried.run.records[-1].at_ns))
+    return EventProfile(events, max(1, tried.run.records[-1].at_ns))

@@ -2,19 +2,30 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from leadersim.fuzzing.draws import scale, us
 from protocols.api import Assumptions
 from sim.rng.streams import Stream
 
 Entry = dict[str, Any]
 
+US = 1000
 SHORTEST_NS = 2000
 MOST = 300
 """So often one kind of fault happens at most, so that a world has time for the protocol."""
+
+
+def log_uniform(rng: Stream, low: float, high: float) -> float:
+    """Return a log-uniform draw: every order of magnitude is as likely as any other."""
+    return low * math.exp(rng.random() * math.log(high / low))
+
+
+def us(ns: float) -> str:
+    """Return a length of time in whole microseconds, at least one."""
+    return f"{max(1, round(ns / US))}us"
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,30 +41,30 @@ class FaultContext:
     victims: tuple[str, ...]  # the only nodes that may crash, where memory matters; else empty
     has_service: bool  # the servers are not the contenders
 
-    def length(self, dice: Stream) -> str:
+    def length(self, rng: Stream) -> str:
         """Return how long something lasts."""
-        if dice.chance(0.5):
-            return us(self.pace_ns * scale(dice, 0.7, 5))
-        return us(dice.choice(self.times) * scale(dice, 0.05, 3))
+        if rng.chance(0.5):
+            return us(self.pace_ns * log_uniform(rng, 0.7, 5))
+        return us(rng.choice(self.times) * log_uniform(rng, 0.05, 3))
 
 
-def by_chance(dice: Stream, ground: FaultContext, count: int) -> list[Entry]:
+def by_chance(rng: Stream, ground: FaultContext, count: int) -> list[Entry]:
     """Return so many faults of any kind, at any time."""
-    return [_timing(dice, ground) | any_fault(dice, ground, dice.choice(WHO)) for _ in range(count)]
+    return [_timing(rng, ground) | any_fault(rng, ground, rng.choice(WHO)) for _ in range(count)]
 
 
-def any_fault(dice: Stream, ground: FaultContext, who: str) -> Entry:
+def any_fault(rng: Stream, ground: FaultContext, who: str) -> Entry:
     """Return a fault of any kind that the protocol bears, without its timing."""
-    return dice.choice(_kinds(ground))(dice, ground, who)
+    return rng.choice(_kinds(ground))(rng, ground, who)
 
 
-def _timing(dice: Stream, ground: FaultContext) -> Entry:
-    if dice.chance(0.7):
-        gap_ns = dice.choice((ground.pace_ns, dice.choice(ground.times))) * scale(dice, 0.7, 5)
+def _timing(rng: Stream, ground: FaultContext) -> Entry:
+    if rng.chance(0.7):
+        gap_ns = rng.choice((ground.pace_ns, rng.choice(ground.times))) * log_uniform(rng, 0.7, 5)
         rate = min(60_000, max(1, round(60e9 / max(gap_ns, ground.span_ns / MOST))))
-        return {"rate": f"{rate}/min", "from": us(ground.span_ns * 0.6 * dice.random())}
+        return {"rate": f"{rate}/min", "from": us(ground.span_ns * 0.6 * rng.random())}
     # Faults at one fixed time each may contradict each other, and would be refused.
-    start = ground.span_ns * (0.03 + 0.87 * dice.random())
+    start = ground.span_ns * (0.03 + 0.87 * rng.random())
     return {"at": f"{us(start)}..{us(start + ground.latency_ns + 2000)}"}
 
 
@@ -68,104 +79,104 @@ WHO = (
 Kind = Callable[[Stream, FaultContext, str], Entry]
 
 
-def _crash(dice: Stream, ground: FaultContext, who: str) -> Entry:
+def _crash(rng: Stream, ground: FaultContext, who: str) -> Entry:
     """Crash somebody for long, or for a moment: then others have not missed it."""
-    length = us(ground.latency_ns) if dice.chance(0.4) else ground.length(dice)
-    host: Entry = {"host": "down"} if dice.chance(0.2) else {}
+    length = us(ground.latency_ns) if rng.chance(0.4) else ground.length(rng)
+    host: Entry = {"host": "down"} if rng.chance(0.2) else {}
     return {"crash": list(ground.victims) or who, "restart_after": length, **host}
 
 
-def _crash_all(dice: Stream, ground: FaultContext, who: str) -> Entry:
-    return {"crash": dice.choice(("all", "servers", "contenders")), "restart_after": ground.length(dice)}
+def _crash_all(rng: Stream, ground: FaultContext, who: str) -> Entry:
+    return {"crash": rng.choice(("all", "servers", "contenders")), "restart_after": ground.length(rng)}
 
 
-def _stop(dice: Stream, ground: FaultContext, who: str) -> Entry:
-    return {"stop": who, "restart_after": ground.length(dice)}
+def _stop(rng: Stream, ground: FaultContext, who: str) -> Entry:
+    return {"stop": who, "restart_after": ground.length(rng)}
 
 
-def _pause(dice: Stream, ground: FaultContext, who: str) -> Entry:
+def _pause(rng: Stream, ground: FaultContext, who: str) -> Entry:
     most = ground.tolerates.pause_ns
-    return {"pause": who, "for": ground.length(dice) if most is None else us(0.95 * most)}
+    return {"pause": who, "for": ground.length(rng) if most is None else us(0.95 * most)}
 
 
-def _mode(dice: Stream, ground: FaultContext) -> Entry:
-    held = ground.tolerates.delay_ns is None and dice.chance(0.4)
+def _mode(rng: Stream, ground: FaultContext) -> Entry:
+    held = ground.tolerates.delay_ns is None and rng.chance(0.4)
     return {"mode": "hold"} if held else {}
 
 
-def _isolate(dice: Stream, ground: FaultContext, who: str) -> Entry:
-    direction = dice.choice(("both", "both", "in", "out"))
-    return {"isolate": who, "for": ground.length(dice), "direction": direction, **_mode(dice, ground)}
+def _isolate(rng: Stream, ground: FaultContext, who: str) -> Entry:
+    direction = rng.choice(("both", "both", "in", "out"))
+    return {"isolate": who, "for": ground.length(rng), "direction": direction, **_mode(rng, ground)}
 
 
-def _partition(dice: Stream, ground: FaultContext, who: str) -> Entry:
-    whom = "others" if dice.chance(0.6) else "a server"  # the rest may still elect a leader
-    return {"partition": [[who], [whom]], "for": ground.length(dice), **_mode(dice, ground)}
+def _partition(rng: Stream, ground: FaultContext, who: str) -> Entry:
+    whom = "others" if rng.chance(0.6) else "a server"  # the rest may still elect a leader
+    return {"partition": [[who], [whom]], "for": ground.length(rng), **_mode(rng, ground)}
 
 
-def _cut(dice: Stream, ground: FaultContext, who: str) -> Entry:
-    start, end = dice.choice(((who, "a server"), ("a server", who), (who, "all"), ("all", who)))
-    return {"cut": {"from": start, "to": end}, "for": ground.length(dice), **_mode(dice, ground)}
+def _cut(rng: Stream, ground: FaultContext, who: str) -> Entry:
+    start, end = rng.choice(((who, "a server"), ("a server", who), (who, "all"), ("all", who)))
+    return {"cut": {"from": start, "to": end}, "for": ground.length(rng), **_mode(rng, ground)}
 
 
-def _shape(dice: Stream, ground: FaultContext, who: str) -> Entry:
+def _shape(rng: Stream, ground: FaultContext, who: str) -> Entry:
     """Cut some links between servers so that a leader is still possible."""
-    shape: Entry = dice.choice(({"ring": True}, {"bridge": "leader"}, {"bridge": "a follower"}))
-    return {**shape, "for": ground.length(dice)}
+    shape: Entry = rng.choice(({"ring": True}, {"bridge": "leader"}, {"bridge": "a follower"}))
+    return {**shape, "for": ground.length(rng)}
 
 
-def _flap(dice: Stream, ground: FaultContext, who: str) -> Entry:
-    times = {"up": ground.length(dice), "down": ground.length(dice)}
-    return {"flap": {"between": [who, "a server"], **times}, "for": ground.length(dice)}
+def _flap(rng: Stream, ground: FaultContext, who: str) -> Entry:
+    times = {"up": ground.length(rng), "down": ground.length(rng)}
+    return {"flap": {"between": [who, "a server"], **times}, "for": ground.length(rng)}
 
 
-def _lossy(dice: Stream, ground: FaultContext, who: str) -> Entry:
-    return {"degrade": {dice.choice(("from", "to")): who, "loss": "50%"}, "for": ground.length(dice)}
+def _lossy(rng: Stream, ground: FaultContext, who: str) -> Entry:
+    return {"degrade": {rng.choice(("from", "to")): who, "loss": "50%"}, "for": ground.length(rng)}
 
 
-def _late(dice: Stream, ground: FaultContext, who: str) -> Entry:
+def _late(rng: Stream, ground: FaultContext, who: str) -> Entry:
     kinds: tuple[Entry, ...] = (
-        {"latency": ground.length(dice)},
+        {"latency": ground.length(rng)},
         {"duplicate": "80%"},
-        {"reorder": {"share": "50%", "by": ground.length(dice)}},
+        {"reorder": {"share": "50%", "by": ground.length(rng)}},
     )
     return {
-        "degrade": {dice.choice(("from", "to")): who, **dice.choice(kinds)},
-        "for": ground.length(dice),
+        "degrade": {rng.choice(("from", "to")): who, **rng.choice(kinds)},
+        "for": ground.length(rng),
     }
 
 
-def _disk(dice: Stream, ground: FaultContext, who: str) -> Entry:
+def _disk(rng: Stream, ground: FaultContext, who: str) -> Entry:
     kinds: tuple[Entry, ...] = (
-        {"fsync": ground.length(dice)}, {"fsync": ground.length(dice)}, {"stall": True}, {"torn": True},
+        {"fsync": ground.length(rng)}, {"fsync": ground.length(rng)}, {"stall": True}, {"torn": True},
     )  # fmt: skip
-    return {"disk": {"of": who, **dice.choice(kinds)}, "for": ground.length(dice)}
+    return {"disk": {"of": who, **rng.choice(kinds)}, "for": ground.length(rng)}
 
 
-def _step(dice: Stream, ground: FaultContext, who: str) -> Entry:
-    return {"clock": {"of": who, "step": dice.choice(("", "-")) + ground.length(dice)}}
+def _step(rng: Stream, ground: FaultContext, who: str) -> Entry:
+    return {"clock": {"of": who, "step": rng.choice(("", "-")) + ground.length(rng)}}
 
 
-def _rate(dice: Stream, ground: FaultContext, who: str) -> Entry:
+def _rate(rng: Stream, ground: FaultContext, who: str) -> Entry:
     most = ground.tolerates.clock_rate_ppm
     rate = 300_000 if most is None else min(300_000, most)
     return {
-        "clock": {"of": who, "rate": dice.choice(("", "-")) + f"{rate}ppm"},
-        "for": ground.length(dice),
+        "clock": {"of": who, "rate": rng.choice(("", "-")) + f"{rate}ppm"},
+        "for": ground.length(rng),
     }
 
 
-def _slow(dice: Stream, ground: FaultContext, who: str) -> Entry:
-    return {"slow": who, "factor": f"{round(scale(dice, 2, 200))}x", "for": ground.length(dice)}
+def _slow(rng: Stream, ground: FaultContext, who: str) -> Entry:
+    return {"slow": who, "factor": f"{round(log_uniform(rng, 2, 200))}x", "for": ground.length(rng)}
 
 
-def _transfer(dice: Stream, ground: FaultContext, who: str) -> Entry:
-    told = dice.choice([each for each in ground.orders if each.startswith("transfer ")])
-    target: Entry = {"to": "a follower"} if told == "transfer leader" and dice.chance(0.3) else {}
+def _transfer(rng: Stream, ground: FaultContext, who: str) -> Entry:
+    told = rng.choice([each for each in ground.orders if each.startswith("transfer ")])
+    target: Entry = {"to": "a follower"} if told == "transfer leader" and rng.chance(0.3) else {}
     return {"transfer": told.removeprefix("transfer "), **target}
 
 
-def _members(dice: Stream, ground: FaultContext, who: str) -> Entry:
+def _members(rng: Stream, ground: FaultContext, who: str) -> Entry:
     changes: tuple[Entry, ...] = (
         {"voters": "a server"},
         {"voters": "majority"},
@@ -174,11 +185,11 @@ def _members(dice: Stream, ground: FaultContext, who: str) -> Entry:
         {"remove": "leader", "voters": "all"},
         {"remove": "minority", "voters": "a server"},
     )
-    return {"members": dice.choice(changes)}
+    return {"members": rng.choice(changes)}
 
 
-def _campaign(dice: Stream, ground: FaultContext, who: str) -> Entry:
-    return {"campaign": dice.choice(("a contender", "a follower"))}
+def _campaign(rng: Stream, ground: FaultContext, who: str) -> Entry:
+    return {"campaign": rng.choice(("a contender", "a follower"))}
 
 
 def orders(ground: FaultContext) -> list[tuple[Kind, int]]:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterator
 from dataclasses import Field, fields, replace
 from typing import Any
 
-from leadersim.fuzzing.draws import US, scale, us
+from leadersim.fuzzing.random_faults import US, log_uniform, us
 from protocols.api import MS, SECOND, Assumptions, ProtocolSpec
 from sim.cluster.end_of_run import longest_timer
 from sim.rng.streams import Stream
@@ -17,7 +17,7 @@ NODES = (2, 3, 3, 3, 4, 5)
 NEVER = ("unsafe",)
 
 
-def times_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
+def timeouts_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
     """Return the times that a protocol is set to, in nanoseconds, from a millisecond on."""
     values = [
         getattr(parameters, each.name)
@@ -29,7 +29,7 @@ def times_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
     return [ns for ns in dict.fromkeys(found) if ns >= MS] or [*spec.times_ns]
 
 
-class Settings:
+class ParameterSampler:
     """The settings of one protocol; those in `keep` stay as they are by default."""
 
     def __init__(self, spec: ProtocolSpec, keep: Collection[str] = ()) -> None:
@@ -49,37 +49,37 @@ class Settings:
 
         return each.metadata["unit"] == "count" and counts(4) != counts(5)
 
-    def draw(self, dice: Stream, calm: bool = False) -> Any:
+    def draw(self, rng: Stream, calm: bool = False) -> Any:
         """Return settings that break no rule; `calm`: no times and no numbers are drawn.
 
         What is refused is tried again when others have changed.
         """
         now = self.default
-        if self.spec.presets and dice.chance(0.3):
-            now = replace(now, **self._allowed(dice.choice(self.spec.presets).values()))
+        if self.spec.presets and rng.chance(0.3):
+            now = replace(now, **self._allowed(rng.choice(self.spec.presets).values()))
         now = self.most_promising(now)
         usual, bound = now, self.with_more_conditions(now)
-        if bound and dice.chance(0.3):
-            now = dice.choice(bound)
+        if bound and rng.chance(0.3):
+            now = rng.choice(bound)
         chosen = {each.name for each in self._fields if getattr(now, each.name) != getattr(usual, each.name)}
-        draw = _Draw(dice, now, times_of(self.spec, now), self.sizes, calm)
-        drawn = [each for each in self._shuffled(dice) if dice.chance(draw.chance(each))]
+        draw = _Draw(rng, now, timeouts_of(self.spec, now), self.sizes, calm)
+        drawn = [each for each in self._shuffled(rng) if rng.chance(draw.chance(each))]
         waiting = [each for each in drawn if each.name not in chosen]
         for _ in range(3):
             refused = []
             for each in waiting:
                 new = self._changed(now, each, draw)
                 # Where less is promised, there is less to break.
-                if new is not None and self._lost(new) > self._lost(now) and dice.chance(0.4):
+                if new is not None and self._lost(new) > self._lost(now) and rng.chance(0.4):
                     new = self.most_promising(new)
-                loses = new is not None and self._lost(new) > self._lost(now) and not dice.chance(0.15)
+                loses = new is not None and self._lost(new) > self._lost(now) and not rng.chance(0.15)
                 refused += [each] if new is None else []
                 now = now if new is None or loses else new
             waiting = refused
         return now
 
-    def _shuffled(self, dice: Stream) -> list[Field[Any]]:
-        return sorted(self._fields, key=lambda each: dice.word())
+    def _shuffled(self, rng: Stream) -> list[Field[Any]]:
+        return sorted(self._fields, key=lambda each: rng.word())
 
     def _allowed(self, values: dict[str, Any]) -> dict[str, Any]:
         names = {each.name for each in self._fields}
@@ -186,15 +186,15 @@ _WRITTEN: dict[str, Callable[[Any], Any]] = {
 class _Draw:
     """How one world draws: its long times are near its shortest one, else it would mostly wait."""
 
-    def __init__(self, dice: Stream, now: Any, times: list[int], sizes: Collection[str], calm: bool) -> None:
-        self._dice = dice
+    def __init__(self, rng: Stream, now: Any, times: list[int], sizes: Collection[str], calm: bool) -> None:
+        self._dice = rng
         self._sizes = sizes
         self._now = now
         self._shortest = min(times)
-        self._power = 0.1 + 0.7 * dice.random()
+        self._power = 0.1 + 0.7 * rng.random()
         # One world in five is nearly as people have it.
-        self._bold = 0.1 if dice.chance(0.2) else 1.0
-        self._switches = dice.choice((0.1, 0.3, 0.6))
+        self._bold = 0.1 if rng.chance(0.2) else 1.0
+        self._switches = rng.choice((0.1, 0.3, 0.6))
         self._calm = calm
 
     def chance(self, each: Field[Any]) -> float:
@@ -212,24 +212,24 @@ class _Draw:
 
     def value(self, each: Field[Any], old: Any) -> Any:
         """Return another value for a setting."""
-        dice, unit = self._dice, each.metadata["unit"]
+        rng, unit = self._dice, each.metadata["unit"]
         if unit == "duration_range":
             return self._range(*old)
         if unit == "duration":
-            return self._near(old) if old else _whole(scale(dice, self._shortest, 10 * self._shortest))
+            return self._near(old) if old else _whole(log_uniform(rng, self._shortest, 10 * self._shortest))
         if unit == "flag":
             return not old
-        if each.name == "servers" and dice.chance(0.3):  # all steps are left for the clients
+        if each.name == "servers" and rng.chance(0.3):  # all steps are left for the clients
             return 1
         if unit == "count":
-            return dice.choice(NODES if each.name in self._sizes else (*COUNTS, old))
+            return rng.choice(NODES if each.name in self._sizes else (*COUNTS, old))
         if unit == "ratio":
             return self._ratio(old)
-        return dice.choice([word for word in each.metadata.get("choices", ()) if word != old] or [old])
+        return rng.choice([word for word in each.metadata.get("choices", ()) if word != old] or [old])
 
     def _near(self, time_ns: int) -> int:
         drawn = self._shortest * (time_ns / self._shortest) ** self._power
-        return _whole(drawn * scale(self._dice, 0.4, 2.5))
+        return _whole(drawn * log_uniform(self._dice, 0.4, 2.5))
 
     def _range(self, first: int, last: int) -> tuple[int, int]:
         """Return another range, as wide for its length: elections need that chance (Raft §5.2)."""
@@ -241,8 +241,8 @@ class _Draw:
     def _ratio(self, old: float) -> float:
         """Return another ratio: bounds on errors become large, so that what ignores them shows."""
         if 0.1 <= old < 1:  # a share, as of a lease
-            return float(f"{scale(self._dice, 0.05, 0.9):.4g}")
-        factor = scale(self._dice, 5, 90)
+            return float(f"{log_uniform(self._dice, 0.05, 0.9):.4g}")
+        factor = log_uniform(self._dice, 5, 90)
         return float(f"{1 + (old - 1) * factor if old >= 1 else min(0.5, old * factor):.4g}")
 
 

@@ -14,8 +14,8 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any
 
-from leadersim.fuzzing.generate import APART, Worlds
-from leadersim.fuzzing.oracle import Finding, hunted
+from leadersim.fuzzing.generate import APART, CaseGenerator
+from leadersim.fuzzing.oracle import Finding, judge
 from leadersim.sweeps.pools import LocalPool
 from sim.engine.run_limits import RunLimits
 from sim.trace.records import Led, ServiceLed
@@ -24,7 +24,7 @@ BLOCK = 20
 """So many worlds go to a process at a time."""
 
 
-def first_world(seed: int) -> int:
+def first_case(seed: int) -> int:
     """Return where the hunt with that seed begins."""
     return seed * APART % (1 << 63)
 
@@ -34,7 +34,7 @@ class Counterexample:
     """A world that breaks a promise, and the promise."""
 
     number: int
-    world: dict[str, Any]
+    case: dict[str, Any]
     finding: Finding
 
 
@@ -46,23 +46,23 @@ class FuzzTarget:
     keep: tuple[str, ...] = ()
     ignore: tuple[str, ...] = ()
 
-    def worlds(self) -> Worlds:
+    def generator(self) -> CaseGenerator:
         """Return its worlds."""
-        return Worlds(self.protocol, self.keep)
+        return CaseGenerator(self.protocol, self.keep)
 
 
 @dataclass(slots=True)
-class Tally:
+class FuzzStats:
     """What a hunt, or a part of it, has seen: worlds, leaders, kinds of events, seconds of CPU."""
 
-    worlds: int = 0
+    cases: int = 0
     elections: int = 0
     kinds: set[tuple[str, str]] = field(default_factory=set)
     cpu_s: float = 0.0
 
-    def add(self, other: Tally) -> None:
+    def add(self, other: FuzzStats) -> None:
         """Add what another part has seen."""
-        self.worlds += other.worlds
+        self.cases += other.cases
         self.elections += other.elections
         self.kinds |= other.kinds
         self.cpu_s += other.cpu_s
@@ -72,15 +72,15 @@ class Tally:
 class Block:
     """Worlds for one process: so many from `first` on, for at most so much CPU time."""
 
-    quarry: FuzzTarget
+    target: FuzzTarget
     first: int
     count: int
     budget_s: float
 
 
 @lru_cache(maxsize=4)
-def _worlds(quarry: FuzzTarget) -> Worlds:
-    return quarry.worlds()
+def _generator(target: FuzzTarget) -> CaseGenerator:
+    return target.generator()
 
 
 def cpu_s() -> float:
@@ -88,63 +88,67 @@ def cpu_s() -> float:
     return time.process_time() + RunLimits.elsewhere_s
 
 
-def search(block: Block) -> tuple[Counterexample | None, Tally]:
+def search(block: Block) -> tuple[Counterexample | None, FuzzStats]:
     """Run the worlds of a block in order, up to the first find."""
     begun = cpu_s()
-    worlds, tally = _worlds(block.quarry), Tally()
+    cases, stats = _generator(block.target), FuzzStats()
     found: Counterexample | None = None
     for number in range(block.first, block.first + block.count):
         if found is not None or cpu_s() - begun > block.budget_s:
             break
-        world = worlds.world(number)
-        finding, run = hunted(world)
-        if finding is not None and finding.property not in block.quarry.ignore:
-            found = Counterexample(number, world, finding)
-        tally.worlds += 1
+        case = cases.case(number)
+        finding, run = judge(case)
+        if finding is not None and finding.property not in block.target.ignore:
+            found = Counterexample(number, case, finding)
+        stats.cases += 1
         for record in run.records:
-            tally.elections += type(record) in (Led, ServiceLed)
-            tally.kinds.add((type(record).__name__, str(getattr(record, "reason", ""))))
-    tally.cpu_s = cpu_s() - begun
-    return found, tally
+            stats.elections += type(record) in (Led, ServiceLed)
+            stats.kinds.add((type(record).__name__, str(getattr(record, "reason", ""))))
+    stats.cpu_s = cpu_s() - begun
+    return found, stats
 
 
 # All cores ------------------------------------------------------------------------------------------
 
 
 @dataclass(slots=True)
-class Limits:
+class SearchLimits:
     """When a hunt ends without a find: after so much CPU time on each core, or so many worlds."""
 
     seconds: float | None = None
-    worlds: int | None = None
+    cases: int | None = None
 
 
-def blocks(quarry: FuzzTarget, first: int, limits: Limits, seen: Tally, jobs: int) -> Iterator[Block]:
+def blocks(
+    target: FuzzTarget, first: int, limits: SearchLimits, seen: FuzzStats, jobs: int
+) -> Iterator[Block]:
     """Yield blocks until a limit is reached; `seen` is what there was so far."""
-    number, last = first, None if limits.worlds is None else first + limits.worlds
+    number, last = first, None if limits.cases is None else first + limits.cases
     while last is None or number < last:
         left_s = float("inf") if limits.seconds is None else limits.seconds * jobs - seen.cpu_s
         if left_s <= 0:
             return
         count = BLOCK if last is None else min(BLOCK, last - number)
-        yield Block(quarry, number, count, left_s)
+        yield Block(target, number, count, left_s)
         number += count
 
 
-def pursue(quarry: FuzzTarget, first: int, limits: Limits, jobs: int, seen: Tally) -> Counterexample | None:
+def find_counterexample(
+    target: FuzzTarget, first: int, limits: SearchLimits, jobs: int, seen: FuzzStats
+) -> Counterexample | None:
     """Hunt from a world on, and return the first find; `seen` adds up what there was."""
-    work = blocks(quarry, first, limits, seen, jobs)
+    work = blocks(target, first, limits, seen, jobs)
     for found, part in map(search, work) if jobs == 1 else _side_by_side(work, jobs):
         seen.add(part)
-        if found is not None or part.worlds < BLOCK:  # after a block that was cut short there would be a gap
+        if found is not None or part.cases < BLOCK:  # after a block that was cut short there would be a gap
             return found
     return None
 
 
-def _side_by_side(work: Iterator[Block], jobs: int) -> Iterator[tuple[Counterexample | None, Tally]]:
+def _side_by_side(work: Iterator[Block], jobs: int) -> Iterator[tuple[Counterexample | None, FuzzStats]]:
     """Yield the results of blocks in their order, whoever is ready first."""
     pool = LocalPool(jobs)
-    flying: deque[Future[tuple[Counterexample | None, Tally]]] = deque()
+    flying: deque[Future[tuple[Counterexample | None, FuzzStats]]] = deque()
     try:
         while True:
             while len(flying) < jobs + 1 and (block := next(work, None)) is not None:

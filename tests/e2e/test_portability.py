@@ -68,7 +68,7 @@ def test_the_other_commands_run(without_posix: Python) -> None:
         "run toy.yaml -o one",
         "report one -o page.html",
         "show protocols",
-        "hunt bully --worlds 4 --jobs 2",
+        "fuzz bully --cases 4 --jobs 2",
         "year frozen-vms --most 20 --jobs 2",
     )
     code = (

@@ -38,7 +38,7 @@ CALLS = (
     "leadersim.plots.lanes(leadersim.read('out'))",
     "leadersim.report([leadersim.run(TOY)])",
     "leadersim.sweep(TOY, seeds=range(6), jobs=2, out='sweep')",
-    "leadersim.hunt('bully', worlds=4, jobs=2)",
+    "leadersim.fuzz('bully', cases=4, jobs=2)",
     "leadersim.year(YEARLY, jobs=2, most=20)",
 )
 gc.set_threshold(900, 11, 12)

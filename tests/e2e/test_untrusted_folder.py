@@ -64,8 +64,8 @@ def executed(folder: Path) -> list[str]:
         "run s.yaml --seeds 8 --jobs 2 -o out --set description=see:this",
         "tune s.yaml --vary protocol.nodes=3,5 --seeds 100 --jobs 2",
         "year year.yaml --jobs 2 --most 20",
-        "hunt bully --worlds 4 --jobs 2",
-        "hunt protocols.classic.bully:SPEC --worlds 4 --jobs 2",
+        "fuzz bully --cases 4 --jobs 2",
+        "fuzz protocols.classic.bully:SPEC --cases 4 --jobs 2",
     ],
 )
 def test_commands_with_workers(theirs: Path, tmp_path: Path, arguments: str) -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from leadersim.fuzzing.draws import scale
+from leadersim.fuzzing.random_faults import log_uniform
 from sim.rng.streams import Seed, Stream
 
 Entry = dict[str, Any]
@@ -42,7 +42,9 @@ def lease_swarm(seed: int, protocols: tuple[str, ...], fenced: bool = True) -> E
         "workload": _workload(draws, fenced),
         "network": _network(draws),
         "clocks": {"drift": {"uniform": ["-20%", "20%"]}} if draws.chance(0.5) else {},
-        "disk": {"fsync": us(scale(draws, 50, 20_000)), "torn_writes": "50%"} if draws.chance(0.5) else {},
+        "disk": {"fsync": us(log_uniform(draws, 50, 20_000)), "torn_writes": "50%"}
+        if draws.chance(0.5)
+        else {},
         "tie_break": draws.choice(("fifo", "seeded")),
         "faults": [_fault(draws) for _ in range(draws.randrange(1, 9))],
     }
@@ -56,9 +58,9 @@ def _protocol(draws: Stream, name: str) -> Entry:
 def _lease(draws: Stream) -> Entry:
     """Return settings of a lock: a lease of about a second, any way to measure it."""
     return {
-        "ttl": us(scale(draws, 300_000, 1_500_000)),
-        "poll_interval": us(scale(draws, 60_000, 400_000)),
-        "request_timeout": us(scale(draws, 50_000, 800_000)),
+        "ttl": us(log_uniform(draws, 300_000, 1_500_000)),
+        "poll_interval": us(log_uniform(draws, 60_000, 400_000)),
+        "request_timeout": us(log_uniform(draws, 50_000, 800_000)),
         "validity_from": draws.choice(("send", "reply")),
         "client_clock": draws.choice(("monotonic", "wall")),
         "server_clock": draws.choice(("monotonic", "wall")),
@@ -68,12 +70,12 @@ def _lease(draws: Stream) -> Entry:
 
 
 def _row(draws: Stream) -> Entry:
-    ttl = scale(draws, 300_000, 1_500_000)
+    ttl = log_uniform(draws, 300_000, 1_500_000)
     return {
         "ttl": us(ttl),
         "renew_interval": us(ttl / 3),
-        "poll_interval": us(scale(draws, 60_000, 400_000)),
-        "request_timeout": us(scale(draws, 50_000, 800_000)),
+        "poll_interval": us(log_uniform(draws, 60_000, 400_000)),
+        "request_timeout": us(log_uniform(draws, 50_000, 800_000)),
         "time": draws.choice(("statement", "transaction", "client")),
         "method": draws.choice(("update", "select-then-update")),
         "replicas": draws.choice((0, 1)),
@@ -86,9 +88,9 @@ def _row(draws: Stream) -> Entry:
 def _kubernetes(draws: Stream) -> Entry:
     return {
         "lease_duration": draws.choice(("1s", "2s")),
-        "renew_deadline": us(scale(draws, 300_000, 3_000_000)),
-        "retry_period": us(scale(draws, 50_000, 400_000)),
-        "request_timeout": us(scale(draws, 100_000, 2_000_000)),
+        "renew_deadline": us(log_uniform(draws, 300_000, 3_000_000)),
+        "retry_period": us(log_uniform(draws, 50_000, 400_000)),
+        "request_timeout": us(log_uniform(draws, 100_000, 2_000_000)),
         "release_on_cancel": draws.choice((True, False)),
         "is_leader": draws.choice(("callbacks", "identity")),
         "clock": draws.choice(("monotonic", "wall")),
@@ -97,7 +99,7 @@ def _kubernetes(draws: Stream) -> Entry:
 
 def _redlock(draws: Stream) -> Entry:
     return {
-        "ttl": us(scale(draws, 300_000, 1_500_000)),
+        "ttl": us(log_uniform(draws, 300_000, 1_500_000)),
         "persistence": draws.choice(("none", "everysec", "always")),
         "restart_wait": draws.choice((True, False)),
         "count_elapsed": draws.choice((True, False)),
@@ -105,24 +107,24 @@ def _redlock(draws: Stream) -> Entry:
 
 
 def _dynamodb(draws: Stream) -> Entry:
-    lease = scale(draws, 300_000, 1_500_000)
+    lease = log_uniform(draws, 300_000, 1_500_000)
     return {
         "lease_duration": us(lease),
         "heartbeat_period": us(lease / 4),
-        "refresh_period": us(scale(draws, 60_000, 400_000)),
-        "request_timeout": us(scale(draws, 50_000, 800_000)),
+        "refresh_period": us(log_uniform(draws, 60_000, 400_000)),
+        "request_timeout": us(log_uniform(draws, 50_000, 800_000)),
         "clock": draws.choice(("monotonic", "wall")),
     }
 
 
 def _paxos(draws: Stream) -> Entry:
-    lease = scale(draws, 300_000, 1_500_000)
+    lease = log_uniform(draws, 300_000, 1_500_000)
     return {
         "lease": us(lease),
-        "max_lease": us(lease * scale(draws, 0.3, 3)),
+        "max_lease": us(lease * log_uniform(draws, 0.3, 3)),
         "renew_interval": us(lease / 3),
-        "round_timeout": us(scale(draws, 50_000, 300_000)),
-        "backoff": us(scale(draws, 60_000, 400_000)),
+        "round_timeout": us(log_uniform(draws, 50_000, 300_000)),
+        "backoff": us(log_uniform(draws, 60_000, 400_000)),
         "silent_restart": draws.choice((True, False)),
     }
 
@@ -143,7 +145,7 @@ _SETTINGS: dict[str, Any] = {
 
 
 def _workload(draws: Stream, fenced: bool) -> Entry:
-    gap = scale(draws, 30_000, 300_000)
+    gap = log_uniform(draws, 30_000, 300_000)
     share = draws.random()
     return {
         "name": "external-store",
@@ -154,7 +156,7 @@ def _workload(draws: Stream, fenced: bool) -> Entry:
 
 
 def _network(draws: Stream) -> Entry:
-    mean = scale(draws, 200, 30_000)
+    mean = log_uniform(draws, 200, 30_000)
     return {
         "latency": draws.choice((us(mean), {"exponential": {"mean": us(mean)}})),
         "loss": percent(draws.choice((0.0, 0.0, 0.05))),
@@ -168,15 +170,15 @@ _WHO = ("leader", "leader", "leader", "a contender", "a server", "servers", "fol
 
 def _fault(draws: Stream) -> Entry:
     """Return one fault, at random times."""
-    timing = {"rate": f"{int(scale(draws, 3, 60))}/min", "from": us(draws.randrange(0, 5_500_000))}
-    who, length = draws.choice(_WHO), us(scale(draws, 10_000, 4_000_000))
+    timing = {"rate": f"{int(log_uniform(draws, 3, 60))}/min", "from": us(draws.randrange(0, 5_500_000))}
+    who, length = draws.choice(_WHO), us(log_uniform(draws, 10_000, 4_000_000))
     action: Entry = draws.choice(_ACTIONS)(draws, who, length)
     return {**timing, **action}
 
 
 def _far(draws: Stream) -> str:
     """Return a step of a clock, either way."""
-    return draws.choice(("", "-")) + us(scale(draws, 10_000, 10_000_000))
+    return draws.choice(("", "-")) + us(log_uniform(draws, 10_000, 10_000_000))
 
 
 _ACTIONS: tuple[Any, ...] = (

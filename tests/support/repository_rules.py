@@ -135,7 +135,7 @@ BANNED = {
     **dict.fromkeys(("random", "secrets", "numpy.random", "os.urandom", "uuid"), CHANCE),
     **dict.fromkeys(("hash", "id"), IDENTITY),
 }
-# A progress bar shows real time, and a hunt ends after so much of it; nothing of a result does.
+# A progress bar shows real time, and fuzzing ends after so much of it; nothing of a result does.
 ALLOWED = {"leadersim/cli": {"time.monotonic"}, "sim/hosted/fork_server.py": {"time.process_time"}}
 # It replaces all of them for the services that it runs, and has to name them.
 ANSWERS = "sim/hosted/stdlib_patches.py"

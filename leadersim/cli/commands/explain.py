@@ -256,10 +256,10 @@ class Told:
 
     def write(self, path: Path) -> None:
         """Write the smallest scenario, or a page with the paragraph and every message of its run."""
-        from leadersim.fuzzing import written
+        from leadersim.fuzzing import to_yaml
 
         if path.suffix in (".yaml", ".yml"):
-            write_text(path, written(self.found.smallest))
+            write_text(path, to_yaml(self.found.smallest))
             return
         import_matplotlib()
         from analysis.report import report

@@ -41,7 +41,7 @@ def raising(error: BaseException) -> Callable[..., NoReturn]:
 
 
 @pytest.mark.parametrize(("error", "code"), [(KeyboardInterrupt(), 130), (BrokenExecutor(), 4)])
-def test_a_stopped_hunt_says_how_to_continue(
+def test_stopped_fuzzing_says_how_to_continue(
     error: BaseException, code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Two blocks of three worlds from 100 on are finished, so 106 is next. Also with --quiet."""
@@ -50,12 +50,12 @@ def test_a_stopped_hunt_says_how_to_continue(
     monkeypatch.setattr(
         search, "search", lambda block: (finish if block.first < 106 else raising(error))(block)
     )
-    arguments = ("hunt", "bully", "--from", "100", "--keep", "nodes", "--jobs", "1")
+    arguments = ("fuzz", "bully", "--from", "100", "--keep", "nodes", "--jobs", "1")
     done, as_json = (leadersim(*arguments, flag, folder=tmp_path) for flag in ("--quiet", "--json"))
 
     assert done.returncode == code
-    assert done.stdout.endswith("Go on: leadersim hunt bully --keep nodes --from 106\n")
-    assert json.loads(as_json.stdout)["continue"] == "leadersim hunt bully --keep nodes --from 106"
+    assert done.stdout.endswith("Go on: leadersim fuzz bully --keep nodes --from 106\n")
+    assert json.loads(as_json.stdout)["continue"] == "leadersim fuzz bully --keep nodes --from 106"
 
 
 def test_an_interruption_while_shrinking_keeps_the_counterexample(
@@ -63,8 +63,8 @@ def test_an_interruption_while_shrinking_keeps_the_counterexample(
 ) -> None:
     """The file fails as it is, and the printed command finds the same world again."""
     with monkeypatch.context() as patch:
-        patch.setattr(fuzzing, "shortened", raising(KeyboardInterrupt()))
-        done = leadersim("hunt", NOT_FINISHED.name, "--jobs", "1", "-o", "found.yaml", folder=tmp_path)
+        patch.setattr(fuzzing, "minimize", raising(KeyboardInterrupt()))
+        done = leadersim("fuzz", NOT_FINISHED.name, "--jobs", "1", "-o", "found.yaml", folder=tmp_path)
     again = shlex.split(done.stdout.partition("Shrink: leadersim")[2])
 
     assert (done.returncode, "while shrinking" in done.stderr) == (130, True)
@@ -75,7 +75,7 @@ def test_an_interruption_while_shrinking_keeps_the_counterexample(
 @pytest.mark.parametrize("out", ["toy.yaml/found.yaml", "."])
 def test_a_counterexample_that_cannot_be_written_is_printed_whole(out: str, tmp_path: Path) -> None:
     """What is copied from the screen is a scenario that fails."""
-    done = leadersim("hunt", NOT_FINISHED.name, "--jobs", "1", "-o", out, folder=tmp_path)
+    done = leadersim("fuzz", NOT_FINISHED.name, "--jobs", "1", "-o", out, folder=tmp_path)
     (tmp_path / "copied.yaml").write_text(textwrap.dedent(done.stdout.split("\n\n")[1]))
 
     assert (done.returncode, f"cannot write {out}" in done.stderr) == (1, True)

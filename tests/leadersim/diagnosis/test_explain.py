@@ -162,7 +162,7 @@ def test_a_bug_is_told_with_what_it_needs(
     assert [each["name"] for each in explained(head + idle + world, capsys)["needs"]] == [needs]
 
 
-def test_a_fault_of_a_hunt_is_told_in_words() -> None:
+def test_a_fault_of_the_fuzzer_is_told_in_words() -> None:
     when = {"event": "received", "nth": 3, "message": "renew_reply"}
     fault = {"when": when, "pause": "leader", "for": {"uniform": ["1s", "2s"]}, "stream": 4}
 
@@ -238,7 +238,7 @@ def test_a_run_that_cannot_end_fails_and_is_explained(
     process: type[Raft],
     told: str,
 ) -> None:
-    """Like any other find of a hunt: exit code 1, the command that explains it, and a page."""
+    """Like any other counterexample: exit code 1, the command that explains it, and a page."""
     monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", 1000)
     monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=process))
     Path(incident).write_text(

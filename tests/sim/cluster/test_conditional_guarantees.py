@@ -1,4 +1,4 @@
-"""The edges of promises, which hunts have met: what goes wrong beyond them is no violation."""
+"""The edges of promises, which fuzzing has met: what goes wrong beyond them is no violation."""
 
 from __future__ import annotations
 

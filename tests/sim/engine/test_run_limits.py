@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from leadersim.fuzzing import shortened
-from leadersim.fuzzing.oracle import Finding, trial
+from leadersim.fuzzing import minimize
+from leadersim.fuzzing.oracle import Finding, check_case
 from leadersim.fuzzing.search import Counterexample
 from protocols import registry
 from protocols.raft import make_spec
@@ -39,12 +39,12 @@ def test_a_protocol_that_never_waits_is_stopped(monkeypatch: pytest.MonkeyPatch)
         simulate(from_dict(scenario()), 1, protocol=restless)
 
 
-def test_a_hunt_finds_a_protocol_that_never_waits(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fuzzing_finds_a_protocol_that_never_waits(monkeypatch: pytest.MonkeyPatch) -> None:
     """Its steps are used up long before the engine would notice."""
     monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", 1000)
     monkeypatch.setitem(registry._registered, "restless", make_spec("restless", process=Restless))
 
-    found = trial(scenario() | {"protocol": {"name": "restless"}, "seed": 1}, steps=100)
+    found = check_case(scenario() | {"protocol": {"name": "restless"}, "seed": 1}, steps=100)
 
     assert found == Finding("exception", "TimeStandsStill: time stands still at 0 s", 0)
 
@@ -54,10 +54,10 @@ def test_a_busy_loop_is_made_small(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", run_limits.EVENTS_PER_SECOND)
     monkeypatch.setitem(registry._registered, "restless", make_spec("restless", process=Restless))
     world = scenario([{"at": "1s", "crash": "n1"}]) | {"protocol": {"name": "restless"}, "seed": 1}
-    found = trial(world)
+    found = check_case(world)
     assert found is not None
 
-    small = shortened(Counterexample(1, world, found), budget_s=1)
+    small = minimize(Counterexample(1, world, found), budget_s=1)
 
     assert (small["faults"], small["protocol"]["nodes"]) == ([], 1)
 

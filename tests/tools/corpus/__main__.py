@@ -10,15 +10,15 @@ import argparse
 import re
 from pathlib import Path
 
-from leadersim.fuzzing.oracle import hunted
-from leadersim.fuzzing.search import FuzzTarget, Limits, Tally, first_world, pursue
+from leadersim.fuzzing.oracle import judge
+from leadersim.fuzzing.search import FuzzStats, FuzzTarget, SearchLimits, find_counterexample, first_case
 from tests.tools.corpus.bugs import KEEP, WHY_NOT, Bug, corpus
 from tests.tools.corpus.chance import ByChance
 
 HEAD = """\
-# Documented bugs, hunted
+# Mutants that fuzzing finds
 
-Bugs of real systems, planted in our protocols one at a time, and hunted with `leadersim hunt` on one core.
+Bugs of real systems, planted in our protocols one at a time, and hunted with `leadersim fuzz` on one core.
 `make corpus` renews the table. The numbers are those in `tests/mutants`. Each hunt begins with the same seed.
 It ends with its first find, or after the CPU seconds that its row says.
 
@@ -33,16 +33,16 @@ NOT_FOUND = "not found"
 HARMLESS = re.compile(f"^{NOT_FOUND}.*; (harmless|unreachable)")
 
 
-def hunt(bug: Bug, seed: int, budget_s: float, chance: bool = False) -> tuple[str, ...]:
+def fuzz(bug: Bug, seed: int, budget_s: float, chance: bool = False) -> tuple[str, ...]:
     """Return the row of a bug: its number, what is wrong, where, what showed it, and after how long."""
-    seen = Tally()
+    seen = FuzzStats()
     with bug.planted:
-        quarry = (ByChance if chance else FuzzTarget)(bug.protocol, KEEP.get(bug.number, ()))
-        found = pursue(quarry, first_world(seed), Limits(budget_s), 1, seen)
+        target = (ByChance if chance else FuzzTarget)(bug.protocol, KEEP.get(bug.number, ()))
+        found = find_counterexample(target, first_case(seed), SearchLimits(budget_s), 1, seen)
     base = bug.protocol.partition(f"-{bug.number}")[0]
     if found is not None:
-        right = {**found.world, "protocol": {**found.world["protocol"], "name": base}}
-        alarm, _ = hunted(right)
+        right = {**found.case, "protocol": {**found.case["protocol"], "name": base}}
+        alarm, _ = judge(right)
         assert alarm is None, f"{bug.number}: {base} without the bug fails as well: {alarm}"
     why = f"; {WHY_NOT[bug.number]}" if bug.number in WHY_NOT else ""
     shown = found.finding.property if found else f"{NOT_FOUND} in {budget_s:g} s{why}"
@@ -81,7 +81,7 @@ def main() -> None:
     for number in chosen:
         is_harmless = HARMLESS.search(f"{NOT_FOUND}; {WHY_NOT.get(number, '')}")
         budget_s = given.budget_s / 6 if is_harmless else given.budget_s
-        row = hunt(bugs[number], given.seed, budget_s, given.chance)
+        row = fuzz(bugs[number], given.seed, budget_s, given.chance)
         print("  ".join(row), flush=True)
         if given.write:
             renew(given.write, row)

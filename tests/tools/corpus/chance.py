@@ -1,4 +1,4 @@
-"""Hunts by plain chance: what `leadersim hunt` would be without all that was added to find more.
+"""Hunts by plain chance: what `leadersim fuzz` would be without all that was added to find more.
 
 Settings, lengths and times of faults are still drawn inside what the protocol bears, and from its own times.
 Left out are rehearsals, settings chosen for what they promise, tiny logs and batches, faults aimed at events,
@@ -11,13 +11,13 @@ from collections.abc import Collection
 from dataclasses import dataclass, fields, replace
 from typing import Any
 
-from leadersim.fuzzing.generate import SampledConfig, Worlds
-from leadersim.fuzzing.random_parameters import Settings
+from leadersim.fuzzing.generate import CaseGenerator, SampledConfig
+from leadersim.fuzzing.random_parameters import ParameterSampler
 from leadersim.fuzzing.search import FuzzTarget
 from sim.rng.streams import Seed, Stream
 
 
-class PlainSettings(Settings):
+class PlainSettings(ParameterSampler):
     """Settings drawn whatever they promise. Counts stay as they are, but for the number of nodes."""
 
     def most_promising(self, now: Any) -> Any:
@@ -29,7 +29,7 @@ class PlainSettings(Settings):
         return []
 
 
-class PlainWorlds(Worlds):
+class PlainGenerator(CaseGenerator):
     """Worlds in which all is chance."""
 
     tries = 1
@@ -41,18 +41,18 @@ class PlainWorlds(Worlds):
         kept = [name for name in counts if name not in self.settings.sizes]
         self.settings = PlainSettings(self.spec, [*keep, *kept])
 
-    def stage(self, dice: Stream, calm: bool, recovers: bool, first: bool) -> SampledConfig:
+    def stage(self, rng: Stream, calm: bool, recovers: bool, first: bool) -> SampledConfig:
         """Return settings without what a rehearsal tells of time; what can be ordered is known."""
-        stage = super().stage(dice, calm, recovers, first)
+        stage = super().stage(rng, calm, recovers, first)
         return replace(stage, seen=replace(stage.seen, replaced_ns=0))
 
-    def world(self, number: int) -> dict[str, Any]:
+    def case(self, number: int) -> dict[str, Any]:
         """Return the scenario of that number without late messages and partial partitions."""
-        world = self.unaimed(Seed(number).stream(f"hunt {self.name}"), number)
-        network = world["network"].items()
-        world["network"] = {name: value for name, value in network if name not in ("duplicate", "reorder")}
-        world["faults"] = [_whole(fault) for fault in world["faults"] if not _is_special(fault)]
-        return world
+        case = self.unaimed(Seed(number).stream(f"hunt {self.name}"), number)
+        network = case["network"].items()
+        case["network"] = {name: value for name, value in network if name not in ("duplicate", "reorder")}
+        case["faults"] = [_whole(fault) for fault in case["faults"] if not _is_special(fault)]
+        return case
 
 
 def _is_special(fault: dict[str, Any]) -> bool:
@@ -70,6 +70,6 @@ def _whole(fault: dict[str, Any]) -> dict[str, Any]:
 class ByChance(FuzzTarget):
     """What is hunted by plain chance."""
 
-    def worlds(self) -> Worlds:
+    def generator(self) -> CaseGenerator:
         """Return its worlds."""
-        return PlainWorlds(self.protocol, self.keep)
+        return PlainGenerator(self.protocol, self.keep)

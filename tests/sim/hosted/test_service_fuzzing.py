@@ -1,4 +1,4 @@
-"""`hunt` and `explain` try services where these run, and count that work."""
+"""`fuzz` and `explain` try services where these run, and count that work."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ import leadersim
 from leadersim.cli.output.console import find_modules_here
 from leadersim.diagnosis.ablation import explain
 from leadersim.diagnosis.failure import Symptom
-from leadersim.fuzzing.oracle import trial
+from leadersim.fuzzing.oracle import check_case
 from leadersim.fuzzing.search import Block, FuzzTarget, search
-from leadersim.fuzzing.shrink import smallest
+from leadersim.fuzzing.shrink import shrink
 from sim.engine.run_limits import RunLimits, work_s
 from sim.errors import UserError
 from tests.sim.hosted.test_locks import CUT, scenario
@@ -23,9 +23,9 @@ TWO = Symptom("exclusive_leadership")
 
 def test_the_cut_explains_two_leaders() -> None:
     """An unchecked lock has two when its holder is cut off for long; a short pause does nothing."""
-    world = scenario("THREAD", [{"at": "5s", "pause": "leader", "for": "1s"}, *CUT]) | {"seed": 3}
+    case = scenario("THREAD", [{"at": "5s", "pause": "leader", "for": "1s"}, *CUT]) | {"seed": 3}
     begun = work_s()
-    found = explain(world, TWO, budget_s=0.5)
+    found = explain(case, TWO, budget_s=0.5)
 
     assert found.wrong == found.runs
     assert [(part.necessary, part.irrelevant) for part in found.parts] == [(False, True), (True, False)]
@@ -36,23 +36,23 @@ def test_making_a_service_small_ends_with_its_budget() -> None:
     """Though another process does the work."""
     tried = []
 
-    def fails(world: dict[str, object]) -> int | None:
-        tried.append(world)
-        return TWO.shown_at(world)
+    def fails(case: dict[str, object]) -> int | None:
+        tried.append(case)
+        return TWO.shown_at(case)
 
-    smallest(scenario("THREAD", CUT) | {"seed": 1}, fails, budget_s=0.2)
+    shrink(scenario("THREAD", CUT) | {"seed": 1}, fails, budget_s=0.2)
 
     assert 1 < len(tried) < 12
 
 
 def test_hunt_finds_two_leaders_and_its_scenario_fails_in_a_run() -> None:
     """Redis forgets the lock in a crash, and a lease ends while its holder is cut off."""
-    found, tally = search(Block(FuzzTarget("tests.sim.hosted.lock:THREAD"), 0, 10, 60))
+    found, stats = search(Block(FuzzTarget("tests.sim.hosted.lock:THREAD"), 0, 10, 60))
 
     assert found is not None
     assert found.finding.property == "exclusive_leadership"
-    assert tally.cpu_s > 0.1
-    broken = {each.property for each in leadersim.run(found.world, seed=found.number).violations}
+    assert stats.cpu_s > 0.1
+    broken = {each.property for each in leadersim.run(found.case, seed=found.number).violations}
     assert "exclusive_leadership" in broken
 
 
@@ -73,4 +73,7 @@ def test_a_service_is_found_from_other_folders(tmp_path: Path, monkeypatch: pyte
     find_modules_here()
     monkeypatch.chdir("/")
 
-    assert trial(scenario("COROUTINE", []) | {"seed": 1, "protocol": {"name": "in_this_folder:SPEC"}}) is None
+    assert (
+        check_case(scenario("COROUTINE", []) | {"seed": 1, "protocol": {"name": "in_this_folder:SPEC"}})
+        is None
+    )

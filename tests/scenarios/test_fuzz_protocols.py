@@ -12,17 +12,17 @@ from tests.tools.corpus.alarms import PROTOCOLS
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_nothing_is_found(protocol: str) -> None:
     """In a few worlds, in which leaders change."""
-    found = leadersim.hunt(protocol, worlds=7)
+    found = leadersim.fuzz(protocol, cases=7)
 
     assert not found
     # A hunt without trouble has shown nothing. The first three worlds have nine elections at most.
-    assert found.tally.elections > 9
+    assert found.stats.elections > 9
 
 
 @pytest.mark.parametrize("protocol", ["etcd-naive-key-per-node", "etcd-naive-blind-put"])
 def test_tutorials_are_broken_at_once(protocol: str) -> None:
     """E01, E02: two lead at once."""
-    found = leadersim.hunt(protocol, worlds=20)
+    found = leadersim.fuzz(protocol, cases=20)
 
-    assert found.find is not None
-    assert found.find.finding.property in ("exclusive_leadership", "election_safety")
+    assert found.counterexample is not None
+    assert found.counterexample.finding.property in ("exclusive_leadership", "election_safety")
