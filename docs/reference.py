@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Iterable, Iterator
 from functools import cache
+from inspect import isfunction
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -217,21 +217,29 @@ def metrics() -> Iterator[str]:
 
 
 def python() -> Iterator[str]:
-    """Yield the public names of `leadersim` in the groups in which its file has them."""
-    source = Path(leadersim.__file__).read_text("utf-8")
-    yield "# Python\n\n`import leadersim` has all of these names.\n"
-    for group in re.finditer(r"^if TYPE_CHECKING:  # (.*)\n((?:    .*\n)+)", source, re.MULTILINE):
-        yield f"\n## {group[1].rstrip('.')}\n"
-        yield from map(_documented, re.findall(r" as (\w+)$", group[2], re.MULTILINE))
+    """Yield the documentation of the public modules and of every name in their `__all__`."""
+    yield "# Python\n"
+    for module in (leadersim, *(getattr(leadersim, name) for name in leadersim._SUBMODULES)):
+        yield f"\n## {module.__name__}\n"
+        yield _directive(f"automodule:: {module.__name__}")
+        for name in module.__all__:
+            yield _documented(f"{module.__name__}.{name}", getattr(module, name))
 
 
-def _documented(name: str) -> str:
-    """Return what makes Sphinx document a public name from its docstrings."""
-    value = getattr(leadersim, name)
+def _documented(name: str, value: Any) -> str:
+    """Return the directive that documents a public object from its docstrings."""
     if isinstance(value, ModuleType):
-        directive = f"automodule:: {value.__name__}\n   :members:\n   :no-index:"
-    elif isinstance(value, type):
-        directive = f"autoclass:: leadersim.{name}\n   :members:"
-    else:
-        directive = f"autofunction:: leadersim.{name}"
-    return f"```{{eval-rst}}\n.. {directive}\n```"
+        functions = (key for key, member in vars(value).items() if _is_function_of(value, key, member))
+        return "\n".join(_directive(f"autofunction:: {name}.{key}") for key in functions)
+    if isinstance(value, type) and value.__module__ != "builtins":
+        return _directive(f"autoclass:: {name}\n   :members:")
+    # The module's docstring explains its constants and type aliases.
+    return _directive(f"autofunction:: {name}" if isfunction(value) else f"py:data:: {name}")
+
+
+def _is_function_of(module: ModuleType, name: str, value: Any) -> bool:
+    return isfunction(value) and value.__module__ == module.__name__ and not name.startswith("_")
+
+
+def _directive(text: str) -> str:
+    return f"```{{eval-rst}}\n.. {text}\n```"

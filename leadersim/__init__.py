@@ -1,33 +1,38 @@
-"""Leader election on a simulated cluster.
+"""A deterministic simulator of leader election under faults.
 
-    import leadersim
-    leadersim.run("leader-crash").verdict
+This module has the functions that mirror the commands (`run`, `sweep`, `year` ...), their result classes,
+the functions that turn results into tables, and `service` for running an unmodified program. The rest of the
+public API is in six submodules:
 
-All public names are on this page. Each is imported when it is first used: help on the command line, and
-pytest in a project that only has leadersim installed, need not wait for numpy.
+- `leadersim.errors`: the exceptions.
+- `leadersim.plots`: matplotlib plots of results.
+- `leadersim.faults`: writing a fault.
+- `leadersim.protocol`: writing a protocol or a workload.
+- `leadersim.testing`: unit-testing a protocol without a simulated cluster.
+- `leadersim.examples`: small hand-made results for trying out tables and plots.
+
+Every other module is private and may change in any release.
+
+Example:
+    >>> import leadersim
+    >>> leadersim.run("leader-crash-stop").verdict.status
+    'pass'
 """
 
 from __future__ import annotations
 
-import ast
-from functools import cache
-from pathlib import Path
+import sys
+from importlib import import_module
+from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
-if TYPE_CHECKING:  # Run a scenario: once, under many seeds, with many settings.
-    from analysis.result import Result as Result
-    from leadersim.annual import year as year
-    from leadersim.fuzzing import fuzz as fuzz
-    from leadersim.runner.single import run as run
-    from leadersim.runner.single import verify_determinism as verify_determinism
-    from leadersim.sweeps import sweep as sweep
-    from sim.scenario import Scenario as Scenario
-    from sim.scenario import find as find
-    from sim.scenario import load as load
-
-if TYPE_CHECKING:  # Tables and pictures of a result, of its files, or of many runs.
-    from analysis import plots as plots
+# Names are imported on first use, so that `leadersim --help`, and pytest in a project that merely has
+# leadersim installed, do not wait for numpy. Type checkers read these imports; Python reads `_EXPORTS`.
+if TYPE_CHECKING:
+    from analysis.measures.metrics import Metrics as Metrics
+    from analysis.measures.verdict import Verdict as Verdict
     from analysis.report import report as report
+    from analysis.result import Result as Result
     from analysis.result import read as read
     from analysis.tables import anomalies as anomalies
     from analysis.tables import availability as availability
@@ -47,76 +52,128 @@ if TYPE_CHECKING:  # Tables and pictures of a result, of its files, or of many r
     from analysis.tables import phases as phases
     from analysis.tables import runs as runs
     from analysis.tables import split_brain_writes as split_brain_writes
-
-if TYPE_CHECKING:  # Faults and workloads of your own: docs/extend.md.
-    from sim.faults import Fault as Fault
-    from sim.faults.base import ActiveFault as ActiveFault
-    from sim.schema.base import PositiveDuration as PositiveDuration
-    from sim.schema.selectors import Targets as Targets
-    from sim.workloads.client import Client as Client
-    from sim.workloads.client import workload as workload
-
-if TYPE_CHECKING:  # Your own service, unmodified: docs/service.md.
+    from leadersim import errors as errors
+    from leadersim import examples as examples
+    from leadersim import faults as faults
+    from leadersim import plots as plots
+    from leadersim import protocol as protocol
+    from leadersim import testing as testing
+    from leadersim.annual import Year as Year
+    from leadersim.annual import year as year
+    from leadersim.annual.estimator import Yearly as Yearly
+    from leadersim.fuzzing import FuzzResult as FuzzResult
+    from leadersim.fuzzing import fuzz as fuzz
+    from leadersim.runner.single import Divergence as Divergence
+    from leadersim.runner.single import run as run
+    from leadersim.runner.single import verify_determinism as verify_determinism
+    from leadersim.sweeps import sweep as sweep
     from sim.hosted import leading as leading
     from sim.hosted import node as node
     from sim.hosted import servers as servers
     from sim.hosted import service as service
     from sim.hosted import synchronous as synchronous
+    from sim.scenario import Scenario as Scenario
+    from sim.scenario import find as find
+    from sim.scenario import load as load
 
-if TYPE_CHECKING:  # Write a protocol; `registry.register` makes it known.
-    from protocols import registry as registry
-    from protocols.api import Assumptions as Assumptions
-    from protocols.api import ChangeMembers as ChangeMembers
-    from protocols.api import Entry as Entry
-    from protocols.api import Group as Group
-    from protocols.api import Host as Host
-    from protocols.api import NodeId as NodeId
-    from protocols.api import Preset as Preset
-    from protocols.api import Process as Process
-    from protocols.api import ProtocolSpec as ProtocolSpec
-    from protocols.api import Refused as Refused
-    from protocols.api import Reply as Reply
-    from protocols.api import Request as Request
-    from protocols.api import Role as Role
-    from protocols.api import Setting as Setting
-    from protocols.api import Stop as Stop
-    from protocols.api import Storage as Storage
-    from protocols.api import Timer as Timer
-    from protocols.api import TransferLeadership as TransferLeadership
-    from protocols.api import message as message
-    from protocols.api import parameter as parameter
-    from protocols.api import record as record
+    __version__: str
 
-if TYPE_CHECKING:  # Test a protocol without a world: one process, or a few.
-    from protocols.testing import Bench as Bench
-    from protocols.testing import FollowedNow as FollowedNow
-    from protocols.testing import LedNow as LedNow
-    from protocols.testing import Noted as Noted
-    from protocols.testing import RecordingHost as RecordingHost
-    from protocols.testing import Saved as Saved
-    from protocols.testing import Sent as Sent
-    from protocols.testing import TimerSet as TimerSet
+# Modules are named as in a wheel, which has `sim` and `analysis` inside this package (hatch_build.py).
+_EXPORTS = {
+    "leadersim.runner.single": ("run", "verify_determinism", "Divergence"),
+    "leadersim.sweeps": ("sweep",),
+    "leadersim.annual": ("year", "Year"),
+    "leadersim.annual.estimator": ("Yearly",),
+    "leadersim.fuzzing": ("fuzz", "FuzzResult"),
+    "leadersim.analysis.report": ("report",),
+    "leadersim.sim.scenario": ("load", "find", "Scenario"),
+    "leadersim.analysis.result": ("read", "Result"),
+    "leadersim.analysis.measures.verdict": ("Verdict",),
+    "leadersim.analysis.measures.metrics": ("Metrics",),
+    "leadersim.analysis.tables": (
+        "availability",
+        "compare",
+        "anomalies",
+        "elections",
+        "events",
+        "failover_times",
+        "incidents",
+        "leaderships",
+        "split_brain_writes",
+        "durations",
+        "failovers",
+        "messages",
+        "nines",
+        "operations",
+        "outages",
+        "phases",
+        "runs",
+        "failover_phases",
+    ),
+    "leadersim.sim.hosted": ("service", "leading", "node", "servers", "synchronous"),
+}
+_HOMES = {name: module for module, names in _EXPORTS.items() for name in names}
+_SUBMODULES = ("errors", "examples", "faults", "plots", "protocol", "testing")
+
+# Names that version 1 had in this module, by the submodule that has them now.
+_MOVED = {
+    "faults": ("ActiveFault", "Fault", "PositiveDuration", "Targets"),
+    "protocol": (
+        "Assumptions", "ChangeMembers", "Client", "Entry", "Group", "Host", "NodeId", "Preset", "Process",
+        "ProtocolSpec", "Refused", "Reply", "Request", "Role", "Setting", "Stop", "Storage", "Timer",
+        "TransferLeadership", "message", "parameter", "record", "workload",
+    ),
+    "testing": ("Bench", "FollowedNow", "LedNow", "Noted", "RecordingHost", "Saved", "Sent", "TimerSet"),
+}  # fmt: skip
+_REPLACEMENTS = {
+    **{name: f"leadersim.{module}.{name}" for module, names in _MOVED.items() for name in names},
+    "Ongoing": "leadersim.faults.ActiveFault",
+    "registry": "leadersim.protocol (register, get and names)",
+    "hunt": "leadersim.fuzz (whose argument `worlds` is now `cases`)",
+    "damage": "leadersim.anomalies",
+    "ledger": "leadersim.split_brain_writes",
+    "lengths": "leadersim.durations",
+    "losses": "leadersim.failovers",
+    "waterfall": "leadersim.failover_phases",
+}
+
+__all__ = [*_HOMES]
 
 
-@cache
-def _homes() -> dict[str, str]:
-    """Return the module of each public name, as the imports above say it."""
-    tree = ast.parse(Path(__file__).read_text("utf-8"))
-    blocks = (node.body for node in tree.body if isinstance(node, ast.If))
-    imports = (node for block in blocks for node in block if isinstance(node, ast.ImportFrom))
-    return {alias.name: str(node.module) for node in imports for alias in node.names}
+def _resolve(name: str) -> Any:
+    """Import and return a public name."""
+    if name in _HOMES:
+        import_module("leadersim.errors")  # gives the exceptions their public module name
+        home = _HOMES[name]
+        if find_spec(f"leadersim.{home.split('.')[1]}") is None:
+            home = home.removeprefix("leadersim.")  # in a checkout, that package is beside this one
+        # Unlike getattr, `fromlist` also finds a submodule that has not been imported yet.
+        return getattr(__import__(home, fromlist=[name]), name)
+    if name in _SUBMODULES:
+        return import_module(f"leadersim.{name}")
+    if name == "__version__":
+        return _installed_version()
+    message = f"module 'leadersim' has no attribute {name!r}"
+    if name in _REPLACEMENTS:
+        message += f"; since version 2 it is {_REPLACEMENTS[name]}"
+        # `from leadersim import name` would replace an AttributeError by an ImportError without the hint.
+        if sys._getframe(1).f_globals.get("__name__") == "importlib._bootstrap":
+            raise ImportError(message)
+    raise AttributeError(message)
 
 
-def __getattr__(name: str) -> Any:
-    if name == "__all__":
-        return list(_homes())
-    if name == "hunt":
-        raise AttributeError("leadersim.hunt was renamed to leadersim.fuzz, and its `worlds` to `cases`")
-    if name.startswith("__") or name not in _homes():
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    # As `from home import name` does it: the name may be a module that is not imported yet.
-    return getattr(__import__(_homes()[name], fromlist=[name]), name)
+def _installed_version() -> str:
+    from importlib.metadata import PackageNotFoundError, version
+
+    try:
+        return version("leadersim")
+    except PackageNotFoundError:
+        return "0+checkout"
+
+
+if not TYPE_CHECKING:  # a type checker that saw `__getattr__` would accept any name
+    __getattr__ = _resolve
 
 
 def __dir__() -> list[str]:
-    return sorted(_homes())
+    return sorted([*_HOMES, *_SUBMODULES, "__version__"])

@@ -18,7 +18,7 @@ from leadersim.diagnosis.failure import Symptom
 from leadersim.diagnosis.fault_classes import HARDSHIPS, Hardship
 from leadersim.diagnosis.mitigations import Mitigation, mitigations
 from leadersim.fuzzing.shrink import put, shrink, without_faults
-from leadersim.runner.checked import simulate
+from leadersim.runner.single import simulate
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
 from sim.scenario import from_dict

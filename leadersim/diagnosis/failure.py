@@ -9,7 +9,7 @@ from typing import Any
 from analysis.measures.metrics import Metrics
 from analysis.measures.verdict import judge
 from leadersim.fuzzing.oracle import EXCEPTION, check_case
-from leadersim.runner.checked import simulate
+from leadersim.runner.single import simulate
 from sim.errors import BusyLoop, UserError
 from sim.scenario import Scenario, from_dict
 from sim.trace.expectation import Condition

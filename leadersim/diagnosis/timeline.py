@@ -9,7 +9,7 @@ from analysis.measures.state_history import started
 from analysis.summary.narrative import spoken
 from leadersim.diagnosis.failure import Symptom
 from leadersim.fuzzing.oracle import EXCEPTION, run_case
-from leadersim.runner.checked import simulate
+from leadersim.runner.single import simulate
 from sim.scenario import from_dict
 from sim.trace.records import (
     Crashed,

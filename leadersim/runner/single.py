@@ -6,19 +6,18 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from analysis.linearizability import of_run
 from analysis.result import Result
 from leadersim.runner import replay_command
-from leadersim.runner.checked import simulate
 from leadersim.runner.notebook_progress import progress
+from sim import run as simulation
 from sim.engine.recorder import LEVELS, Level
 from sim.errors import UserError
-from sim.run import excerpt
+from sim.scenario import Scenario, find, from_dict, load
 from sim.trace.records import as_dict
-
-if TYPE_CHECKING:
-    from sim.scenario import Scenario
+from sim.trace.run_data import Run
 
 
 def run(
@@ -59,14 +58,22 @@ def run(
         description=ready.description,
         replay=again,
         scenario=ready,
-        excerpt=partial(excerpt, ready, chosen),
+        excerpt=partial(simulation.excerpt, ready, chosen),
     )
+
+
+def simulate(scenario: Scenario, seed: int, trace: Level = "digest", **options: Any) -> Run:
+    """Simulate one run, and check its client history for linearizability if the scenario expects that."""
+    if trace == "off" or not of_run.is_expected(scenario.expect):
+        return simulation.simulate(scenario, seed, trace, **options)
+    # The check needs the client operations, which the level `digest` does not keep.
+    finished = simulation.simulate(scenario, seed, "summary" if trace == "digest" else trace, **options)
+    of_run.judge_history(finished)
+    return finished
 
 
 def loaded(scenario: Any, overrides: Sequence[str], protocol: str | None) -> Scenario:
     """Return a scenario from whatever stands for one."""
-    from sim.scenario import Scenario, find, from_dict, load
-
     if isinstance(scenario, Scenario):
         if overrides or protocol is not None:
             raise UserError("a loaded scenario cannot be changed: give overrides and protocol to load()")

@@ -12,8 +12,9 @@ from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, CancelledError, 
 from dataclasses import replace
 from heapq import heappop, heappush
 
+from leadersim.errors import SweepLost
 from leadersim.sweeps.grid import Span
-from leadersim.sweeps.pools import PATIENCE_S, Pool, SweepLost
+from leadersim.sweeps.pools import PATIENCE_S, Pool
 from leadersim.sweeps.store import crashed
 from leadersim.sweeps.worker import Done, Work
 from sim.errors import UserError, one_line

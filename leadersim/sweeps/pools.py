@@ -17,6 +17,7 @@ from threading import Lock, Thread
 from types import ModuleType
 from typing import Any, TypeVar
 
+from leadersim.errors import SweepLost
 from leadersim.sweeps.worker import CODE, Done, Work, code_version, run_chunk
 from sim.errors import UserError, install_command, one_line
 
@@ -26,10 +27,6 @@ PATIENCE_S = 10
 RETRIES = 3
 WINDOWS_WORKERS_MAX = 61
 """The most workers that `ProcessPoolExecutor` accepts on Windows."""
-
-
-class SweepLost(Exception):
-    """The pool is gone and cannot be rebuilt; what is finished is kept."""
 
 
 class Pool:

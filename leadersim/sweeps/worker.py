@@ -19,7 +19,7 @@ import protocols
 import sim
 from analysis.measures.metrics import Metrics
 from analysis.measures.verdict import judge
-from leadersim.runner.checked import simulate
+from leadersim.runner.single import simulate
 from leadersim.runner.user_traceback import in_code_of_users
 from leadersim.sweeps.store import Rows, crashed, rows_of
 from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError

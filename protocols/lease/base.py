@@ -111,12 +111,12 @@ class Image:
 Create = Callable[[Host, Group, Any, Any], Process]
 
 
-def contenders(create: Create) -> Role:
+def contender_role(create: Create) -> Role:
     """Return the role of the contenders n1, n2 ...; a crash makes them forget everything."""
     return Role("contender", "n", lambda parameters: parameters.nodes, create, EmptyStorage)
 
 
-def servers(create: Create, count: Callable[[Any], int] = lambda parameters: 1) -> Role:
+def server_role(create: Create, count: Callable[[Any], int] = lambda parameters: 1) -> Role:
     """Return the role of the servers s1, s2 ...; each keeps the last record of each class."""
     return Role("server", "s", count, create, Image)
 

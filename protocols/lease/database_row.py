@@ -32,11 +32,11 @@ from protocols.lease.base import (
     Image,
     RequestId,
     assume_bounds,
-    contenders,
+    contender_role,
     one_of,
     rate_is_a_share,
     renewed_in_time,
-    servers,
+    server_role,
     shortened,
 )
 from protocols.script import Script, Sleep
@@ -579,7 +579,7 @@ SPEC = ProtocolSpec(
     name="database-row",
     summary="A row in a database: UPDATE ... WHERE expires_at < now, its term as the token",
     parameters=DatabaseRowParameters,
-    roles=(contenders(RowContender), servers(Database, lambda parameters: 1 + parameters.replicas)),
+    roles=(contender_role(RowContender), server_role(Database, lambda parameters: 1 + parameters.replicas)),
     check=check,
     assume=assume,
     exclusive_leadership=True,

@@ -30,10 +30,10 @@ from protocols.lease.base import (
     Image,
     RequestId,
     clock_must_not_step,
-    contenders,
+    contender_role,
     one_of,
     seconds,
-    servers,
+    server_role,
 )
 from protocols.script import Call, Script, Sleep
 
@@ -246,7 +246,7 @@ SPEC = ProtocolSpec(
     name="dynamodb",
     summary="DynamoDB lock client: a record version that must keep changing, time on the own clock",
     parameters=DynamoDbParameters,
-    roles=(contenders(LockClient), servers(Table)),
+    roles=(contender_role(LockClient), server_role(Table)),
     check=check,
     term_name="version",
     # Holder and contender count the same length: there is no margin for clocks that differ in rate.

@@ -31,10 +31,10 @@ from protocols.lease.base import (
     Image,
     RequestId,
     clock_must_not_step,
-    contenders,
+    contender_role,
     one_of,
     seconds,
-    servers,
+    server_role,
 )
 from protocols.script import Call, Script, Sleep
 
@@ -444,7 +444,7 @@ SPEC = ProtocolSpec(
     name="kubernetes",
     summary="Kubernetes client-go leaderelection: compare-and-swap on a Lease, time on the own clock",
     parameters=KubernetesParameters,
-    roles=(contenders(LeaderElector), servers(ApiServer)),
+    roles=(contender_role(LeaderElector), server_role(ApiServer)),
     check=check,
     term_name="transition",
     assume=assume,

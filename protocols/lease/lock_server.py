@@ -32,12 +32,12 @@ from protocols.lease.base import (
     assume_bounds,
     clock_must_not_step,
     clock_of,
-    contenders,
+    contender_role,
     one_of,
     rate_is_a_share,
     renewed_in_time,
     seconds,
-    servers,
+    server_role,
     shortened,
 )
 from protocols.script import Script, Sleep
@@ -552,7 +552,7 @@ SPEC = ProtocolSpec(
     name="lock-server",
     summary="One lock server: leases under rising fencing tokens, counted from the send",
     parameters=LockServerParameters,
-    roles=(contenders(LockContender), servers(LockServer)),
+    roles=(contender_role(LockContender), server_role(LockServer)),
     check=check,
     term_name="token",
     assume=assume,

@@ -31,10 +31,10 @@ from protocols.lease.base import (
     Image,
     RequestId,
     clock_must_not_step,
-    contenders,
+    contender_role,
     one_of,
     seconds,
-    servers,
+    server_role,
 )
 from protocols.script import Script, Sleep
 
@@ -344,7 +344,7 @@ SPEC = ProtocolSpec(
     name="redlock",
     summary="Redlock: a lock on a majority of independent Redis nodes, without ordered tokens",
     parameters=RedlockParameters,
-    roles=(contenders(RedlockContender), servers(RedisNode, lambda parameters: parameters.servers)),
+    roles=(contender_role(RedlockContender), server_role(RedisNode, lambda parameters: parameters.servers)),
     check=check,
     term_name="value",
     assume=assume,

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from protocols.api import Entry, Handler, NodeId, ProtocolSpec, parameter, record
-from protocols.lease.base import assume_bounds, clock_of, contenders
+from protocols.lease.base import assume_bounds, clock_of, contender_role
 from protocols.lease.lock_server import (
     Acquire,
     Answer,
@@ -186,7 +186,7 @@ SPEC = ProtocolSpec(
     summary="The lock service on Raft: leases under fencing tokens that survive the crash of a server",
     parameters=ReplicatedLockParameters,
     roles=(
-        contenders(LockContender),
+        contender_role(LockContender),
         server_role(LockMachine, LockService, lambda parameters: parameters.servers, contend=False),
     ),
     check=check,

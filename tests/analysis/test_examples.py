@@ -9,7 +9,6 @@ from inspect import isfunction
 import pandas as pd
 import pytest
 
-import leadersim
 from analysis import tables
 
 MODULES = (
@@ -36,10 +35,3 @@ def test_examples_in_docstrings_hold(name: str) -> None:
 def test_every_public_function_has_an_example(name: str) -> None:
     """So that the reader sees what comes out."""
     assert ">>>" in (getattr(tables, name).__doc__ or "")
-
-
-def test_every_public_name_is_there() -> None:
-    """Each is imported when it is asked for, and no other name."""
-    assert {"Result", "elections", "plots", "read", "report", "run"} <= set(dir(leadersim))
-    assert all(hasattr(leadersim, name) for name in dir(leadersim))
-    assert not hasattr(leadersim, "nothing")

@@ -57,7 +57,7 @@ def test_a_fault_that_ends_before_its_process_cleans_up(scenario: str) -> None:
 def test_a_fault_may_be_over_at_once(scenario: str) -> None:
     """The records say so; those of ours that are over at once are known by name."""
     Path(scenario).with_name("quick_faults.py").write_text(
-        "from leadersim import Fault, Targets\n\n"
+        "from leadersim.faults import Fault, Targets\n\n"
         "class Jump(Fault):\n    at_once = 'happens'\n    nodes: Targets\n\n"
         "    def begin(self, on):\n        for node in on.nodes:\n            node.clock.step(1000)\n"
     )
@@ -90,7 +90,8 @@ def test_a_key_that_every_fault_has_cannot_be_redefined(scenario: str) -> None:
     """Else `every: 5s` would be a timing for us, and something else for its author."""
     faults = Path(scenario).with_name("their_faults.py")
     faults.write_text(
-        "from leadersim import Fault, PositiveDuration\n\nclass Mine(Fault):\n    every: PositiveDuration\n"
+        "from leadersim.faults import Fault, PositiveDuration\n\n"
+        "class Mine(Fault):\n    every: PositiveDuration\n"
     )
 
     with pytest.raises(ScenarioError, match="their_faults:Mine redefines every, which every fault has"):

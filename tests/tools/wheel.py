@@ -33,8 +33,8 @@ USER = {
     "mine.py": """
 import os
 from dataclasses import replace
-from leadersim import registry
-SPEC = replace(registry.get("raft"), name="mine")
+from leadersim import protocol
+SPEC = replace(protocol.get("raft"), name="mine")
 with open("processes", "a") as file:
     print(os.getpid(), file=file)
 """,
@@ -48,7 +48,7 @@ print(*rows["digest"][:3])
 """,
     "test_mine.py": """
 import analysis, protocols, sim
-from leadersim import Bench
+from leadersim.testing import Bench
 from mine import SPEC
 def test_own_modules_are_found_beside_leadersim(simulate):
     assert analysis.MINE and protocols.MINE and sim.MINE

@@ -27,9 +27,9 @@ from leadersim.cli.output.console import (
 )
 from leadersim.cli.output.progress import Progress
 from leadersim.cli.output.wording import after, when, wrapped
+from leadersim.errors import SweepLost
 from leadersim.sweeps import SweepPlan, conduct, plan
 from leadersim.sweeps.grid import Configuration, Refused, split_vary
-from leadersim.sweeps.pools import SweepLost
 from leadersim.sweeps.store import Row, Rows
 from leadersim.sweeps.summary import AVERAGED, DAMAGE, EARLY, MEASURED, Summary, as_dict
 from protocols.api import SECOND

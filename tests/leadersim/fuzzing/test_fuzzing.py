@@ -22,7 +22,7 @@ from leadersim.fuzzing.random_parameters import timeouts_of
 from leadersim.fuzzing.shrink import put, shrink, walk, without, without_faults
 from protocols import registry
 from protocols.lease import lock_server
-from protocols.lease.base import contenders
+from protocols.lease.base import contender_role
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
 from sim.errors import UserError
@@ -43,7 +43,7 @@ class HoldsOn(lock_server.LockContender):
 
 
 SLIP = replace(
-    lock_server.SPEC, name="lock-with-a-slip", roles=(contenders(HoldsOn), lock_server.SPEC.roles[1])
+    lock_server.SPEC, name="lock-with-a-slip", roles=(contender_role(HoldsOn), lock_server.SPEC.roles[1])
 )
 
 
@@ -68,7 +68,7 @@ class FailsAtStart(lock_server.LockContender):
 
 
 NOT_FINISHED = replace(
-    SLIP, name="lock-not-finished", roles=(contenders(FailsAtStart), lock_server.SPEC.roles[1])
+    SLIP, name="lock-not-finished", roles=(contender_role(FailsAtStart), lock_server.SPEC.roles[1])
 )
 
 

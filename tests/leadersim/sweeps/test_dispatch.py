@@ -12,9 +12,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from leadersim.errors import SweepLost
 from leadersim.sweeps.dispatch import Dispatch, Finished, Supply
 from leadersim.sweeps.grid import Span
-from leadersim.sweeps.pools import Pool, SweepLost
+from leadersim.sweeps.pools import Pool
 from leadersim.sweeps.store import CRASHED
 from leadersim.sweeps.worker import Done, Work
 from sim.errors import UserError

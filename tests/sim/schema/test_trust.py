@@ -21,7 +21,7 @@ RAFT = "protocol: {name: raft, nodes: 3}\n"
 TRAP = """\
 from pathlib import Path
 Path(__file__).with_name("executed").touch()
-from leadersim import Fault
+from leadersim.faults import Fault
 from protocols.raft import SPEC
 from sim.workloads.external_store import SPEC as WORK
 class Nothing(Fault):

@@ -1,0 +1,51 @@
+"""The exceptions that leadersim raises.
+
+::
+
+    LeadersimError
+    +-- UserError          invalid input; the command prints one line and exits with code 2
+    |   +-- ScenarioError  an invalid scenario, with one `Problem` for each mistake
+    |   +-- TraceError     a trace file that cannot be read
+    +-- BusyLoop           a protocol keeps acting without letting simulated time advance
+    +-- SimulatorError     a bug in leadersim
+    SweepLost              the worker processes of a sweep died or cannot be reached
+    UnknownProtocol        a KeyError: no protocol has the requested name
+
+A violated invariant is not an exception. It is reported in the verdict of the result.
+
+Example:
+    >>> import leadersim
+    >>> from leadersim.errors import UserError
+    >>> try:
+    ...     leadersim.run("leader-crash", overrides=["duration=soon"])
+    ... except UserError as error:
+    ...     print(type(error))
+    <class 'leadersim.errors.ScenarioError'>
+"""
+
+from __future__ import annotations
+
+from protocols.registry import UnknownProtocol
+from sim.errors import BusyLoop, LeadersimError, Problem, ScenarioError, SimulatorError, TraceError, UserError
+
+__all__ = [
+    "BusyLoop",
+    "LeadersimError",
+    "Problem",
+    "ScenarioError",
+    "SimulatorError",
+    "SweepLost",
+    "TraceError",
+    "UnknownProtocol",
+    "UserError",
+]
+
+
+class SweepLost(Exception):
+    """A sweep cannot continue, because its worker processes died or cannot be reached."""
+
+
+# Tracebacks and pickles then use the name that users can import, in a checkout and in a wheel alike.
+for _name in __all__:
+    if issubclass(globals()[_name], Exception):
+        globals()[_name].__module__ = __name__

@@ -1,0 +1,36 @@
+"""Plots of results, drawn with matplotlib.
+
+Each function draws on the axes that it is given, or on new ones, and returns the axes. `lanes` takes one
+`Result`. The others take the same sources as the table functions: a result, the path of a saved run or sweep,
+or a list of these. A notebook displays a plot by itself; elsewhere, write it to a file with `save`.
+"""
+
+from __future__ import annotations
+
+from analysis.plots import (
+    availability_over_time,
+    comparison_forest,
+    failover_cdf,
+    failover_phases,
+    failover_tail,
+    heat_map,
+    lanes,
+    latency_matrix,
+    message_cost,
+    save,
+    split_brain,
+)
+
+__all__ = [
+    "availability_over_time",
+    "comparison_forest",
+    "failover_cdf",
+    "failover_phases",
+    "failover_tail",
+    "heat_map",
+    "lanes",
+    "latency_matrix",
+    "message_cost",
+    "save",
+    "split_brain",
+]

@@ -1,0 +1,114 @@
+"""Everything needed to write a protocol or a workload.
+
+A protocol is a `Process` class that acts only through its `Host`. A `ProtocolSpec` describes it: its
+parameters (declared with `parameter`), its `Role` objects and its `Assumptions`. A scenario refers to the
+spec as `"module:SPEC"`, or by name after `register`. Declare messages with `message` and disk records with
+`record`. All times are integer nanoseconds; `MS` and `SECOND` are the usual multiples.
+
+For a client of a lease or lock service, subclass `Contender` and write its `run` method as a generator that
+yields `Sleep`, `Call` and `Gather`. `contender_role` and `server_role` build the two roles of such a
+protocol.
+
+`workload` turns a generator function that drives a `Client` into a workload.
+"""
+
+from __future__ import annotations
+
+from protocols.api import (
+    MS,
+    NOTES,
+    SECOND,
+    Assumptions,
+    ChangeMembers,
+    Entry,
+    Group,
+    Handler,
+    Host,
+    LeaseReader,
+    MayLagBehind,
+    NodeId,
+    Preset,
+    Process,
+    ProtocolSpec,
+    Random,
+    Refused,
+    ReplicatedLog,
+    Reply,
+    Request,
+    Role,
+    Setting,
+    Stop,
+    Storage,
+    SupportsLeads,
+    Timer,
+    TransferLeadership,
+    VotingStorage,
+    message,
+    parameter,
+    record,
+)
+from protocols.lease.base import (
+    Contender,
+    EmptyStorage,
+    Image,
+    RequestId,
+    assume_bounds,
+    contender_role,
+    server_role,
+    shortened,
+)
+from protocols.registry import get, names, register
+from protocols.script import Call, Gather, Script, ScriptRunner, Sleep
+from sim.workloads.client import Client, workload
+
+__all__ = [
+    "MS",
+    "NOTES",
+    "SECOND",
+    "Assumptions",
+    "Call",
+    "ChangeMembers",
+    "Client",
+    "Contender",
+    "EmptyStorage",
+    "Entry",
+    "Gather",
+    "Group",
+    "Handler",
+    "Host",
+    "Image",
+    "LeaseReader",
+    "MayLagBehind",
+    "NodeId",
+    "Preset",
+    "Process",
+    "ProtocolSpec",
+    "Random",
+    "Refused",
+    "ReplicatedLog",
+    "Reply",
+    "Request",
+    "RequestId",
+    "Role",
+    "Script",
+    "ScriptRunner",
+    "Setting",
+    "Sleep",
+    "Stop",
+    "Storage",
+    "SupportsLeads",
+    "Timer",
+    "TransferLeadership",
+    "VotingStorage",
+    "assume_bounds",
+    "contender_role",
+    "get",
+    "message",
+    "names",
+    "parameter",
+    "record",
+    "register",
+    "server_role",
+    "shortened",
+    "workload",
+]

@@ -1,0 +1,45 @@
+"""Test doubles for unit-testing a protocol without a simulated cluster.
+
+`RecordingHost` records what one process does. `Bench` connects several processes. Nothing happens by itself:
+the test fires timers, delivers messages and completes disk writes in the order that it wants to examine.
+"""
+
+from __future__ import annotations
+
+from protocols.testing import (
+    Bench,
+    Connected,
+    Effect,
+    Envelope,
+    FollowedNow,
+    LedNow,
+    Noted,
+    RecordingHost,
+    RecordingTimer,
+    Saved,
+    ScriptedRandom,
+    Sent,
+    TimerCancelled,
+    TimerSet,
+    barriers,
+    unbarriered,
+)
+
+__all__ = [
+    "Bench",
+    "Connected",
+    "Effect",
+    "Envelope",
+    "FollowedNow",
+    "LedNow",
+    "Noted",
+    "RecordingHost",
+    "RecordingTimer",
+    "Saved",
+    "ScriptedRandom",
+    "Sent",
+    "TimerCancelled",
+    "TimerSet",
+    "barriers",
+    "unbarriered",
+]

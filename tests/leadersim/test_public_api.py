@@ -1,0 +1,82 @@
+"""The public modules: what they export, and how `leadersim` imports its names lazily."""
+
+from __future__ import annotations
+
+import ast
+import pickle
+import subprocess
+import sys
+from importlib.metadata import version
+from pathlib import Path
+
+import pytest
+
+import leadersim
+from tests.support.paths import ROOT
+
+MODULES = [leadersim, *(getattr(leadersim, name) for name in leadersim._SUBMODULES)]
+
+
+def python(code: str) -> subprocess.CompletedProcess[str]:
+    """Run code in a new interpreter, in which nothing has been imported yet."""
+    return subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=False)
+
+
+def test_every_public_object_exists_in_exactly_one_module() -> None:
+    """There is one way to import each name."""
+    exports = [(name, id(getattr(module, name))) for module in MODULES for name in module.__all__]
+
+    assert len(exports) == len(set(exports))
+    assert not hasattr(leadersim, "nothing")
+
+
+def test_type_checkers_see_the_names_that_python_imports() -> None:
+    """The imports under TYPE_CHECKING and the table of lazy exports agree."""
+    tree = ast.parse(Path(leadersim.__file__).read_text("utf-8"))
+    block = next(node for node in tree.body if isinstance(node, ast.If))
+    imports = [node for node in block.body if isinstance(node, ast.ImportFrom)]
+
+    typed = {
+        alias.asname: str(node.module).removeprefix("leadersim.") for node in imports for alias in node.names
+    }
+    lazy = {name: module.removeprefix("leadersim.") for name, module in leadersim._HOMES.items()}
+
+    assert typed == lazy | dict.fromkeys(leadersim._SUBMODULES, "leadersim")
+
+
+def test_importing_the_package_imports_no_library() -> None:
+    """`leadersim --help` and the pytest plugin must start quickly."""
+    code = "import sys, leadersim.errors; print(*{'numpy', 'pydantic', 'simpy'} & set(sys.modules))"
+
+    assert python(code).stdout == "\n"
+
+
+@pytest.mark.parametrize(
+    ("name", "home"),
+    [("Fault", "faults.Fault"), ("ProtocolSpec", "protocol.ProtocolSpec"), ("Bench", "testing.Bench")],
+)
+def test_a_moved_name_says_where_it_is(name: str, home: str) -> None:
+    """Both as an attribute and in an import statement."""
+    with pytest.raises(AttributeError, match=f"it is leadersim.{home}"):
+        getattr(leadersim, name)
+    with pytest.raises(ImportError, match=f"it is leadersim.{home}"):
+        exec(f"from leadersim import {name}")
+
+
+def test_the_replacement_of_every_old_name_exists() -> None:
+    """A hint must not lead to another error."""
+    for replacement in leadersim._REPLACEMENTS.values():
+        eval(replacement.split()[0])
+
+
+def test_exceptions_have_their_public_name_in_tracebacks_and_pickles() -> None:
+    """The name in a traceback can be imported, even if the script never imported `leadersim.errors`."""
+    failed = python("import leadersim; leadersim.run('leader-crash', overrides=['duration=soon'])")
+
+    assert "\nleadersim.errors.ScenarioError: " in failed.stderr
+    assert type(pickle.loads(pickle.dumps(leadersim.errors.UserError("x")))) is leadersim.errors.UserError
+
+
+def test_the_version_is_that_of_the_installed_distribution() -> None:
+    """pyproject.toml is the only place that states it."""
+    assert leadersim.__version__ == version("leadersim")
