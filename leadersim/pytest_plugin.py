@@ -139,10 +139,10 @@ def _names_protocol(text: str) -> bool:
     from difflib import get_close_matches
 
     try:
-        from protocols.registry import names
+        from protocols.registry import AMBIGUOUS, names
     except ImportError:  # with an editable installation, the suite's own package `protocols` hides ours
         return False
-    return bool(get_close_matches(name, names(), 1, 0.8))
+    return bool(get_close_matches(name, [*names(), *AMBIGUOUS], 1, 0.8))
 
 
 class ScenarioFile(pytest.File):

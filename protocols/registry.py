@@ -21,7 +21,8 @@ BUILT_IN = {
     "bully": ".classic.bully:SPEC",
     "database-row": ".lease.database_row:SPEC",
     "dynamodb": ".lease.dynamodb:SPEC",
-    "etcd": ".etcd:SPEC",
+    "etcd-cluster": ".etcd.cluster:SPEC",
+    "etcd-election": ".etcd:SPEC",
     "etcd-naive-blind-put": ".etcd:BLIND_PUT",
     "etcd-naive-key-per-node": ".etcd:KEY_PER_NODE",
     "kubernetes": ".lease.kubernetes:SPEC",
@@ -36,10 +37,16 @@ BUILT_IN = {
     "viewstamped-replication": ".classic.viewstamped:SPEC",
     "zk-create-watch": ".zookeeper:CREATE_WATCH",
     "zk-naive-create": ".zookeeper:NAIVE_CREATE",
-    "zookeeper": ".zookeeper:SPEC",
+    "zookeeper-election": ".zookeeper:SPEC",
     "zookeeper-ensemble": ".zookeeper:ENSEMBLE",
 }
 """Modules below this package, and the name of the specification in each."""
+
+AMBIGUOUS = {
+    "etcd": ("etcd-cluster", "etcd-election"),
+    "zookeeper": ("zookeeper-ensemble", "zookeeper-election"),
+}
+"""Products with two protocols: the election among the servers, and the election recipe of their clients."""
 
 _registered: dict[str, ProtocolSpec] = {}
 
@@ -96,6 +103,13 @@ def _entry_points() -> dict[str, str]:
 
 
 def _unknown(name: str) -> UnknownProtocol:
+    if name in AMBIGUOUS:
+        servers, clients = AMBIGUOUS[name]
+        return UnknownProtocol(
+            f"the protocol name {name!r} is ambiguous; use {servers!r} (the servers elect their leader) "
+            f"or {clients!r} (clients elect one of themselves; {name!r} in leadersim 1.0)",
+            AMBIGUOUS[name],
+        )
     known = names()
     nearest = tuple(get_close_matches(name, known))
     hint = f"did you mean {' or '.join(nearest)}?" if nearest else f"known are: {', '.join(known)}"

@@ -19,7 +19,7 @@ RENAMED: dict[str, dict[str, str]] = {
         "detail.damage": "detail.anomalies",
         "detail.elections.unfinished": "detail.elections.not_recovered",
     },
-    "protocol": {},
+    "protocol": {"etcd": "etcd-election", "zookeeper": "zookeeper-election"},
 }
 """Old name -> new name, for each kind of name. The entry of a metric also covers the metrics below it."""
 

@@ -53,7 +53,7 @@ BESIDE: dict[str, tuple[str, dict[str, Any]]] = {
     "check-quorum": ("Raft + CheckQuorum", {"name": "raft", "pre_vote": True, "check_quorum": True}),
     "lease": ("Lease 10 s", {"name": "lock-server", "ttl": "10s", "rate_bound": "1%"}),
     "kubernetes": ("Kubernetes", {"name": "kubernetes"}),
-    "zookeeper": ("ZooKeeper", {"name": "zookeeper", "session_timeout": "10s"}),
+    "zookeeper": ("ZooKeeper", {"name": "zookeeper-election", "session_timeout": "10s"}),
 }
 """The protocols that the same faults are tried on, beside the one of the file."""
 

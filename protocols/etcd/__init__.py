@@ -18,8 +18,8 @@ from protocols.raft import server_role
 
 
 def make_spec(
-    name: str = "etcd",
-    summary: str = "etcd: leases and queues of keys in a store on Raft (concurrency.Election, Mutex)",
+    name: str = "etcd-election",
+    summary: str = "Clients of etcd electing one of themselves with leases (concurrency.Election, Mutex)",
     contender: Callable[..., Process] = Contender,
     exclusive: bool = False,
 ) -> ProtocolSpec:

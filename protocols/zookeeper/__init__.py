@@ -60,7 +60,7 @@ def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> 
 
 
 SPEC = with_clients(
-    "zookeeper",
+    "zookeeper-election",
     "Ephemeral sequential nodes in ZooKeeper: the first leads, each watches the one before it",
     Contender,
 )

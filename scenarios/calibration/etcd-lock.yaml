@@ -3,7 +3,7 @@ schema: 2
 name: etcd-lock
 description: The holder of an etcd lock is killed; its lease ends TTL after its last keep-alive, at the next look of the lessor.
 duration: 40s
-protocol: {name: etcd, preset: etcd-3.4, recipe: mutex, nodes: 3, servers: 3, ttl: 5s}
+protocol: {name: etcd-election, preset: etcd-3.4, recipe: mutex, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
 faults:

@@ -3,7 +3,7 @@ schema: 2
 name: etcd-client-crash
 description: The leading client is killed; the next in the queue leads when its lease is over, whatever etcd itself does.
 duration: 25s
-protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
+protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

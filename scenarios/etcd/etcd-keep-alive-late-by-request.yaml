@@ -3,7 +3,7 @@ schema: 2
 name: etcd-keep-alive-late-by-request
 description: The same, with sessions that count from when the request was sent and need no loop to end.
 duration: 25s
-protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, deadline: request}
+protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, deadline: request}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

@@ -3,7 +3,7 @@ schema: 2
 name: etcd-leader-crash-keeps-leases
 description: The leader of etcd dies again and again, and the client that leads notices nothing; its lease outlives elections.
 duration: 40s
-protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
+protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

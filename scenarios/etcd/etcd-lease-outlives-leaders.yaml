@@ -3,7 +3,7 @@ schema: 2
 name: etcd-lease-outlives-leaders
 description: Every new leader of etcd gives all leases their whole TTL again; while leaders change faster than that, the lock of a dead client is never free.
 duration: 150s
-protocol: {name: etcd, preset: etcd-3.5, nodes: 2, servers: 3, ttl: 20s}
+protocol: {name: etcd-election, preset: etcd-3.5, nodes: 2, servers: 3, ttl: 20s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

@@ -5,7 +5,7 @@ description: A candidate's lease ends while it waits; when the leader resigns it
 duration: 20s
 seed: 2  # a follower is cut off that is the second in the queue and watches at another member than it keeps its lease alive
 # The leader resigns 15.7 s after it was elected.
-protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, hold_for: 15700ms}
+protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, hold_for: 15700ms}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

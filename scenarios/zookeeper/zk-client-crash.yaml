@@ -3,7 +3,7 @@ schema: 2
 name: zk-client-crash
 description: The leading client is killed; its session ends by the clock of the ensemble, and the next in line leads.
 duration: 30s
-protocol: {name: zookeeper, preset: zookeeper-3.8, session_timeout: 4s}
+protocol: {name: zookeeper-election, preset: zookeeper-3.8, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: external-store, rate: 20/s}

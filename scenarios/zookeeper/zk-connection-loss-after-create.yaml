@@ -3,7 +3,7 @@ schema: 2
 name: zk-connection-loss-after-create
 description: The server dies when it has created a candidate's node, before it says so; the candidate must find that node again.
 duration: 60s
-protocol: {name: zookeeper, preset: zookeeper-3.8, nodes: 5, session_timeout: 4s}
+protocol: {name: zookeeper-election, preset: zookeeper-3.8, nodes: 5, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
   # The service leader applies a transaction first.

@@ -3,7 +3,7 @@ schema: 2
 name: zk-kazoo-paused
 description: The leader of kazoo's election stands still for longer than its session. Nothing stops its function when it runs again.
 duration: 40s
-protocol: {name: zookeeper, preset: zookeeper-3.8, recipe: kazoo, session_timeout: 4s}
+protocol: {name: zookeeper-election, preset: zookeeper-3.8, recipe: kazoo, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: external-store, rate: 20/s, fenced: true}

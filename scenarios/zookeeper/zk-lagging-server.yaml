@@ -3,7 +3,7 @@ schema: 2
 name: zk-lagging-server
 description: A server falls behind, and all clients turn to it; it sends away those who have seen more than it has.
 duration: 60s
-protocol: {name: zookeeper, preset: zookeeper-3.8, nodes: 4, session_timeout: 20s}
+protocol: {name: zookeeper-election, preset: zookeeper-3.8, nodes: 4, session_timeout: 20s}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
   # n1 reaches s1 only. s1 hears nothing for eight seconds, less than syncLimit ticks; then n1 moves to s2, where

@@ -4,7 +4,7 @@ name: zk-leader-left-alone-long
 description: The same with a session that is longer than initLimit; obeying Disconnected is enough.
 duration: 60s
 # 26 s are more than initLimit and two ticks, 24 s.
-protocol: {name: zookeeper, preset: zookeeper-3.8, nodes: 2, sync_limit: 2, session_timeout: 26s, reconnect_delay: [0s, 100ms]}
+protocol: {name: zookeeper-election, preset: zookeeper-3.8, nodes: 2, sync_limit: 2, session_timeout: 26s, reconnect_delay: [0s, 100ms]}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
   # n1 reaches s3 only, which leads the ensemble, and is the first candidate.

@@ -4,7 +4,7 @@ name: zk-leader-left-alone
 description: The leader of the ensemble has lost everybody, but one that it was bringing up to date counts for initLimit ticks; so long it serves its clients.
 duration: 60s
 # 12 s are more than twice syncLimit, and less than initLimit, ten ticks.
-protocol: {name: zookeeper, preset: zookeeper-3.8, nodes: 2, sync_limit: 2, session_timeout: 12s, reconnect_delay: [0s, 100ms]}
+protocol: {name: zookeeper-election, preset: zookeeper-3.8, nodes: 2, sync_limit: 2, session_timeout: 12s, reconnect_delay: [0s, 100ms]}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
   # n1 reaches s3 only, which leads the ensemble, and is the first candidate.

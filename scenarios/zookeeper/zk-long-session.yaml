@@ -4,7 +4,7 @@ name: zk-long-session
 description: With a session longer than a server takes to notice that it is cut off, obeying Disconnected is enough.
 duration: 90s
 # More than twice syncLimit: s3 drops s1 after five ticks, and s1 misses s3 after as many.
-protocol: {name: zookeeper, preset: zookeeper-3.8, session_timeout: 26s}
+protocol: {name: zookeeper-election, preset: zookeeper-3.8, session_timeout: 26s}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
   # n1 reaches s1 only, and is the first candidate; s3, which has the highest number, leads the ensemble.

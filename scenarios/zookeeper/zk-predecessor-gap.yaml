@@ -5,7 +5,7 @@ description: Predecessors die one after the other while those behind them look; 
 duration: 60s
 # Far clients: a second passes between getChildren and the arrival of exists. The sessions of the two that die
 # end a tick apart, the second within that second.
-protocol: {name: zookeeper, preset: zookeeper-3.8, nodes: 4, session_timeout: 8s}
+protocol: {name: zookeeper-election, preset: zookeeper-3.8, nodes: 4, session_timeout: 8s}
 network:
   latency: {uniform: [200us, 1ms]}
   links:

@@ -3,7 +3,7 @@ schema: 2
 name: zk-rolling-restart
 description: All servers are restarted one after the other; sessions move, and the leadership stays where it is.
 duration: 60s
-protocol: {name: zookeeper, preset: zookeeper-3.8, session_timeout: 10s}
+protocol: {name: zookeeper-election, preset: zookeeper-3.8, session_timeout: 10s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

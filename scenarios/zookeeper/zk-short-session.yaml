@@ -4,7 +4,7 @@ name: zk-short-session
 description: A client that obeys Disconnected leads beside another one, since its server does not know that it is cut off.
 duration: 40s
 # 4 s are two ticks; a follower misses its leader after syncLimit, five.
-protocol: {name: zookeeper, preset: zookeeper-3.8, session_timeout: 4s}
+protocol: {name: zookeeper-election, preset: zookeeper-3.8, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
   # n1 reaches s1 only, and is the first candidate; s3, which has the highest number, leads the ensemble.

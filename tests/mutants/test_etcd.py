@@ -44,7 +44,7 @@ def count(result: Result, metric: str) -> float:
 def test_e01_and_e02_tutorials_elect_several(kind: str) -> None:
     """E01: a key per node; E02: a put without a condition. In the same world the recipe elects one."""
     scenario = find([f"etcd-naive-{kind}-start"])[0]
-    found = [run(load(scenario, protocol=name)) for name in ("etcd", f"etcd-naive-{kind}")]
+    found = [run(load(scenario, protocol=name)) for name in ("etcd-election", f"etcd-naive-{kind}")]
 
     assert [count(each, "detail.overlaps") for each in found] == [0, 1]
     assert [bool(each.verdict.violations) for each in found] == [False, True]

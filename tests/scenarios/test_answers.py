@@ -132,7 +132,7 @@ def test_best_of_three_leases() -> None:
         assert all(each["new_leader"] == each["old_leader"] for each in found), lease
 
 
-@pytest.mark.parametrize("protocol", ["raft", "zookeeper", "kubernetes"])
+@pytest.mark.parametrize("protocol", ["raft", "zookeeper-election", "kubernetes"])
 def test_same_crash(protocol: str) -> None:
     """Raft is back first, then a recipe on ZooKeeper, then Kubernetes."""
     rng = np.random.default_rng(1)
@@ -143,7 +143,7 @@ def test_same_crash(protocol: str) -> None:
         "raft": rng.uniform(0.15, 0.30, (4, DRAWS)).min(axis=0) - heard,
         # A session of 10 s since the last ping, rounded up to ticks of 3 s. Clients ping after a third of the
         # session less 1 s (ClientCnxn.java, SendThread.run).
-        "zookeeper": 10 - pinged + rounded,
+        "zookeeper-election": 10 - pinged + rounded,
         "kubernetes": kubernetes(15),
     }
     scenario = {

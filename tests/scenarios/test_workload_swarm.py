@@ -27,8 +27,8 @@ PROTOCOLS = (
     "replicated-lock",
     "redlock",
     "dynamodb",
-    "zookeeper",
-    "etcd",
+    "zookeeper-election",
+    "etcd-election",
 )
 
 HARMS = {

@@ -98,8 +98,8 @@ def test_paused_leader_does_harm_unless_it_is_fenced(protocol: str, workload: st
 
 
 RESIGNING = (
-    "database-row", "dynamodb", "etcd", "lock-server",
-    "paxos-lease", "raft", "redlock", "replicated-lock", "zookeeper",
+    "database-row", "dynamodb", "etcd-election", "lock-server",
+    "paxos-lease", "raft", "redlock", "replicated-lock", "zookeeper-election",
 )  # fmt: skip
 
 

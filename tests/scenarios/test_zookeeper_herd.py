@@ -30,7 +30,12 @@ def change(recipe: str, contenders: int) -> tuple[int, int]:
         "name": "herd",
         "description": "The leader is killed when all have entered.",
         "duration": "25s",
-        "protocol": {"name": "zookeeper", "preset": "zookeeper-3.8", "nodes": contenders, "recipe": recipe},
+        "protocol": {
+            "name": "zookeeper-election",
+            "preset": "zookeeper-3.8",
+            "nodes": contenders,
+            "recipe": recipe,
+        },
         "network": {"latency": {"uniform": ["200us", "1ms"]}},
         "faults": [{"at": "10s", "crash": "leader"}],
     }
@@ -49,7 +54,7 @@ def two_leaders(recipe: str, seed: int) -> Any:
         "name": "news",
         "description": "The news of the one who joins is the last thing that the leader hears.",
         "duration": "40s",
-        "protocol": {"name": "zookeeper", "preset": "zookeeper-3.8", "recipe": recipe},
+        "protocol": {"name": "zookeeper-election", "preset": "zookeeper-3.8", "recipe": recipe},
         "network": {"latency": "1ms"},
         "faults": [
             {"at": "5s", "crash": "a follower", "restart_after": "19s"},

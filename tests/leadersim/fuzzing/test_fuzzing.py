@@ -120,7 +120,9 @@ def test_same_seed_finds_the_same(capsys: pytest.CaptureFixture[str], tmp_path: 
     assert (side_by_side["cases"], side_by_side["elections"]) == (21, alone.stats.elections)
 
 
-@pytest.mark.parametrize("protocol", ["raft", "kubernetes", "etcd", "zookeeper", "viewstamped-replication"])
+@pytest.mark.parametrize(
+    "protocol", ["raft", "kubernetes", "etcd-election", "zookeeper-election", "viewstamped-replication"]
+)
 def test_worlds_are_valid_and_follow_from_their_number(protocol: str) -> None:
     """Plain values that a file could hold; the same number draws the same world."""
     cases, others = CaseGenerator(protocol), CaseGenerator(protocol)

@@ -28,7 +28,7 @@ def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
         {"at": "22s", "degrade": {"from": "s1", "to": "n1", "latency": latency}, "for": "75s"},
         {"at": "31s", "cut": {"from": "n1", "to": "s1"}},
     ]
-    protocol = {"name": "zookeeper", "nodes": 2, "servers": 1, "session_timeout": "60s"}
+    protocol = {"name": "zookeeper-election", "nodes": 2, "servers": 1, "session_timeout": "60s"}
     cluster = at(world(faults, protocol=protocol, duration="100s"), 93_000)
 
     assert sum(cluster.leading_term(node) is not None for node in cluster.contenders) == leaders
@@ -55,7 +55,9 @@ def test_a_promise_without_a_condition_cannot_be_taken_back() -> None:
     assert cluster.fault_model.is_guaranteed("log_matching")
 
 
-@pytest.mark.parametrize(("name", "size"), [("zookeeper", "servers"), ("zookeeper-ensemble", "nodes")])
+@pytest.mark.parametrize(
+    ("name", "size"), [("zookeeper-election", "servers"), ("zookeeper-ensemble", "nodes")]
+)
 def test_repeated_votes_must_leave_a_silence(name: str, size: str) -> None:
     """In 600 ms the votes of two others leave a gap of 300 ms. Those of four may leave 150 ms, not 200."""
     assert promises_a_leader(name, notification_max=600 * MS, **{size: 3})
@@ -64,8 +66,8 @@ def test_repeated_votes_must_leave_a_silence(name: str, size: str) -> None:
 
 def test_batches_must_leave_time_to_renew_a_session_of_etcd() -> None:
     """Of 3 s a client waits up to 1.5 s until it renews; two batches must fit into the rest."""
-    assert promises_a_leader("etcd", ttl=3 * SECOND, batch_delay=700 * MS)
-    assert not promises_a_leader("etcd", ttl=3 * SECOND, batch_delay=800 * MS)
+    assert promises_a_leader("etcd-election", ttl=3 * SECOND, batch_delay=700 * MS)
+    assert not promises_a_leader("etcd-election", ttl=3 * SECOND, batch_delay=800 * MS)
 
 
 @pytest.mark.parametrize(("batch_delay", "is_lost"), [("700ms", False), ("2100ms", True)])
@@ -73,7 +75,8 @@ def test_long_batches_end_a_session_of_etcd(batch_delay: str, is_lost: bool) -> 
     """A renewal leaves after 1 s at the earliest. With 2.1 s in a batch it is late for a lease of 3 s."""
     settings = {"ttl": "3s", "reads": "log", "deadline": "request", "batch_delay": batch_delay}
     cluster = at(
-        world(protocol={"name": "etcd", "nodes": 1, "servers": 1, **settings}, duration="60s"), 59_000
+        world(protocol={"name": "etcd-election", "nodes": 1, "servers": 1, **settings}, duration="60s"),
+        59_000,
     )
 
     assert of(cluster, Led)

@@ -233,7 +233,7 @@ def test_a_leader_that_comes_back_in_its_term_has_converged() -> None:
         leader.start_leading(term)
         leader.stop_leading("disconnected")
 
-    assert converged("8s", flicker, protocol={"name": "zookeeper"}) == []
+    assert converged("8s", flicker, protocol={"name": "zookeeper-election"}) == []
 
 
 def test_a_ring_promises_no_leader_where_elections_overtake_each_other() -> None:

@@ -45,7 +45,7 @@ def test_transfer_to_nobody_is_nothing() -> None:
         ({"name": "raft"}, {"transfer": "leader"}, " (Raft: leadership_transfer)"),
         ({"name": "raft"}, {"members": {"remove": "n3"}}, " (Raft: membership)"),
         ({"name": "kubernetes"}, {"campaign": "a contender"}, ""),
-        ({"name": "etcd"}, {"campaign": ["s1", "n1"]}, ""),
+        ({"name": "etcd-election"}, {"campaign": ["s1", "n1"]}, ""),
     ],
 )
 def test_an_order_that_the_processes_do_not_know_is_a_mistake(
@@ -64,7 +64,7 @@ def test_an_order_that_the_processes_do_not_know_is_a_mistake(
 
 def test_an_order_to_a_server_that_knows_it() -> None:
     """In etcd the contenders know none, and the servers are Raft's."""
-    assert loads(HEAD + "protocol: {name: etcd}\nfaults: [{at: 1s, campaign: s1}]\n").faults
+    assert loads(HEAD + "protocol: {name: etcd-election}\nfaults: [{at: 1s, campaign: s1}]\n").faults
 
 
 def test_stop_of_a_leader_is_a_transfer_and_then_the_end() -> None:

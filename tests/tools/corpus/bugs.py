@@ -105,7 +105,7 @@ def _patched() -> Iterator[Bug]:
             (_about(each) for each in wrong.values() if callable(each) and _about(each)),
             f"It is not so that {broken}",
         )
-        protocol = CLASSIC.get(number, "etcd")
+        protocol = CLASSIC.get(number, "etcd-election")
         yield Bug(number, protocol, about, patch.multiple(target, **wrong))
 
 
@@ -119,7 +119,7 @@ def _zookeeper() -> Iterator[Bug]:
         "Z24": (server, "FastLeaderElection", test_zookeeper.DeadLeader),
     }
     for number, (module, name, mutant) in wrong.items():
-        served = "zookeeper" if module is service or name == "DataTree" else "zookeeper-ensemble"
+        served = "zookeeper-election" if module is service or name == "DataTree" else "zookeeper-ensemble"
         yield Bug(number, served, _about(mutant), patch.object(module, name, mutant))
     for number, mistake in test_zookeeper.MISTAKES.items():
         about = _about(mistake.wrong)
