@@ -1,25 +1,50 @@
-"""Numbers as people read them."""
+"""Formatting of durations and other quantities for people to read.
+
+Durations for scenario files are formatted by `sim.schema.quantities.written_duration`.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 
-from analysis.summary.narrative import spoken as spoken
-from protocols.api import SECOND
-from sim.metrics import METRICS
+from protocols.api import MS, SECOND
 
-_LENGTHS = (
-    # From this length on, in this unit, with this name.
+_COMPACT_UNITS = (
+    # The shortest duration that uses the unit (ns), the size of the unit (ns), and its symbol.
     (36_000 * SECOND, 3_600 * SECOND, "h"),
     (600 * SECOND, 60 * SECOND, "min"),
     (SECOND, SECOND, "s"),
-    (1_000_000, 1_000_000, "ms"),
+    (MS, MS, "ms"),
     (1_000, 1_000, "us"),
 )
 
 
+def format_duration(duration_ns: float, *, compact: bool = False) -> str:
+    """Format a duration given in nanoseconds.
+
+    The default style is for sentences. It uses seconds from 0.1 s upwards, so that neighbouring values are
+    easy to compare. The compact style is for tables and axes: three significant digits and no space.
+
+    >>> [format_duration(ns) for ns in (9_200_000, 242_159_081, 16_940_000_000, 123_000_000_000)]
+    ['9.2 ms', '0.24 s', '16.9 s', '123 s']
+    >>> format_duration(242_159_081, compact=True)
+    '242ms'
+    """
+    if duration_ns < 0:
+        return "-" + format_duration(-duration_ns, compact=compact)
+    if compact:
+        for shortest_ns, unit_ns, symbol in _COMPACT_UNITS:
+            if duration_ns >= shortest_ns:
+                return three_digits(duration_ns / unit_ns) + symbol
+        return three_digits(duration_ns) + "ns" if duration_ns else "0s"
+    seconds = duration_ns / SECOND
+    if seconds < 0.0995:
+        return f"{seconds * 1000:.0f} ms" if seconds >= 0.0095 else f"{seconds * 1000:.2g} ms"
+    return f"{seconds:.{2 if seconds < 0.995 else 1 if seconds < 99.95 else 0}f} s"
+
+
 def three_digits(value: float) -> str:
-    """Return `value` >= 0 with three significant digits, or all digits before the point.
+    """Format a non-negative number with three significant digits, keeping all digits before the point.
 
     >>> three_digits(1.5), three_digits(213.4), three_digits(12345.6), three_digits(0.01234)
     ('1.5', '213', '12346', '0.0123')
@@ -30,61 +55,40 @@ def three_digits(value: float) -> str:
     return text.rstrip("0").rstrip(".") if "." in text else text
 
 
-def duration(length_ns: float) -> str:
-    """Return a length of time, e.g. `213ms`."""
-    for least, unit, name in _LENGTHS:
-        if length_ns >= least:
-            return three_digits(length_ns / unit) + name
-    return "0s" if not length_ns else three_digits(length_ns) + "ns"
-
-
-def seconds(length: float) -> str:
-    """Return a length given in seconds, e.g. `213ms`."""
-    return duration(length * SECOND)
-
-
-def rate_error(ppm: float) -> str:
-    """Return how far a clock's rate is off: `50ppm`, or `25%` from 0.1% on.
-
-    >>> rate_error(50.0), rate_error(250_000.0), rate_error(0.0)
-    ('50ppm', '25%', '0ppm')
-    """
-    return f"{ppm / 10_000:.6g}%" if ppm >= 1000 else f"{ppm:.6g}ppm"
-
-
-def share(value: float) -> str:
-    """Return a percentage that is 100% or 0% only if exactly that was measured.
-
-    >>> share(0.5), share(0.9953), share(0.999999), share(1.0)
-    ('50%', '99.53%', '99.9999%', '100%')
-    """
+def _percentage(fraction: float) -> str:
+    """Format a fraction as a percentage, with enough digits that it is not rounded to 0% or 100%."""
     for digits in range(2, 9):
-        text = f"{value * 100:.{digits}f}"
-        if value in (0.0, 1.0) or text.strip("0.") not in ("", "1"):
+        text = f"{fraction * 100:.{digits}f}"
+        if fraction in (0.0, 1.0) or text.strip("0.") not in ("", "1"):
             break
     return text.rstrip("0").rstrip(".") + "%"
 
 
-def size(value: float) -> str:
-    """Return bytes, e.g. `1.23MB`."""
-    for unit, name in ((10**9, "GB"), (10**6, "MB"), (10**3, "kB")):
-        if value >= unit:
-            return three_digits(value / unit) + name
-    return f"{value:.0f}B"
+def _size(size_bytes: float) -> str:
+    for unit, symbol in ((10**9, "GB"), (10**6, "MB"), (10**3, "kB")):
+        if size_bytes >= unit:
+            return three_digits(size_bytes / unit) + symbol
+    return f"{size_bytes:.0f}B"
 
 
-_METRIC: dict[str, Callable[[float], str]] = {
-    "seconds": seconds,
-    "fraction": share,
-    "count": lambda value: f"{value:,}" if isinstance(value, int) else f"{value:,.6g}",
-    "bytes": size,
-    "per_second": lambda value: three_digits(value) + "/s",
+_FORMATTERS: dict[str, Callable[[float], str]] = {
+    "seconds": lambda seconds: format_duration(seconds * SECOND, compact=True),
+    "fraction": _percentage,
+    "count": lambda count: f"{count:,}" if isinstance(count, int) else f"{count:,.6g}",
+    "bytes": _size,
+    "per_second": lambda rate: three_digits(rate) + "/s",
+    "ppm": lambda ppm: f"{ppm / 10_000:.6g}%" if ppm >= 1000 else f"{ppm:.6g}ppm",
 }
 
 
-def metric(name: str, value: float | None) -> str:
-    """Return the value of a metric in its unit, e.g. `12,345`; `-` if nothing was measured."""
-    if value is None:
-        return "-"
-    # What is not in the catalogue is `violations.<property>`, a count.
-    return _METRIC[METRICS[name].unit if name in METRICS else "count"](value)
+def format_value(value: float | None, unit: str) -> str:
+    """Format a value in the compact style, or return `-` for None.
+
+    The unit is "seconds" (or "s"), "fraction", "count", "bytes", "per_second" or "ppm".
+
+    >>> format_value(0.2134, "seconds"), format_value(0.999999, "fraction"), format_value(12345, "count")
+    ('213ms', '99.9999%', '12,345')
+    >>> format_value(50.0, "ppm"), format_value(250_000.0, "ppm")
+    ('50ppm', '25%')
+    """
+    return "-" if value is None else _FORMATTERS["seconds" if unit == "s" else unit](value)

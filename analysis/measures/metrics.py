@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
 
+from analysis.formatting import format_value
 from analysis.measures.availability import Outage, Timeline, outages, overlaps_ns, timeline, total_ns
 from analysis.measures.election_phases import Election, elections
 from analysis.measures.failovers import Failover, failovers
@@ -394,27 +395,6 @@ _GROUPS: dict[str, Callable[[Facts, str], Value]] = {
 }
 
 
-# As people read them ---------------------------------------------------------------------------
-
-
-def shown(name: str, value: float) -> str:
-    """Return a metric's value in its unit, as people read it."""
-    unit = METRICS[name].unit if name in METRICS else "count"
-    if unit == "seconds":
-        return duration(value)
-    return f"{value:.3%}" if unit == "fraction" else f"{value:,.6g}"
-
-
-def duration(length_s: float) -> str:
-    """Return a length as people write it.
-
-    >>> duration(0.25), duration(3), duration(90), duration(0)
-    ('250 ms', '3 s', '1.5 min', '0')
-    """
-    if length_s == 0:
-        return "0"
-    size = abs(length_s)
-    for upto, factor, unit in ((1e-3, 1e6, "µs"), (1.0, 1e3, "ms"), (60.0, 1.0, "s")):
-        if size < upto:
-            return f"{length_s * factor:.3g} {unit}"
-    return f"{length_s / 60:.3g} min"
+def format_metric(name: str, value: float | None) -> str:
+    """Format the value of a metric in its unit."""
+    return format_value(value, METRICS[name].unit if name in METRICS else "count")

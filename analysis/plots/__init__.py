@@ -7,6 +7,7 @@ picture with `save(ax, path)`; in a notebook it shows itself.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from inspect import signature
 from typing import Any
 
@@ -16,7 +17,7 @@ from matplotlib.axes import Axes
 
 from analysis import tables
 from analysis.confidence import quantile
-from analysis.measures.metrics import duration
+from analysis.formatting import format_value
 from analysis.measures.state_history import nodes_of
 from analysis.plots.style import (
     DAMAGE,
@@ -199,7 +200,7 @@ def split_brain(source: Source, ax: Axes | None = None) -> Axes:
         told = (
             f" in {rows['run'].nunique()} runs"
             if several and len(rows)
-            else f" ({total:.3g} s)"
+            else f" ({format_value(total, 'seconds')})"
             if total
             else ""
         )
@@ -283,9 +284,9 @@ def _curves(ax: Axes, source: Source, metric: str, by: str | Sequence[str], tail
         limits = (
             ""
             if median.low is None or median.high is None
-            else (f", {duration(median.low)} to {duration(median.high)}")
+            else (f", {format_value(median.low, 'seconds')} to {format_value(median.high, 'seconds')}")
         )
-        told = f"{label(key)}: median {duration(median.value)}{limits} (n = {len(x)})"
+        told = f"{label(key)}: median {format_value(median.value, 'seconds')}{limits} (n = {len(x)})"
         ax.step([0.0, *x], [float(tail), *y], where="post", label=told, **line_style(number))
     if not len(found):
         return False
@@ -326,7 +327,7 @@ def failover_phases(
             if lengths[phase] > 0:
                 bar(ax, place, left, lengths[phase], _PHASES[phase])
                 left += lengths[phase]
-        ax.text(left, place, f"  {duration(left)}  {remark}", va="center", fontsize=8)
+        ax.text(left, place, f"  {format_value(left, 'seconds')}  {remark}", va="center", fontsize=8)
     name_rows(ax, [name for name, _, _ in rows])
     ax.margins(x=0.22)
     seconds(ax.xaxis)
@@ -399,7 +400,7 @@ def comparison_forest(source: Source, by: str = "protocol", ax: Axes | None = No
 
 def _told(value: float, unit: str) -> str:
     if unit == "seconds":
-        return duration(value)
+        return format_value(value, "seconds")
     return f"{value:.2%}" if unit == "fraction" else f"{value:.4g}"
 
 
@@ -507,7 +508,13 @@ def latency_matrix(source: Source, ax: Axes | None = None) -> Axes:
     table = arrived.pivot_table(index="source", columns="target", values="latency_s", aggfunc="median")
     nodes = sorted({*table.index, *table.columns}, key=_natural)
     ax = axes(ax, 1.2 + 0.42 * len(nodes))
-    draw_cells(ax, table.reindex(index=nodes, columns=nodes), duration, "median latency", in_seconds=True)
+    draw_cells(
+        ax,
+        table.reindex(index=nodes, columns=nodes),
+        partial(format_value, unit="seconds"),
+        "median latency",
+        in_seconds=True,
+    )
     ax.set_xlabel("to")
     ax.set_ylabel("from")
     return ax

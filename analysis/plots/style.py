@@ -20,7 +20,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Patch
 from matplotlib.ticker import FuncFormatter
 
-from analysis.measures.metrics import duration
+from analysis.formatting import format_value
 from analysis.measures.state_history import bands, started
 from analysis.summary.lanes.element import asset
 from sim.trace.records import Record
@@ -145,7 +145,7 @@ def label(values: Sequence[Any]) -> str:
 
 def seconds(axis: Any) -> None:
     """Label an axis of lengths with ms, s or min."""
-    axis.set_major_formatter(FuncFormatter(lambda value, _: duration(value)))
+    axis.set_major_formatter(FuncFormatter(lambda value, _: format_value(value, "seconds")))
 
 
 # Parts of pictures -------------------------------------------------------------------------------

@@ -9,7 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from analysis import plots, tables
-from analysis.measures.metrics import duration, shown
+from analysis.formatting import format_duration, format_value
+from analysis.measures.metrics import format_metric
 from analysis.measures.state_history import bands
 from analysis.report.timeline import packed, timeline
 from analysis.result import Result
@@ -44,7 +45,7 @@ def report(runs: Sequence[Result], sweeps: Sequence[Any] = ()) -> str:
         script=_text("timeline.js") if any(map(_has_messages, chosen)) else "",
         moment=moment,
         most_events=MOST_EVENTS,
-        duration=lambda length_ns: duration(length_ns / 1e9),
+        duration=lambda duration_ns: format_duration(duration_ns, compact=True),
     )
 
 
@@ -86,7 +87,7 @@ def _groups(metrics: Mapping[str, Any]) -> dict[str, list[tuple[str, str, str]]]
         if value is not None:
             doc = METRICS[name].doc if name in METRICS else ""
             found.setdefault("details" if name.startswith(DETAIL) else "metrics", []).append(
-                (name, shown(name, value), doc)
+                (name, format_metric(name, value), doc)
             )
     return found
 
@@ -156,7 +157,7 @@ def _cell(name: str, value: Any) -> str:
     if value != value:
         return "-"
     if name.endswith("_s"):
-        return duration(value)
+        return format_value(value, "seconds")
     if name in ("availability", "low", "high"):
         return f"{value:.3%}"
-    return shown(name, value) if name in METRICS else f"{value:.4g}"
+    return format_metric(name, value) if name in METRICS else f"{value:.4g}"

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from math import inf
 
+from analysis.formatting import format_duration
 from analysis.measures.failovers import Failover
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import started
@@ -43,18 +44,6 @@ class Event:
     weight: float
 
 
-def spoken(length_ns: float) -> str:
-    """Return a length of time for a sentence: `0.24 s`, `16.9 s`, `9 ms`.
-
-    >>> spoken(242_159_081), spoken(16_940_000_000), spoken(9_200_000), spoken(123_000_000_000)
-    ('0.24 s', '16.9 s', '9 ms', '123 s')
-    """
-    length = length_ns / 1e9
-    if length < 0.0995:
-        return f"{length * 1000:.0f} ms" if length >= 0.0095 else f"{length * 1000:.2g} ms"
-    return f"{length:.{2 if length < 0.995 else 1 if length < 99.95 else 0}f} s"
-
-
 def answer(metrics: Metrics) -> list[str]:
     """Return what happened to the leader and to the writes, a sentence each, the damage first."""
     stale = old_leaders(metrics.facts.run.records)
@@ -62,7 +51,7 @@ def answer(metrics: Metrics) -> list[str]:
     if stale:
         count = sum(each.writes for each in stale)
         longest = max(each.to_ns - each.from_ns for each in stale)
-        lasted = f" for {spoken(longest)}" if longest else ""
+        lasted = f" for {format_duration(longest)}" if longest else ""
         writes.insert(0, f"Two leaders wrote at the same time{lasted}: {_count(count, 'stale write')}.")
     if metrics["same_term"]:
         writes.insert(0, "Two nodes led in the same term.")
@@ -78,7 +67,9 @@ def answer(metrics: Metrics) -> list[str]:
         return [*leader, "No write was stale."]
     longest_s = metrics["detail.overlaps.longest"]
     return (
-        [f"Two nodes led at the same time for {spoken(longest_s * 1e9)}.", *leader] if longest_s else leader
+        [f"Two nodes led at the same time for {format_duration(longest_s * 1e9)}.", *leader]
+        if longest_s
+        else leader
     )
 
 
@@ -118,13 +109,15 @@ def _leader(metrics: Metrics) -> list[str]:
             told.append(f"The cluster lost its leader {times} and {again}.")
         else:
             word = "after" if len(sudden) == 1 else "within"
-            longest = spoken(max(loss.duration_ns for loss in sudden))
+            longest = format_duration(max(loss.duration_ns for loss in sudden))
             told.append(f"The cluster lost its leader {times} and was back {word} {longest}.")
     if planned:
-        longest = spoken(max(loss.duration_ns for loss in planned))
+        longest = format_duration(max(loss.duration_ns for loss in planned))
         upto = "in" if len(planned) == 1 else "each within"
         told.append(f"The leader handed over {_times(len(planned))}, {upto} {longest}.")
-    return told or [f"The cluster had a leader after {spoken(facts.first_worked_ns)} and never lost it."]
+    return told or [
+        f"The cluster had a leader after {format_duration(facts.first_worked_ns)} and never lost it."
+    ]
 
 
 def _times(number: int) -> str:
@@ -145,13 +138,13 @@ def events(metrics: Metrics) -> list[Event]:
 
 def _lost(loss: Failover, crashed: bool) -> Event:
     """Return a loss as an event; it begins with its fault, which a leader may outlast for a while."""
-    effect = f"no leader for {spoken(loss.duration_ns)}, "
+    effect = f"no leader for {format_duration(loss.duration_ns)}, "
     if loss.new_leader is None:
-        effect = f"no working leader for {spoken(loss.duration_ns)}, to the end of the run"
+        effect = f"no working leader for {format_duration(loss.duration_ns)}, to the end of the run"
     else:
         effect += f"then {loss.new_leader}{' again' if loss.same_leader else ''}"
     if loss.led_on_ns >= 1_000_000_000:
-        effect = f"led on for {spoken(loss.led_on_ns)}; {effect}"
+        effect = f"led on for {format_duration(loss.led_on_ns)}; {effect}"
     return Event(loss.from_ns - loss.led_on_ns, _blame(loss, crashed), effect, loss.duration_ns)
 
 
@@ -197,7 +190,7 @@ def _went_on(old: OldLeader, records: Sequence[Record]) -> Event:
     woke = [r.at_ns for r in records if type(r) is Resumed and r.node == old.node and r.at_ns <= old.from_ns]
     newer = next((r.node for r in records if type(r) is Led and r.term == old.newer), "another leader")
     lasted = old.to_ns - old.from_ns
-    effect = f"kept writing for {spoken(lasted)}" if lasted else "did a stale write"
+    effect = f"kept writing for {format_duration(lasted)}" if lasted else "did a stale write"
     effect += f" beside {newer}{_line(old, records)}"
     if woke and old.from_ns - woke[-1] <= bound_ns:
         return Event(woke[-1], f"{old.node} woke up", effect, inf)

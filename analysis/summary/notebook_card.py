@@ -8,7 +8,7 @@ from html import escape
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.measures.metrics import Metrics, shown
+from analysis.measures.metrics import Metrics, format_metric
 from analysis.measures.state_history import nodes_of, started
 from analysis.measures.verdict import Verdict
 from analysis.summary.lanes.element import asset, element
@@ -39,7 +39,7 @@ def card(metrics: Metrics, verdict: Verdict, looks: Sequence[Any]) -> str:
         verdict=verdict,
         answer=answer(metrics),
         lanes=framed(metrics, looks),
-        metrics=[(name, shown(name, value)) for name, value in measured if value is not None],
+        metrics=[(name, format_metric(name, value)) for name, value in measured if value is not None],
     )
 
 

@@ -11,12 +11,13 @@ from analysis.measures.metrics import Facts, Metrics
 from analysis.measures.state_history import started
 from leadersim.annual.arrivals import YEAR_S, Arrivals, Band, Strike, causes_of
 from leadersim.sweeps.store import Row, Rows
-from protocols.api import SECOND
+from protocols.api import MS, SECOND
 from sim.engine.recorder import Level
 from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.run import simulate, topology_of
 from sim.scenario import Scenario, from_dict
+from sim.schema.quantities import written_duration
 from sim.trace.records import Damaged
 from sim.trace.run_data import Run
 from sim.workloads.registry import keeps_log
@@ -159,8 +160,11 @@ class Incidents:
         calm_ns = calms * self.arrivals.calm_ns if strikes else 0
         changed = {
             "seed": number,
-            "duration": written_time(first_ns + last_ns + calm_ns),
-            "nodes": {**self.values.get("nodes", {}), "start": {"uniform": ("0s", written_time(SPREAD_NS))}},
+            "duration": written_duration(first_ns + last_ns + calm_ns, "s", MS),
+            "nodes": {
+                **self.values.get("nodes", {}),
+                "start": {"uniform": ("0s", written_duration(SPREAD_NS, "s", MS))},
+            },
             "faults": tuple(self._entry(first_ns, strike, which.who) for strike in strikes),
         }
         return self.values | changed, first_ns
@@ -171,10 +175,10 @@ class Incidents:
         cause = self.arrivals.causes[position]
         entry = {k: v for k, v in self.values["faults"][cause.index].items() if k not in ("rate", "seen")}
         # A range of times is not taken for a contradiction where two faults hit one node.
-        at = written_time(first_ns + at_ns)
-        timing = at if not at_ns else f"{at}..{written_time(first_ns + at_ns + 1_000_000)}"
+        at = written_duration(first_ns + at_ns, "s", MS)
+        timing = at if not at_ns else f"{at}..{written_duration(first_ns + at_ns + 1_000_000, 's', MS)}"
         key = "restart_after" if "restart_after" in entry else "for"
-        length = {key: written_time(max(length_ns, 1_000_000))} if key in entry else {}
+        length = {key: written_duration(max(length_ns, 1_000_000), "s", MS)} if key in entry else {}
         return {"at": timing, **_aimed(entry, who), **length}
 
 
@@ -223,12 +227,6 @@ def harm(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = ()) -> 
 
 
 # The scenario -------------------------------------------------------------------------------------------
-
-
-def written_time(length_ns: int) -> str:
-    """Return a time as people write it, to the millisecond: `31.235s`."""
-    seconds, rest = divmod(round(length_ns / 1e6), 1000)
-    return f"{seconds}.{rest:03}".rstrip("0").rstrip(".") + "s"
 
 
 def _without_faults(scenario: Scenario) -> dict[str, Any]:

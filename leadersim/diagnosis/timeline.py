@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from analysis.formatting import format_duration
 from analysis.measures.state_history import started
-from analysis.summary.narrative import spoken
 from leadersim.diagnosis.failure import Symptom
 from leadersim.fuzzing.oracle import EXCEPTION, run_case
 from leadersim.runner.single import simulate
@@ -98,7 +98,7 @@ def _heard(messages: Sequence[Message], broken: Violated) -> Iterator[Line]:
         heard = each.outcome == "delivered" and each.at_ns <= broken.at_ns and each.source != each.target
         if heard and left.get(each.target, 0):
             left[each.target] -= 1
-            age = spoken(each.at_ns - each.sent_at_ns)
+            age = format_duration(each.at_ns - each.sent_at_ns)
             yield each.at_ns, f"{each.target} hears {_content(each)} from {each.source}, {age} old"
 
 

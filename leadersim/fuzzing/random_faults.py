@@ -9,6 +9,7 @@ from typing import Any
 
 from protocols.api import Assumptions
 from sim.rng.streams import Stream
+from sim.schema.quantities import written_duration
 
 Entry = dict[str, Any]
 
@@ -25,7 +26,7 @@ def log_uniform(rng: Stream, low: float, high: float) -> float:
 
 def us(ns: float) -> str:
     """Return a length of time in whole microseconds, at least one."""
-    return f"{max(1, round(ns / US))}us"
+    return written_duration(max(ns, US), "us", US)
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,11 +24,13 @@ from analysis.summary.lanes import drawing
 from analysis.summary.lanes.messages import messages
 from analysis.summary.narrative import answer
 from leadersim.runner.single import run
+from protocols.api import MS, SECOND
 from sim.cluster.topology import Topology
 from sim.errors import BusyLoop, ScenarioError, UserError
 from sim.run import excerpt, simulate
 from sim.scenario import Fault, Scenario, load
 from sim.scenario.loading import names
+from sim.schema.quantities import written_duration
 from sim.schema.trust import Trusted
 
 Setup = Mapping[str, Any]
@@ -127,11 +129,13 @@ class Playground:
         else:
             kind, entry = self.own.faults[put["of"]].name, dict(self.own.written["faults"][put["of"]])
         if put["at"] is not None:
-            entry["at"] = _seconds(put["at"])
+            entry["at"] = written_duration(float(put["at"]) * SECOND, "s", MS)
         if put["who"] is not None and kind in BY_HAND:
             entry[kind] = _aimed(kind, entry.get(kind), [str(name) for name in put["who"]])
         if put["for"] is not None:
-            entry["restart_after" if kind in ("crash", "stop") else "for"] = _seconds(put["for"])
+            entry["restart_after" if kind in ("crash", "stop") else "for"] = written_duration(
+                float(put["for"]) * SECOND, "s", MS
+            )
         return entry
 
     # The calls of the page ----------------------------------------------------------------------
@@ -215,10 +219,6 @@ def reply(answer: Callable[..., Any], arguments: str | bytes) -> str:
         traceback.print_exc()
         found = {"error": f"{type(error).__name__}: {error} (more in the terminal)"}
     return json.dumps(found, separators=(",", ":"), default=str)
-
-
-def _seconds(length: float) -> str:
-    return f"{round(float(length), 3):g}s"
 
 
 def _aimed(kind: str, before: Any, who: list[str]) -> Any:

@@ -243,9 +243,19 @@ def ratio(value: object) -> float:
     return _percentage(value)
 
 
-def written_duration(value_ns: int) -> str:
-    """Return a length as a scenario writes it: the largest unit in which it is a whole number."""
-    if not value_ns:
-        return "0s"
-    whole = [unit for unit, factor in DURATIONS.items() if unit.isascii() and value_ns % factor == 0]
-    return f"{value_ns // DURATIONS[whole[-1]]}{whole[-1]}"
+def written_duration(value_ns: float, unit: str | None = None, resolution_ns: int = 1) -> str:
+    """Format a duration for a scenario file, rounded to a multiple of `resolution_ns`.
+
+    The default unit is the largest one in which the duration is a whole number. An explicit `unit` must be
+    "s" or smaller, so that the decimals are exact.
+
+    >>> written_duration(1_500_000_000), written_duration(31_234_567_891, "s", resolution_ns=1_000_000)
+    ('1500ms', '31.235s')
+    """
+    rounded_ns = round(value_ns if resolution_ns == 1 else value_ns / resolution_ns) * resolution_ns
+    if unit is None:
+        exact = [name for name, size in DURATIONS.items() if name.isascii() and rounded_ns % size == 0]
+        unit = exact[-1] if rounded_ns else "s"
+    whole, rest_ns = divmod(abs(rounded_ns), DURATIONS[unit])
+    decimals = f".{rest_ns * SECOND // DURATIONS[unit]:09}".rstrip("0") if rest_ns else ""
+    return f"{'-' if rounded_ns < 0 else ''}{whole}{decimals}{unit}"

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import pytest
 
-from analysis.formatting import duration, metric, share, three_digits
+from analysis.formatting import format_duration, format_value, three_digits
+from analysis.measures.metrics import format_metric
 from leadersim.cli.commands.show import written
 from protocols.api import SECOND
 
 
 @pytest.mark.parametrize(
-    ("length_ns", "expected"),
+    ("duration_ns", "expected"),
     [
         (0, "0s"),
+        (-200_000_000, "-200ms"),
         (999, "999ns"),
         (1_500, "1.5us"),
         (213_400_000, "213ms"),
@@ -22,9 +24,9 @@ from protocols.api import SECOND
         (36_000 * SECOND, "10h"),
     ],
 )
-def test_duration_has_a_unit_and_three_digits(length_ns: int, expected: str) -> None:
+def test_duration_has_a_unit_and_three_digits(duration_ns: int, expected: str) -> None:
     """Each in the unit in which it is at least one."""
-    assert duration(length_ns) == expected
+    assert format_duration(duration_ns, compact=True) == expected
 
 
 @pytest.mark.parametrize(
@@ -34,9 +36,9 @@ def test_duration_has_a_unit_and_three_digits(length_ns: int, expected: str) -> 
         (0.999996, "99.9996%"), (0.00001, "0.001%"), (1e-12, "0%"),
     ],
 )  # fmt: skip
-def test_share_is_rounded_to_no_extreme(value: float, expected: str) -> None:
+def test_fraction_is_rounded_to_no_extreme(value: float, expected: str) -> None:
     """99.999% is not 100%: the difference is what availability is about. Below 1e-10 it is lost."""
-    assert share(value) == expected
+    assert format_value(value, "fraction") == expected
 
 
 @pytest.mark.parametrize(
@@ -63,7 +65,7 @@ def test_three_digits_never_uses_an_exponent(value: float, expected: str) -> Non
 )
 def test_metric_is_shown_in_its_unit(name: str, value: float | None, expected: str) -> None:
     """One of each unit of the catalogue, one beyond it, and nothing measured."""
-    assert metric(name, value) == expected
+    assert format_metric(name, value) == expected
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,6 @@ from matplotlib.text import Text
 
 from analysis import plots, tables
 from analysis.examples import nothing_happened, three_elections, two_leaders
-from analysis.measures.metrics import duration
 from analysis.measures.state_history import bands
 from analysis.plots.style import HUES
 from leadersim.cli.commands.report import KINDS as NAMES
@@ -69,7 +68,7 @@ def test_cdf_ends_at_one_and_names_the_median() -> None:
     x, y = line(ax)
 
     assert (x, y) == ([0, pytest.approx(0.28), 5], [0, 0.5, 1])
-    assert any("raft: median 280 ms" in text and "(n = 2)" in text for text in texts(ax))
+    assert any("raft: median 280ms" in text and "(n = 2)" in text for text in texts(ax))
 
 
 def test_tail_is_logarithmic() -> None:
@@ -85,7 +84,7 @@ def test_failover_phases_has_a_bar_per_phase_and_says_how_many_are_open() -> Non
     ax = plots.failover_phases(three_elections())
 
     assert [round(patch.get_width(), 3) for patch in ax.patches] == [0.2, 0.05, 0.03, 0.02]  # type: ignore[attr-defined]
-    assert any("300 ms" in text and "1 open" in text for text in texts(ax))
+    assert any("300ms" in text and "1 open" in text for text in texts(ax))
     assert len(plots.failover_phases(three_elections(), by=None).get_yticklabels()) == 2
 
 
@@ -110,7 +109,7 @@ def test_incidents_are_counted_by_level() -> None:
     """One interval of 2.76 s, one instant."""
     found = texts(plots.split_brain(two_leaders()))
 
-    assert {"1 (2.76 s)", "1", "0"} <= set(found)
+    assert {"1 (2.76s)", "1", "0"} <= set(found)
 
 
 def test_incidents_of_many_runs_are_counted_for_each_time() -> None:
@@ -137,7 +136,7 @@ def test_messages_by_type_or_at_least_in_total() -> None:
 
 def test_latency_matrix_has_medians() -> None:
     """5 ms from n2 to n1; no message the other way."""
-    assert "5 ms" in texts(plots.latency_matrix(two_leaders()))
+    assert "5ms" in texts(plots.latency_matrix(two_leaders()))
 
 
 def test_heat_map_finds_what_was_varied() -> None:
@@ -157,7 +156,7 @@ def test_forest_shows_differences_in_percent_with_intervals() -> None:
     ax = plots.comparison_forest(found)
 
     assert line(ax)[0][0] == pytest.approx(-15)
-    assert "-15 s (n = 4)" in texts(ax)
+    assert "-15s (n = 4)" in texts(ax)
 
 
 def test_faults_without_an_end_last_to_the_end() -> None:
@@ -242,10 +241,3 @@ def test_picture_is_the_same_bytes_every_time() -> None:
 
     assert written[0] == written[1]
     assert b"<svg" in written[0]
-
-
-def test_lengths_are_told_as_people_write_them() -> None:
-    """Each with its own unit."""
-    assert [duration(each) for each in (0.0, 2e-6, 0.01, 1.5, 120.0, -0.2)] == [
-        "0", "2 µs", "10 ms", "1.5 s", "2 min", "-200 ms",
-    ]  # fmt: skip

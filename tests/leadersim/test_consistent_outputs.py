@@ -8,8 +8,7 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from analysis.formatting import spoken
-from analysis.measures.metrics import duration
+from analysis.formatting import format_duration, format_value
 from leadersim.cli import status
 from protocols.api import SECOND
 
@@ -32,8 +31,8 @@ def test_everybody_says_the_same_of_the_same_runs(tmp_path: Path, capsys: pytest
         numbers = [row[f"{name}_s"] for name in ("median", "low", "high", "worst")]
         assert numbers == [told["median"]["value"], *told["median"]["interval"], told["worst"]]
         (line,) = [each for each in terminal.splitlines() if each.split()[:1] == [row["cause"]]]
-        assert [spoken(number * SECOND) in line for number in numbers] == [True] * 4
-        assert [duration(number) in page for number in numbers] == [True] * 4
+        assert [format_duration(number * SECOND) in line for number in numbers] == [True] * 4
+        assert [format_value(number, "seconds") in page for number in numbers] == [True] * 4
     downtime_s = leadersim.availability(runs)["downtime_s"].item()
     (kept,) = json.loads(baseline.read_text())["cells"]
     assert cell["means"]["downtime"]["value"] == pytest.approx(downtime_s)

@@ -12,8 +12,9 @@ from typing import Any
 import click
 
 from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
-from analysis.formatting import metric, spoken, three_digits
+from analysis.formatting import format_duration, three_digits
 from analysis.measures.failovers import FailoverGroup
+from analysis.measures.metrics import format_metric
 from leadersim.cli.options import Request, is_several, need_paths, request_options, say_skipped
 from leadersim.cli.output.console import (
     OF_VERDICT,
@@ -149,7 +150,7 @@ def measure(request: Request, goal: str = "downtime", refused: list[Refused] | N
 
 def _line(cell: Configuration, row: Row) -> str:
     """Return a run in a line."""
-    figures = f"fail-over {metric('failover_time', row.get('failover_time'))}"
+    figures = f"fail-over {format_metric('failover_time', row.get('failover_time'))}"
     return f"{row['verdict']:<12}  {cell.label}  seed {row['seed']}  {figures}\n"
 
 
@@ -282,18 +283,18 @@ def one_screen(found: Summary) -> str:
 
 
 def _typical(lost: FailoverGroup) -> str:
-    return spoken(lost.median.value * SECOND)
+    return format_duration(lost.median.value * SECOND)
 
 
 def _longest(lost: FailoverGroup) -> str:
-    return ("> " if lost.not_recovered else "") + spoken(lost.worst * SECOND)
+    return ("> " if lost.not_recovered else "") + format_duration(lost.worst * SECOND)
 
 
 def interval(found: Estimate) -> str:
     """Return the limits of a time: `0.18 s to 0.20 s`; "" if they are not known."""
     if found.low is None or found.high is None:
         return ""
-    return f"{spoken(found.low * SECOND)} to {spoken(found.high * SECOND)}"
+    return f"{format_duration(found.low * SECOND)} to {format_duration(found.high * SECOND)}"
 
 
 def several_screen(impacts: Sequence[Summary], marks: Mapping[int, str] | None = None) -> str:
@@ -333,9 +334,9 @@ def _goal(found: Summary) -> str:
     if mean is None:
         return "-"
     if found.goal != "downtime":
-        return metric(found.goal, mean.value)
+        return format_metric(found.goal, mean.value)
     limits = interval(mean)
-    return spoken(mean.value * SECOND) + (f"  ({limits})" if limits else "")
+    return format_duration(mean.value * SECOND) + (f"  ({limits})" if limits else "")
 
 
 def _labels(cells: Sequence[Configuration]) -> tuple[list[str], list[list[str]]]:
@@ -361,7 +362,7 @@ def _one_first_back(group: Sequence[Summary]) -> Iterator[str]:
     if ranked:
         best, *others = ranked
         name, runs = best.cell.protocol, best.runs
-        told = f"{spoken(typical_goal(best) * SECOND)} per run without a leader"
+        told = f"{format_duration(typical_goal(best) * SECOND)} per run without a leader"
         if damage := next((each for each in DAMAGE if best.affected[each]), ""):
             told += f", but {damage.replace('_', ' ')} in {best.affected[damage]} of {runs} runs"
         alike = [each.cell.protocol for each in others if not is_slower(each, best)]

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from analysis.formatting import seconds, spoken
+from analysis.formatting import format_duration, format_value
 from leadersim.cli.options import Request
 from leadersim.cli.output.console import Exit, color_option, import_matplotlib, json_of, read_seed, say
 from leadersim.cli.output.progress import Line
@@ -96,7 +96,7 @@ def explain(
 
 
 def _elapsed(elapsed_s: float) -> str:
-    return f"trying it without each fault, {seconds(round(elapsed_s))}"
+    return f"trying it without each fault, {format_value(round(elapsed_s), 'seconds')}"
 
 
 def _needs(hardship: Hardship) -> str:
@@ -130,7 +130,7 @@ class Told:
             wrapped(" ".join((self.answer(), *needs))),
             "\n".join(self._table()),
             "What happened in the smallest case\n"
-            + "\n".join(f"{spoken(at_ns):>10}  {_fitted(text)}" for at_ns, text in lines),
+            + "\n".join(f"{format_duration(at_ns):>10}  {_fitted(text)}" for at_ns, text in lines),
             self._blame(),
             "\n".join(("What to change", *changes)) if changes else "",
             "\n".join(self._remedies()),

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from analysis.formatting import seconds
+from analysis.formatting import format_value
 from leadersim.cli.output.console import (
     Exit,
     color_option,
@@ -95,7 +95,9 @@ def fuzz(
     seen, found, scenario = FuzzStats(), None, {}
     stopped, code = "", Exit.PASS
     try:
-        with Line(lambda elapsed_s: f"{_numbers(seen)}, {seconds(round(elapsed_s))}", quiet) as line:
+        with Line(
+            lambda elapsed_s: f"{_numbers(seen)}, {format_value(round(elapsed_s), 'seconds')}", quiet
+        ) as line:
             if found := find_counterexample(target, start, limits, jobs or cores(), seen):
                 line.text = lambda elapsed_s: "found something; making it small"
                 scenario = minimize(found)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 import leadersim
-from analysis.formatting import metric
+from analysis.measures.metrics import format_metric
 from leadersim.cli import report_exception
 from leadersim.cli.options import Request, need_paths, request_options, say_skipped
 from leadersim.cli.output.console import (
@@ -384,5 +384,7 @@ def _as_line(scenarios: Sequence[leadersim.Scenario], seeds: Sequence[int], quie
 
 def _figure(result: leadersim.Result, name: str) -> str:
     at_least = result.metrics.at_least(name)
-    text = metric(name, result.metrics[name]) if at_least is None else ">" + metric(name, at_least)
+    text = (
+        format_metric(name, result.metrics[name]) if at_least is None else ">" + format_metric(name, at_least)
+    )
     return f"{text:<7}"

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import count
 
-from analysis.formatting import duration
+from analysis.formatting import format_duration
 from analysis.measures.state_history import end_ns, nodes_of
 from analysis.summary.lanes import NOBODY, Part, parts
 from sim.trace.records import FaultEnded, FaultStarted, LinksCut, Record, Violated
@@ -186,9 +186,13 @@ def fault_keys(found: Sequence[Span]) -> list[str]:
 
 def _key(of_one_fault: list[Span]) -> str:
     first = of_one_fault[0]
-    lasted = "" if first.until_ns is None else f" for {duration(first.until_ns - first.at_ns)}"
+    lasted = (
+        ""
+        if first.until_ns is None
+        else f" for {format_duration(first.until_ns - first.at_ns, compact=True)}"
+    )
     times = f"{len(of_one_fault)} times, first " if len(of_one_fault) > 1 else ""
-    return f"{first.letter}  {times}at {duration(first.at_ns)}{lasted}: {first.text}"
+    return f"{first.letter}  {times}at {format_duration(first.at_ns, compact=True)}{lasted}: {first.text}"
 
 
 # Time -----------------------------------------------------------------------------------------------
@@ -200,7 +204,7 @@ def time_axis(scale: Scale) -> str:
     step = next(step for step in steps if _labels_fit(step, scale))
     ruler = [" "] * scale.columns
     for at_ns in range(0, scale.end_ns + 1, step):
-        label = "|" + duration(at_ns)
+        label = "|" + format_duration(at_ns, compact=True)
         start = scale.column(at_ns)
         if start + len(label) <= scale.columns:
             ruler[start : start + len(label)] = label
@@ -212,5 +216,5 @@ def _labels_fit(step: int, scale: Scale) -> bool:
     ticks = scale.end_ns // step
     if ticks > scale.columns:
         return False
-    widest = max(len(duration(tick * step)) for tick in range(ticks + 1)) + len("| ")
+    widest = max(len(format_duration(tick * step, compact=True)) for tick in range(ticks + 1)) + len("| ")
     return step * scale.columns >= widest * scale.end_ns

@@ -10,7 +10,7 @@ from threading import Event, Lock, Thread
 from time import monotonic
 from typing import Self, TextIO
 
-from analysis.formatting import seconds, three_digits
+from analysis.formatting import format_value, three_digits
 
 PATIENCE_S = 1.0
 REFRESH_S = 0.25
@@ -96,9 +96,10 @@ class Progress(Line):
 
 def line(done: int, total: int, failed: int, elapsed_s: float) -> str:
     """Return the line: `[####----] 10/20 runs  1 not passed  5s, 5s left`."""
+    elapsed = format_value(round(elapsed_s), "seconds")
     if total == 1:
-        return f"running, {seconds(round(elapsed_s))}"
+        return f"running, {elapsed}"
     filled = BAR * done // total
-    left = f", {seconds(round(elapsed_s * (total - done) / done))} left" if done else ""
+    left = f", {format_value(round(elapsed_s * (total - done) / done), 'seconds')} left" if done else ""
     bad = f"  {failed} not passed" if failed else ""
-    return f"[{'#' * filled:-<{BAR}}] {done}/{total} runs{bad}  {seconds(round(elapsed_s))}{left}"
+    return f"[{'#' * filled:-<{BAR}}] {done}/{total} runs{bad}  {elapsed}{left}"

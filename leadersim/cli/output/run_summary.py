@@ -8,13 +8,15 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
 from rich.table import Table
 from rich.text import Text
 
-from analysis.formatting import duration, metric, rate_error, seconds
+from analysis.formatting import format_duration, format_value
+from analysis.measures.metrics import format_metric
 from analysis.measures.state_history import nodes_of, started
 from analysis.measures.verdict import ALWAYS, BoundHeld, bounds
 from analysis.summary.narrative import answer, events
@@ -164,7 +166,7 @@ def _lanes_and_faults(result: Result, look: Look) -> Parts:
     for number, row in enumerate(fault_rows(faults, scale, "─" if look.unicode else "-")):
         yield Text.assemble(("" if number else "faults").ljust(margin), (row, "yellow"))
     yield from _lanes(result, look)
-    column = duration(scale.end_ns // scale.columns)
+    column = format_duration(scale.end_ns // scale.columns, compact=True)
     yield Text(f"A column is {column} and shows the first of these that was in it.", "dim")
     yield from (Text(f"  {key}") for key in fault_keys(faults))
 
@@ -183,7 +185,7 @@ def _assumptions(result: Result, look: Look) -> Parts:
     table.add_row("", f"{result.protocol} tolerates", "granted", "the worst", style="dim")
     for bound in found:
         assumed, granted, worst, beyond = (
-            "-" if value is None else (rate_error if bound.unit == "ppm" else seconds)(value)
+            "-" if value is None else format_value(value, bound.unit)
             for value in (bound.assumed, bound.granted, bound.measured, bound.exceeded_by)
         )
         too_much = Text(f"{beyond} too much" if bound.exceeded_by is not None else "", "yellow")
@@ -214,8 +216,8 @@ def expected(name: str, text: str) -> str:
 def measured(name: str, value: float | int | None, at_least: float | None) -> str:
     """Return what was measured, or how far the measurement got."""
     if value is None:
-        return "not measured" if at_least is None else f"at least {metric(name, at_least)}"
-    return metric(name, value)
+        return "not measured" if at_least is None else f"at least {format_metric(name, at_least)}"
+    return format_metric(name, value)
 
 
 # The verdict ----------------------------------------------------------------------------------------
@@ -241,7 +243,7 @@ def _verdict(result: Result, look: Look, replay: str, verbose: bool) -> Iterator
         if verdict.status == "fail" and replay:
             yield Text(f"why:    {explaining(replay)}")
     elif _waits_for_faults(result):
-        length = seconds(result.records[-1].at_ns / 1e9)
+        length = format_value(result.records[-1].at_ns / 1e9, "seconds")
         yield Text(f"No fault struck within {length}. To simulate a year of them:", "dim")
         yield Text(f"leadersim year {shortest(getattr(result.scenario, 'source', ''))}", "dim")
     else:
@@ -309,7 +311,7 @@ def _why(result: Result) -> Iterator[str]:
 
 
 def _exceeded(protocol: str, bound: BoundHeld) -> str:
-    show = rate_error if bound.unit == "ppm" else seconds
+    show = partial(format_value, unit=bound.unit)
     name, most = BOUNDS[bound.bound], f" of more than {show(bound.assumed)}" if bound.assumed else ""
     return (
         f"{protocol} does not tolerate a {name}{most}; here it was {show(bound.measured)} ({bound.worst_of})."
@@ -401,7 +403,7 @@ def _text(name: str, values: Metrics) -> str:
     if name not in METRICS:
         return ""
     at_least = values.at_least(name)
-    return metric(name, values[name]) if at_least is None else "> " + metric(name, at_least)
+    return format_metric(name, values[name]) if at_least is None else "> " + format_metric(name, at_least)
 
 
 def _metrics(result: Result, look: Look) -> Parts:

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from analysis.examples import nothing_happened, two_leaders
-from analysis.measures.metrics import shown
+from analysis.measures.metrics import format_metric
 from analysis.report import moment, report
 from analysis.report.timeline import clock_errors, packed, timeline
 from analysis.result import Result, read
@@ -169,12 +169,12 @@ def test_same_run_gives_the_same_file(result: Result) -> None:
 def test_metrics_are_shown_in_their_units() -> None:
     """As people read them."""
     told = [
-        shown("detail.latency.p50", 0.25),
-        shown("availability", 0.5),
-        shown("detail.messages", 12345),
+        format_metric("detail.latency.p50", 0.25),
+        format_metric("availability", 0.5),
+        format_metric("detail.messages", 12345),
     ]
 
-    assert told == ["250 ms", "50.000%", "12,345"]
+    assert told == ["250ms", "50%", "12,345"]
 
 
 def test_card_shows_what_happened_the_lanes_and_metrics(result: Result) -> None:

@@ -17,13 +17,14 @@ import leadersim
 from leadersim.annual import Year
 from leadersim.annual.arrivals import YEAR_S, Arrivals, Cause, causes_of
 from leadersim.annual.estimator import Sample, change, most_years, unseen, yearly
-from leadersim.annual.strata import Incidents, Kind, written_time
+from leadersim.annual.strata import Incidents, Kind
 from leadersim.cli.commands.year import count, often
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential, Lognormal, Uniform
 from sim.rng.streams import Seed
 from sim.run import simulate
 from sim.scenario import Scenario, from_dict, load
+from sim.schema.quantities import written_duration
 
 S = 1_000_000_000
 FREEZE = {
@@ -312,4 +313,8 @@ def test_numbers_are_written_as_people_say_them() -> None:
     assert [often(value) for value in (16, 1.0, 0.5, 0.01)] == [
         *("16 times a year", "once a year", "once in 2 years", "once in 100 years")
     ]
-    assert [written_time(ns) for ns in (31_234_567_891, 5 * S, 1_000_000)] == ["31.235s", "5s", "0.001s"]
+    assert [written_duration(ns, "s", 1_000_000) for ns in (31_234_567_891, 5 * S, 1_000_000)] == [
+        "31.235s",
+        "5s",
+        "0.001s",
+    ]

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import leadersim
-from analysis.formatting import spoken
+from analysis.formatting import format_duration
 from tests.support.paths import ROOT
 
 PAGE = ROOT / "docs" / "gallery.md"
@@ -105,7 +105,7 @@ def _outage(runs: Sequence[leadersim.Result], fault: dict[str, str]) -> str:
     away_s = float((fault.get("for") or fault["restart_after"]).removesuffix("s"))
     if longest["new_leader"] == longest["old_leader"] and abs(longest["duration_s"] - away_s) < 0.5:
         return "until the old leader is back"
-    return spoken(round(longest["duration_s"] * 1e9))
+    return format_duration(round(longest["duration_s"] * 1e9))
 
 
 def _damage(runs: Sequence[leadersim.Result]) -> str:
@@ -117,7 +117,7 @@ def _damage(runs: Sequence[leadersim.Result]) -> str:
     if (worst.leaderships["ended_by"] == "end").sum() > 1:
         return "stale writes until the run ends"
     both = worst.metrics["split_brain_time"]
-    lasted = f" in {spoken(round(both * 1e9))}" if both else ""
+    lasted = f" in {format_duration(round(both * 1e9))}" if both else ""
     return f"{stale} stale write{'s' * (stale > 1)}{lasted}"
 
 
