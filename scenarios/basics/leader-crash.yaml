@@ -1,17 +1,16 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: leader-crash
-description: The leader is killed; the others must replace it.
-duration: 30s
-protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
+description: The leader is killed, and later its successor is partitioned. The others must replace both.
+duration: 10s
+protocol: {name: raft, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}, loss: 0.1%}
 clocks: {drift: {uniform: [-100ppm, 100ppm]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
-workload: {name: database-primary, rate: 100/s}
+workload: {name: database-primary, rate: 20/s}
 faults:
-  - {at: 8s..12s, crash: leader, restart_after: 5s}
-  - {at: 20s..22s, partition: [[leader], [others]], for: 3s}
+  - {at: 2s..3s, crash: leader, restart_after: 2s}
+  - {at: 6s..7s, partition: [[leader], [others]], for: 2s}
 preconditions: [leader_changes >= 2]
 expect:
-  detail.election.elected.longest: < 1s
-  failed_writes: "<= 5%"
+  same_term: 0  # no term has two leaders

@@ -235,8 +235,8 @@ def test_what_a_file_or_a_link_says_stays_text(browser: Any, tmp_path: Path) -> 
     """Neither markup in a file nor in an address becomes a part of the page."""
     file = tmp_path / "evil.yaml"
     text = find(["leader-crash"])[0].read_text("utf-8")
-    about = f'{{at: 8s..12s, description: "{EVIL}", '
-    file.write_text(text.replace("{at: 8s..12s, ", about), "utf-8")
+    about = f'{{at: 2s..3s, description: "{EVIL}", '
+    file.write_text(text.replace("{at: 2s..3s, ", about), "utf-8")
     for served in serving(file):
         opened = Play(browser, served, f"seed=1&protocol={EVIL}&crash={EVIL}@3:4")
         opened.headline("That does not work")

@@ -10,13 +10,14 @@ from typing import Any
 
 import pytest
 
-from leadersim import find, load, run
+from leadersim import load, run
 from protocols.api import MS
 from sim.cluster.topology import Topology
 from sim.errors import UserError
 from sim.run import build
 from sim.trace.records import FaultStarted
 from tests.mutants.raft import MUTANTS
+from tests.support.scenarios import scenario_file
 from tests.tools.calibration import models
 from tests.tools.calibration.experiments import Series, Settings, calibrate, overrides
 from tests.tools.calibration.measured import KEYS, OWN, UNSEEN, Group, Hit, column, hit_of, read
@@ -188,7 +189,7 @@ CASES: list[tuple[Callable[[Group, Hit], Settings], str, Group]] = [
 @pytest.mark.parametrize(("model", "scenario", "trials"), CASES)
 def test_settings_make_a_scenario(model: Any, scenario: str, trials: Group) -> None:
     """Every override names something that there is, and breaks no rule of the protocol."""
-    load(find([f"calibration/{scenario}"])[0], overrides(settings_of(model, trials)))
+    load(scenario_file(f"calibration/{scenario}"), overrides(settings_of(model, trials)))
 
 
 @pytest.mark.parametrize(("model", "scenario", "trials"), CASES)
@@ -337,7 +338,7 @@ def test_processes_that_live_on_keep_the_phases_of_their_ticks(scenario: str, fa
     """In all trials of a run; one that was started again has another phase, as a new process has."""
     measured = replace(group(fault, heartbeat_ms="100"), trials=({"leader_ms": "1000"},) * 5)
     settings = overrides(settings_of(models.etcd_members, measured))
-    cluster = build(Topology(load(find([f"calibration/etcd-{scenario}"])[0], settings)), 1)
+    cluster = build(Topology(load(scenario_file(f"calibration/etcd-{scenario}"), settings)), 1)
     phases: dict[str, list[int]] = {name: [] for name in cluster.contenders}
 
     def look(_: Any) -> None:
@@ -368,11 +369,11 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
     The cut leader writes until CheckQuorum, for 1 to 2 s, at 4 writes per second. A correct one: never.
     """
     alone = f"{__name__}:ALONE"
-    cut = load(find(["calibration/etcd-cut"])[0], [], alone)
+    cut = load(scenario_file("calibration/etcd-cut"), [], alone)
     (found,) = acknowledged_writes(run(cut, seed=1, trace="summary"))
     assert 2 <= (found or 0) <= 12
 
-    alone_with_client = load(find(["etcd-cut-off-acknowledges-nothing"])[0], [], alone)
+    alone_with_client = load(scenario_file("etcd-cut-off-acknowledges-nothing"), [], alone)
     verdict = run(alone_with_client, seed=1).verdict
     assert verdict.status == "fail"
     assert any("detail.operations.ok" in reason for reason in verdict.reasons)

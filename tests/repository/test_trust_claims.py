@@ -11,6 +11,7 @@ import yaml
 
 from protocols.registry import BUILT_IN
 from tests.support.paths import ROOT
+from tests.support.scenarios import scenario_file
 from tests.tools.calibration.measured import OWN, UNSEEN, Group, read, third
 from tests.tools.calibration.models import experiment
 
@@ -49,7 +50,7 @@ def measured_protocols() -> set[str]:
     """Return the protocols that the calibration runs for the measured data."""
     groups = read(OWN) + read(UNSEEN)
     scenarios = {series.scenario for group in groups for series in experiment(group).series}
-    files = (ROOT / "scenarios" / f"{name}.yaml" for name in scenarios)
+    files = map(scenario_file, scenarios)
     return {yaml.safe_load(file.read_text("utf-8"))["protocol"]["name"] for file in files}
 
 

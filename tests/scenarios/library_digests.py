@@ -1,4 +1,4 @@
-"""Prints the digest of each nth shipped scenario, as JSON: run in processes of its own by test_library.py."""
+"""Prints the digest of each nth scenario, as JSON: run in processes of its own by test_library.py."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ import json
 import sys
 
 from leadersim import run
-from sim.scenario import library
+from tests.support.scenarios import all_scenarios
 
 
 def digests(nth: int) -> dict[str, str]:
-    """Return the digest of each nth shipped scenario under its own seed, by name."""
-    return {path.stem: run(path).digest for path in library()[::nth]}
+    """Return the digest of each nth scenario under its own seed, by name."""
+    return {path.stem: run(path).digest for path in all_scenarios()[::nth]}
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The shipped scenarios: each shows what it says, is described, and is the same in every process."""
+"""Every scenario, shipped or in tests/data, passes, is described, and is the same in every process."""
 
 from __future__ import annotations
 
@@ -12,12 +12,13 @@ from pathlib import Path
 import pytest
 
 from leadersim import run
-from sim.scenario import library, load
+from protocols.registry import BUILT_IN
+from sim.scenario import find, load
 from tests.support.paths import ROOT
+from tests.support.scenarios import TEST_SCENARIOS, all_scenarios
 
 FOLDER = ROOT / "scenarios"
-FILES = [path.relative_to(FOLDER).as_posix() for path in library()]
-MODELINE = "# yaml-language-server: $schema=../scenario.schema.json"
+FILES = {f"{path.parent.name}/{path.name}": path for path in all_scenarios()}
 DEV = {"0": [], "1": [], "42": ["-X", "dev"]}
 """Hash seed -> flags of the interpreter; in the developer mode messages are frozen."""
 
@@ -25,7 +26,7 @@ DEV = {"0": [], "1": [], "42": ["-X", "dev"]}
 @pytest.mark.parametrize("name", FILES)
 def test_scenario_passes_with_its_own_seed(name: str) -> None:
     """What a scenario is about was reached, and every expectation holds; each has its argument beside it."""
-    verdict = run(FOLDER / name).verdict
+    verdict = run(FILES[name]).verdict
 
     assert verdict.reasons == ()
     assert verdict.status == "pass"
@@ -33,10 +34,10 @@ def test_scenario_passes_with_its_own_seed(name: str) -> None:
 
 
 @pytest.mark.soak
-@pytest.mark.parametrize("name", sorted(path.stem for path in library()))
+@pytest.mark.parametrize("name", sorted(path.stem for path in all_scenarios()))
 def test_scenario_passes_under_any_seed(name: str) -> None:
     """A hundred of them; a file that has a seed of its own says there what luck it needs."""
-    (path,) = (each for each in library() if each.stem == name)
+    (path,) = (each for each in all_scenarios() if each.stem == name)
     if needs := re.search("^seed: [0-9]+(.*)", path.read_text("utf-8"), re.MULTILINE):
         assert needs[1].strip().startswith("# ")
         return
@@ -50,11 +51,9 @@ def test_scenario_passes_under_any_seed(name: str) -> None:
 
 @pytest.mark.parametrize("name", FILES)
 def test_scenario_file_has_what_a_reader_needs(name: str) -> None:
-    """Editors check it by its first line; its name is that of the file; it says what it is about."""
-    text = (FOLDER / name).read_text("utf-8")
-    scenario = load(FOLDER / name)
+    """It is named after its file, and has a description and a precondition."""
+    scenario = load(FILES[name])
 
-    assert text.splitlines()[0] == MODELINE
     assert scenario.name == Path(name).stem
     assert scenario.description.endswith(".")
     assert len(scenario.preconditions) >= 1
@@ -71,7 +70,7 @@ def test_digests_are_the_same_in_every_process(nth: int) -> None:
     found = {hash_seed: json.loads(process.communicate()[0]) for hash_seed, process in started.items()}
 
     assert {process.returncode for process in started.values()} == {0}
-    assert set(found["0"]) == {path.stem for path in library()[::nth]}
+    assert set(found["0"]) == {path.stem for path in all_scenarios()[::nth]}
     assert found["0"] == found["1"]
     assert found["0"] == found["42"]
 
@@ -95,25 +94,28 @@ def test_digest_does_not_depend_on_the_trace_level(name: str) -> None:
     assert len(set(digests.values())) == 1
 
 
-def test_readme_has_one_line_for_each_scenario() -> None:
+@pytest.mark.parametrize("folder", [FOLDER, TEST_SCENARIOS], ids=["shipped", "test-data"])
+def test_readme_has_one_line_for_each_scenario(folder: Path) -> None:
     """And no line for a scenario that is gone."""
-    text = (FOLDER / "README.md").read_text("utf-8")
+    text = (folder / "README.md").read_text("utf-8")
     listed = re.findall(r"^\| \[[a-z0-9-]+\]\(([a-z0-9/-]+\.yaml)\) \|", text, re.MULTILINE)
 
-    assert sorted(listed) == sorted(FILES)
+    assert sorted(listed) == sorted(path.relative_to(folder).as_posix() for path in find([folder]))
 
 
 def test_leader_crash_behaves_as_designed() -> None:
-    """The first example of the documentation: one crash with a restart, one partition, two expectations."""
+    """The first example of the documentation: one crash with a restart, and one partition."""
     scenario = load(FOLDER / "basics/leader-crash.yaml")
 
     assert [fault.name for fault in scenario.faults] == ["crash", "partition"]
-    assert scenario.duration_ns == 30_000_000_000
+    assert scenario.duration_ns == 10_000_000_000
     assert [condition.metric for condition in scenario.preconditions] == ["leader_changes"]
-    assert [condition.metric for condition in scenario.expect] == [
-        "detail.election.elected.longest",
-        "failed_writes",
-    ]
+
+
+@pytest.mark.parametrize("protocol", BUILT_IN)
+def test_leader_crash_loads_on_every_protocol(protocol: str) -> None:
+    """It is the scenario on which users try `--protocol`, so it sets nothing that only Raft has."""
+    assert load(FOLDER / "basics/leader-crash.yaml", protocol=protocol).dropped == ()
 
 
 def test_unfenced_and_fenced_store_suffer_the_same_faults() -> None:

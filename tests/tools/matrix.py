@@ -131,7 +131,8 @@ def build_wheel() -> Path:
 def digests(environment: Environment) -> dict[str, str]:
     """Return the digest of each scenario; what a scenario's verdict is does not matter here."""
     program = environment.folder / "bin" / "leadersim"
-    command = [str(program), "run", str(ROOT / "scenarios"), "--seed", str(SEED), "--json"]
+    folders = [str(ROOT / "scenarios"), str(ROOT / "tests" / "data" / "scenarios")]
+    command = [str(program), "run", *folders, "--seed", str(SEED), "--json"]
     done = subprocess.run(command, cwd=environment.folder, stdout=subprocess.PIPE, text=True, check=False)
     runs = [json.loads(line) for line in done.stdout.splitlines()]
     return {run["scenario"]: run["digest"] for run in runs}

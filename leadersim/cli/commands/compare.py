@@ -55,7 +55,7 @@ def compare(**flags: Any) -> Exit:
     """Run scenarios on each protocol under the same faults and seeds, and say which is back first.
 
     \b
-    leadersim compare leader-crash --protocol raft,etcd-cluster,kubernetes
+    leadersim compare answer-leader-crash --protocol raft,etcd-cluster,kubernetes
     leadersim compare leader-crash --protocol raft,mine:SPEC --seeds 1000
 
     A setting that a protocol does not have is left out. What a scenario expects of its own protocol is not

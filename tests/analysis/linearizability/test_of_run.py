@@ -14,6 +14,7 @@ from analysis.linearizability import History, HistoryError, Operation, check, ch
 from analysis.result import Result
 from leadersim import run
 from sim.scenario import load
+from tests.support.scenarios import LONG_LEADER_CRASH
 
 
 def record(
@@ -69,7 +70,7 @@ def test_run_without_operations_is_refused() -> None:
 @cache
 def crashed_leader() -> Result:
     """Return a run in which the leader crashes and is cut off, with as many reads as writes."""
-    return run(load("scenarios/basics/leader-crash.yaml", ["workload.reads=50%"]), trace="summary")
+    return run(load(LONG_LEADER_CRASH, ["workload.reads=50%"]), trace="summary")
 
 
 @pytest.mark.slow

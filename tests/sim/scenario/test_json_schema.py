@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import subprocess
 import sys
@@ -14,9 +15,10 @@ from typing import Any
 
 import pytest
 
-from sim.scenario import json_schema, library, loads
+from sim.scenario import json_schema, loads
 from sim.scenario.loading import folder
 from sim.schema.yaml_document import parse
+from tests.support.scenarios import all_scenarios
 
 SCHEMA = json_schema()
 
@@ -140,14 +142,14 @@ def test_the_full_scenario_is_valid_for_both() -> None:
     assert mistakes(FULL) == []
 
 
-@pytest.mark.parametrize("path", library(), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", all_scenarios(), ids=lambda path: path.stem)
 def test_every_shipped_scenario_is_valid_for_the_schema(path: Path) -> None:
     """An editor shows no mistake in a shipped scenario, and knows its schema by the first line."""
     text = path.read_text(encoding="utf-8")
-    up = "../" * len(path.relative_to(folder()).parts[:-1])
+    schema = Path(os.path.relpath(folder() / "scenario.schema.json", path.parent)).as_posix()
 
     assert mistakes(text) == []
-    assert text.splitlines()[0] == f"# yaml-language-server: $schema={up}scenario.schema.json"
+    assert text.splitlines()[0] == f"# yaml-language-server: $schema={schema}"
 
 
 @pytest.mark.parametrize(

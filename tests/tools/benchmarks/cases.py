@@ -41,6 +41,7 @@ from sim.engine.kernel import Kernel
 from sim.run import build, quiet_collector, simulate
 from sim.scenario import Scenario, from_dict, load
 from tests.e2e.conftest import CHROMIUM, FLAGS
+from tests.support.scenarios import LONG_LEADER_CRASH
 from tests.tools.benchmarks import earlier
 from tests.tools.benchmarks.floor import record, record_kernel, replay
 from tests.tools.benchmarks.least import Client
@@ -291,10 +292,10 @@ def command_line(rounds: int) -> Iterator[Found]:
     """CPU time of `leadersim --help`, and of a run of the README's scenario, against a start of Python."""
     python = _cpu_s(rounds, "-c", "pass")
     helped, ran = (
-        _cpu_s(rounds, "-m", "leadersim", *words) for words in (["--help"], ["run", "leader-crash"])
+        _cpu_s(rounds, "-m", "leadersim", *words) for words in (["--help"], ["run", str(LONG_LEADER_CRASH)])
     )
     yield Found("leadersim --help / starting Python", helped / python, "<= 10")
-    yield Found("leadersim run leader-crash / starting Python", ran / python, "<= 60")
+    yield Found("leadersim run leader-crash-30s / starting Python", ran / python, "<= 60")
 
 
 def _cpu_s(rounds: int, *arguments: str) -> float:

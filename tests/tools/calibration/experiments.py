@@ -22,6 +22,7 @@ import yaml
 import leadersim
 from analysis.confidence import Estimate
 from sim.errors import SimulatorError
+from tests.support.scenarios import scenario_file
 from tests.tools.calibration import measures, statistics
 from tests.tools.calibration.statistics import STATISTICS
 
@@ -180,7 +181,7 @@ def _world(worlds: dict[str, _World], series: Series, settings: Settings, quick:
     trials = min(series.quick, series.trials) if quick else series.trials
     key = json.dumps([series.scenario, settings, series.trace, trials])
     if key not in worlds:
-        scenario = leadersim.load(leadersim.find([series.scenario])[0], overrides(settings))
+        scenario = leadersim.load(scenario_file(series.scenario), overrides(settings))
         worlds[key] = _World(scenario, series.trace, trials)
     if series.measure not in worlds[key].measures:
         worlds[key].measures.append(series.measure)

@@ -61,7 +61,7 @@ availsim:
 raft-figure-16:
   about: time from the leader's crash until another server hears of the next one
   source: Ongaro and Ousterhout (USENIX ATC 2014), Figure 16; its data in Ongaro's dissertation, §9.3
-  scenario: calibration/raft-figure-16
+  scenario: trials/raft-figure-16
   measure: heard_ms
   trials: 4000
   quick: 40
@@ -123,7 +123,7 @@ no-randomness:
 candidate-timer:
   about: by how much a short timer for candidates changes the mean time to replace a leader
   source: Howard, Schwarzkopf, Madhavapeddy and Crowcroft, Raft Refloated (SIGOPS OSR 49(1), 2015), raw results
-  scenario: calibration/raft-figure-16
+  scenario: trials/raft-figure-16
   measure: heard_ms
   trials: 2000
   quick: 60
@@ -155,7 +155,7 @@ partial-connectivity:
   quick: 1
   series:
     partial/quorum-loss-plain:
-      set: &raft-1 {duration: 70s, converge.heal_at: 66s, faults.1.for: 60s}
+      set: &raft-1 {duration: 70s, liveness.heal_at: 66s, faults.1.for: 60s}
       expect: &recovers {p90: below 0.0666}
       claims: &is-down {min: at least 0.95}
       reason: >-
@@ -222,7 +222,7 @@ liveness:
     partial/two-leaves-pre-vote: {measure: elections, set: *raft-3, expect: *stable}
     partial/two-leaves-check-quorum: {measure: elections, set: *raft-3, expect: *stable}
     partial/two-leaves-both: {measure: elections, set: *raft-3, expect: *stable}
-    partial/one-leaf-plain: {set: &leaf {duration: 70s, converge.heal_at: 66s, faults.2.for: 60s}, expect: {max: below 0.95}}
+    partial/one-leaf-plain: {set: &leaf {duration: 70s, liveness.heal_at: 66s, faults.2.for: 60s}, expect: {max: below 0.95}}
     partial/one-leaf-pre-vote: {set: *leaf, expect: *is-down}
     partial/one-leaf-check-quorum: {set: *leaf, expect: *recovers}
     partial/one-leaf-both: {set: *leaf, expect: *recovers}

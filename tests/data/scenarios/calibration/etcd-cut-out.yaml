@@ -1,0 +1,15 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: etcd-cut-out
+description: Nothing of the etcd leader arrives any more. It hears of its successor at once.
+duration: 40s
+protocol: {name: raft, preset: etcd-3.4, nodes: 3}
+network: {latency: {uniform: [50us, 250us]}}
+disk: {fsync: {uniform: [200us, 800us]}}
+faults:
+  - {when: {event: leader_elected}, delay: 8s, jitter: 2s, isolate: leader, direction: out, for: 10s}
+preconditions: [leader_changes >= 1]
+expect:
+  detail.election.elected.longest: ">= 800ms"
+  # The first message of the new leader deposes it, or CheckQuorum has before.
+  detail.overlaps.longest: "< 10ms"

@@ -1,0 +1,15 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: etcd-cut
+description: The etcd leader is cut off from both followers, with a client on each side, and thinks that it leads until CheckQuorum.
+duration: 20s
+protocol: {name: raft, preset: etcd-3.4, nodes: 3}
+network: {latency: {uniform: [50us, 250us]}}
+disk: {fsync: {uniform: [200us, 800us]}}
+workload: {name: database-primary, clients: 2, rate: 4/s}
+faults:
+  - {when: {event: leader_elected}, delay: 8s, jitter: 2s, partition: [[leader, c1], [others]], for: 10s}
+preconditions: [leader_changes >= 1]
+expect:
+  # One to two election timeouts after the last answer that counted.
+  detail.election.elected.longest: ">= 800ms"

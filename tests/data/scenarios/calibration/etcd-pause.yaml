@@ -1,0 +1,17 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: etcd-pause
+description: The etcd leader is stopped (SIGSTOP); three members on one machine, as they were measured.
+duration: 30s
+protocol: {name: raft, preset: etcd-3.4, nodes: 3}
+# Loopback and a local disk: they are not what an election of a second consists of.
+network: {latency: {uniform: [50us, 250us]}}
+disk: {fsync: {uniform: [200us, 800us]}}
+faults:
+  # Some seconds after it was elected, at any phase of its ticks.
+  - {when: {event: leader_elected}, delay: 8s, jitter: 2s, pause: leader, for: 30s}
+stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
+preconditions: [leader_changes >= 1]
+expect:
+  # Ten ticks at least, less the age of the last heartbeat and less what is missing of a tick.
+  detail.election.elected.longest: ">= 800ms"

@@ -1,0 +1,18 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: etcd-stop
+description: The etcd leader is told to stop (SIGTERM) and hands leadership over before it ends.
+duration: 40s
+protocol: {name: raft, preset: etcd-3.4, nodes: 3}
+network: {latency: {uniform: [50us, 250us]}}
+disk: {fsync: {uniform: [200us, 800us]}}
+# What a process takes for a message, so that the measured hand-overs come out (tests/tools/calibration, two thirds of them).
+# Beside an election timeout it does not matter.
+nodes: {service_time: {lognormal: {median: 300us, p99: 1ms}}}
+faults:
+  - {when: {event: leader_elected}, delay: 8s, jitter: 2s, stop: leader, restart_after: 5s}
+stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
+preconditions: [leader_changes >= 1]
+expect:
+  # Two round trips and two fsyncs, and not an election timeout.
+  detail.election.elected.shortest: < 10ms

@@ -1,0 +1,15 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: pysyncobj-kill
+description: The PySyncObj leader is killed, again and again; three members on one machine, as they were measured.
+duration: 5min
+protocol: {name: raft, preset: pysyncobj-0.3, nodes: 3}
+network: {latency: {uniform: [50us, 250us]}}
+# It keeps its log in memory.
+disk: {fsync: 0s}
+faults:
+  # It starts again 3 s later. The followers have then been connected for 1 to 4 s when the next leader is killed.
+  - {when: {event: leader_elected, lasting: 4s}, times: 1000, delay: 650ms, crash: leader, restart_after: 3s}
+preconditions: [leader_changes >= 10]
+expect:
+  detail.election.elected.longest: ">= 1s"

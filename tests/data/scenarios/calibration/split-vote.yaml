@@ -1,0 +1,15 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: split-vote
+description: Servers with equal logs start at once, at a fixed distance from each other; the first round may elect nobody.
+duration: 60s
+# Dissertation §9.2 measures in units of the range of timeouts: it is 1 s here, so that 100 ms is a tenth.
+protocol: {name: raft, nodes: 5, election_timeout: [1s, 2s], heartbeat_interval: 500ms}
+network: {latency: 200ms}
+faults:
+  - {at: 0s, crash: n5, host: down}
+stop_when: {event: leader_elected}
+preconditions: [detail.elections >= 1]
+expect:
+  # The shortest timeout, a request and its answer.
+  detail.election.elected.shortest: ">= 1400ms"

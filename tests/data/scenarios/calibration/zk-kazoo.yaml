@@ -1,0 +1,18 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: zk-kazoo
+description: The leading client of kazoo's election is killed; its session ends on the ensemble's grid of ticks.
+duration: 120s
+protocol: {name: zookeeper-election, preset: zookeeper-3.8, recipe: kazoo, nodes: 3, servers: 3, session_timeout: 4s}
+# Loopback and a local disk.
+network: {latency: {uniform: [50us, 250us]}}
+disk: {fsync: {uniform: [200us, 800us]}}
+faults:
+  # At any age of the last ping.
+  - {when: {event: leader_elected}, delay: 8s, jitter: 4s, crash: leader}
+stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
+preconditions: [leader_changes >= 1]
+expect:
+  detail.overlaps: 0
+  # 4 s after the last touch, which is at most a ping (1.4 s) old, rounded up to the grid of 2 s.
+  detail.election.elected.longest: ["> 2.6s", "< 6.5s"]

@@ -1,0 +1,16 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: zk-pause
+description: Leaders of a ZooKeeper ensemble are stopped (SIGSTOP) one after the other; those that led before are faster.
+duration: 200s
+protocol: {name: zookeeper-ensemble, preset: zookeeper-3.8, nodes: 3}
+# Loopback and a local disk.
+network: {latency: {uniform: [50us, 250us]}}
+disk: {fsync: {uniform: [200us, 800us]}}
+faults:
+  - {when: {event: leader_elected}, times: 3, delay: 12s, jitter: 2s, pause: leader, for: 15s}
+stop_when: {event: leader_serves, nth: 4, lasting: 1ms}
+preconditions: [leader_changes >= 3]
+expect:
+  # Five ticks less the age of the last ping, and an election.
+  detail.election.elected.longest: ["> 9s", "< 11s"]

@@ -1,0 +1,17 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: learner-never-leads
+description: Two of three voters die; a learner is there, gets entries, and may not lead or vote.
+duration: 20s
+# As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
+protocol: {name: raft, nodes: 4, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true, membership: single, voters: 3, learners: 1}
+network: {latency: {uniform: [200us, 1ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 20/s}
+faults:
+  - {at: 0s, campaign: n1}
+  - {at: 3s, crash: [n1, n2], restart_after: 5s}
+preconditions: [detail.outages.system >= 1]
+expect:
+  detail.outages.system.longest: ">= 4900ms"
+liveness: {heal_at: 15s, within: 5s}

@@ -1,0 +1,17 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: panic-before-save
+description: Servers die just before what they write is durable.
+duration: 20s
+# As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
+protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
+network: {latency: {uniform: [200us, 1ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 20/s}
+faults:
+  - {at: 0s, campaign: n1}
+  - {when: {event: saving, nth: 40}, times: 5, crash: that node, restart_after: 500ms}
+preconditions: [detail.outages.system >= 1]
+expect:
+  same_term: 0
+liveness: {heal_at: 15s, within: 5s}

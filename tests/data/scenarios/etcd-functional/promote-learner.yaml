@@ -1,0 +1,20 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: promote-learner
+description: A learner is promoted, then two of the old voters die; its vote counts.
+duration: 20s
+# As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
+protocol: {name: raft, nodes: 4, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true, membership: single, voters: 3, learners: 1}
+network: {latency: {uniform: [200us, 1ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 20/s}
+faults:
+  - {at: 0s, campaign: n1}
+  - {at: 3s, members: {voters: n4}}
+  - {at: 6s, crash: n2, restart_after: 8s}
+  - {at: 9s, crash: leader, restart_after: 2s}
+preconditions: [detail.outages.system >= 1]
+expect:
+  # From 9 s to 11 s two of four voters are down.
+  detail.outages.no_majority: ">= 1900ms"
+liveness: {heal_at: 15s, within: 5s}

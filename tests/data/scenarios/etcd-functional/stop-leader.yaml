@@ -1,0 +1,18 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: stop-leader
+description: The leader is told to end and hands over first; that takes round trips and no timeout.
+duration: 20s
+# As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
+protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
+network: {latency: {uniform: [200us, 1ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 20/s}
+faults:
+  - {at: 0s, campaign: n1}
+  - {at: 3s, stop: leader, restart_after: 3s}
+preconditions: [leader_changes >= 1]
+expect:
+  # Two round trips of up to 2 ms and two writes of some milliseconds, instead of a timeout of a second.
+  detail.outages.system.longest: < 100ms
+liveness: {heal_at: 15s, within: 5s}

@@ -1,0 +1,21 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: transfer-to-nobody
+description: Leadership is to go to the leader itself, and to a server that is down; the leader leads on.
+duration: 20s
+# As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
+protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
+network: {latency: {uniform: [200us, 1ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 20/s}
+faults:
+  - {at: 0s, campaign: n1}
+  - {at: 2s, transfer: leader, to: n1}
+  - {at: 3s, crash: n2, restart_after: 5s}
+  - {at: 4s, transfer: leader, to: n2}
+preconditions: [detail.elections >= 1]
+expect:
+  # It takes no commands while it waits for n2, for one timeout at most.
+  leader_changes: 0
+  detail.highest_term: 1
+liveness: {heal_at: 15s, within: 5s}

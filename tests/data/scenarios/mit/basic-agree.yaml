@@ -1,0 +1,16 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: basic-agree
+description: Three servers agree on what clients ask for, at the cost that the lab allows (TestBasicAgree, TestConcurrentStarts, TestCount).
+duration: 5s
+protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
+network: {latency: {uniform: [100us, 1ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 20/s}
+preconditions: [detail.operations >= 60]
+expect:
+  detail.elections: 1
+  detail.operations.fail: 0
+  detail.operations.info: 0
+  # Heartbeats: 2 followers, 10 a second, request and answer; a command costs a client's request and answer, and two appends.
+  messages_per_second: < 250/s

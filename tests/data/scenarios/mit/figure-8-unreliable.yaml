@@ -1,0 +1,16 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: figure-8-unreliable
+description: The same with messages lost, late and far out of order, and leaders cut off instead of killed (TestFigure8Unreliable).
+duration: 22s
+protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
+# Two thirds of the messages may be held back for up to 2.2 s.
+network: {latency: {uniform: [0ms, 26ms]}, loss: 10%, reorder: {share: 20%, by: {uniform: [200ms, 2200ms]}}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 20/s}
+faults:
+  - {when: {event: leader_elected}, delay: 0ms, jitter: 300ms, times: 20, isolate: that node, for: 1s}
+preconditions: [detail.elections >= 4]
+expect:
+  same_term: 0
+liveness: {heal_at: 12s, within: 10s}

@@ -1,0 +1,16 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: leader-failure
+description: The leader is cut off, then the next one; without a majority nothing is committed (TestLeaderFailure).
+duration: 14s
+protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
+network: {latency: {uniform: [100us, 1ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 20/s}
+faults:
+  - {when: {event: leader_elected}, delay: 1500ms, times: 2, isolate: that node, for: 4s}
+preconditions: [leader_changes >= 1, detail.outages.system >= 2]
+expect:
+  # From the second cut until the first heals.
+  detail.outages.no_majority: ">= 1s"
+liveness: {heal_at: 9s, within: 4s}

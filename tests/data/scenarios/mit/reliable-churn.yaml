@@ -1,0 +1,18 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: reliable-churn
+description: Servers are cut off, die and come back all the time, while three clients write (ReliableChurn).
+duration: 17s
+protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
+network: {latency: {uniform: [100us, 1ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 20/s, clients: 3}
+faults:
+  - {every: 700ms, jitter: 300ms, until: 10s, isolate: a server, for: 700ms}
+  - {rate: 40/min, until: 10s, crash: a server, restart_after: 600ms}
+preconditions: [detail.elections >= 2]
+expect:
+  # What was acknowledged is there in the end: the invariants and the clients' sessions see to it.
+  detail.violations: 0
+  detail.operations.ok: ">= 50"
+liveness: {heal_at: 11s, within: 5s}
