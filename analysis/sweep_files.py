@@ -1,7 +1,7 @@
 """The directory that many runs leave: what describes it, and how the files with their rows are named.
 
-Each file is a part: consecutive runs of one cell. `runs/` has one of each, and the other tables have one of
-the same name. `leadersim.sweeps.store` writes them, `analysis.tables` reads them.
+Each file is a part: consecutive runs of one configuration. `runs/` has one of each, and the other tables
+have one of the same name. `leadersim.sweeps.store` writes them, `analysis.tables` reads them.
 """
 
 from __future__ import annotations
@@ -28,30 +28,30 @@ _NAME = re.compile(r"(\d+)-(\d+)-(\d+)\.parquet", re.ASCII)
 
 
 class Part(NamedTuple):
-    """Runs of one cell by their positions: from `start` up to, not including, `stop`."""
+    """Runs of one configuration by their positions: from `start` up to, not including, `stop`."""
 
-    cell: int
+    configuration: int
     start: int
     stop: int
 
     @property
     def name(self) -> str:
-        """The name of its files: cell, first and last run."""
-        return f"{self.cell:04d}-{self.start:09d}-{self.stop - 1:09d}.parquet"
+        """The name of its files: configuration, first and last run."""
+        return f"{self.configuration:04d}-{self.start:09d}-{self.stop - 1:09d}.parquet"
 
 
 def parts(folder: Path) -> list[Part]:
-    """Return the parts that are finished, in the order of cells and runs, the longer first."""
+    """Return the parts that are finished, in the order of configurations and runs, the longer first."""
     matches = (_NAME.fullmatch(path.name) for path in (folder / "runs").glob("*.parquet"))
     found = (Part(int(m[1]), int(m[2]), int(m[3]) + 1) for m in matches if m)
-    return sorted(found, key=lambda part: (part.cell, part.start, -part.stop))
+    return sorted(found, key=lambda part: (part.configuration, part.start, -part.stop))
 
 
 def disjoint(found: Iterable[Part]) -> list[Part]:
     """Return parts of which no two have a run in common, of those that are in order."""
     kept: list[Part] = []
     for part in found:
-        if not kept or part.cell > kept[-1].cell or part.start >= kept[-1].stop:
+        if not kept or part.configuration > kept[-1].configuration or part.start >= kept[-1].stop:
             kept.append(part)
     return kept
 

@@ -16,7 +16,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from leadersim.annual.estimator import Change, Sample, Yearly, change, most_years, needed, yearly
+from leadersim.annual.estimator import Change, Sample, Yearly, change, needed, prediction_interval, yearly
 from leadersim.annual.strata import Incidents, measure
 from leadersim.diagnosis.mitigations import Mitigation, mitigations
 from leadersim.runner.notebook_progress import progress
@@ -37,7 +37,7 @@ GOALS = ("downtime", "split_brain_time", "stale_writes", "lost_writes")
 """The figures that are to be sure, if there are any."""
 FIRST = ((1.0, 20), (0.1, 8), (0.0, 2))
 """So many incidents of a kind are simulated at first, if a year has at least so many of them."""
-MOST = 3000
+MAX_INCIDENTS = 3000
 """So many at most, however sure the figures are then."""
 GROWTH = 4
 PAIRS = 60
@@ -49,11 +49,11 @@ Watched = Callable[[str, Callable[[], float]], AbstractContextManager[None]]
 def year(
     scenario: Scenario | Path | str | dict[str, Any],
     *,
-    within: float = 0.1,
+    relative_error: float = 0.1,
     overrides: Sequence[str] = (),
     protocol: str | None = None,
     jobs: int | None = None,
-    most: int = MOST,
+    max_incidents: int = MAX_INCIDENTS,
     watched: Watched = progress,
 ) -> Year:
     """Return what the faults of a scenario do in a year, each figure to +-`within`.
@@ -66,7 +66,7 @@ def year(
         UserError: a fault has no rate or no end.
     """
     found = Year(loaded(scenario, overrides, protocol), jobs, watched)
-    found.simulate(within, most)
+    found.simulate(relative_error, max_incidents)
     return found
 
 
@@ -97,9 +97,9 @@ class Year:
         return {name: yearly(self.samples, name) for name in self.incidents.figures}
 
     @cached_property
-    def most_years(self) -> dict[str, tuple[float, float]]:
+    def prediction_intervals(self) -> dict[str, tuple[float, float]]:
         """Between what nine years in ten lie."""
-        return {name: most_years(self.samples, name) for name in self.incidents.figures}
+        return {name: prediction_interval(self.samples, name) for name in self.incidents.figures}
 
     @property
     def table(self) -> pd.DataFrame:
@@ -109,7 +109,7 @@ class Year:
         rows = {
             name: {
                 "mean": each.mean, "low": each.low, "high": each.high,
-                "most_years_low": self.most_years[name][0], "most_years_high": self.most_years[name][1],
+                "prediction_low": self.prediction_intervals[name][0], "prediction_high": self.prediction_intervals[name][1],
                 "cause": next(iter(each.causes), ""),
             }
             for name, each in self.figures.items()
@@ -118,7 +118,7 @@ class Year:
 
     def worst(self) -> Row:
         """Return the row of the worst incident: by damage, then two leaders, then the time without one."""
-        names = (*self.incidents.harms, "lost_writes", "stale_writes", "split_brain_time", "downtime")
+        names = (*self.incidents.anomalies, "lost_writes", "stale_writes", "split_brain_time", "downtime")
         return max(self.rows, key=lambda row: tuple(row[name] for name in names))
 
     def incident(self, number: int) -> dict[str, Any]:
@@ -126,7 +126,7 @@ class Year:
         calms = next((row["calms"] for row in self.rows if row["seed"] == number), 1)
         return self.incidents.scenario(number, calms)[0]
 
-    def look(self, number: int) -> Row:
+    def simulate_incident(self, number: int) -> Row:
         """Simulate one incident and return its row."""
         sample = self.samples[(number - 1) % len(self.samples)]
         (row,) = measure(self.incidents, number)["runs"]
@@ -135,25 +135,25 @@ class Year:
 
     # Simulating -----------------------------------------------------------------------------------
 
-    def simulate(self, within: float, most: int) -> None:
+    def simulate(self, relative_error: float, max_incidents: int) -> None:
         """Simulate incidents of each kind, and more where they help most, until the figures are sure."""
         wanted = [
             next(size for least, size in FIRST if kind.per_year >= least) for kind in self.incidents.kinds
         ]
-        with closing(_Crew(self.incidents, self._jobs)) as crew:
+        with closing(_IncidentRunner(self.incidents, self._jobs)) as runner:
             while True:
-                self._take(crew, wanted)
+                self._take(runner, wanted)
                 self.has_figures = True
                 sizes = [sample.size for sample in self.samples]
-                left = most - sum(sizes)
-                asked = needed(self.samples, GOALS, within)
+                left = max_incidents - sum(sizes)
+                asked = needed(self.samples, GOALS, relative_error)
                 more = [min(want, GROWTH * size) - size for want, size in zip(asked, sizes, strict=True)]
                 if left <= 0 or not any(more):
                     break
                 share = min(1.0, left / sum(more))
                 wanted = [size + -int(-each * share // 1) for size, each in zip(sizes, more, strict=True)]
 
-    def _take(self, crew: _Crew, wanted: Sequence[int]) -> None:
+    def _take(self, runner: _IncidentRunner, wanted: Sequence[int]) -> None:
         spans = [
             Span(kind, sample.size, want)
             for kind, (sample, want) in enumerate(zip(self.samples, wanted, strict=True))
@@ -161,8 +161,8 @@ class Year:
         ]
         total, done = sum(span.length for span in spans), 0
         with self._watched(f"{total} incidents", lambda: done / total):
-            for span, rows in crew.run(spans):
-                sample = self.samples[span.cell]
+            for span, rows in runner.run(spans):
+                sample = self.samples[span.configuration]
                 for position, row in enumerate(rows, span.start):
                     figures = {name: row[name] for name in self.incidents.figures}
                     sample.add(self.incidents.share(position), figures)
@@ -176,24 +176,24 @@ class Year:
         found = []
         for setting in settings:
             other = Year(self.scenario, self._jobs, self._watched, self.incidents.under(setting))
-            with closing(_Crew(other.incidents, self._jobs)) as crew:
-                other._take(crew, [min(sample.size, PAIRS) for sample in self.samples])
+            with closing(_IncidentRunner(other.incidents, self._jobs)) as runner:
+                other._take(runner, [min(sample.size, PAIRS) for sample in self.samples])
             found.append({name: change(self.samples, other.samples, name) for name in self.incidents.figures})
         return found
 
-    def remedies(self) -> list[Mitigation]:
+    def mitigations(self) -> list[Mitigation]:
         """Return the single settings and mitigations that are worth trying."""
         return mitigations(self.scenario)
 
 
-class _Crew:
+class _IncidentRunner:
     """Runs incidents: here at first, and in worker processes once that pays."""
 
     def __init__(self, incidents: Incidents, jobs: int | None) -> None:
         self._incidents = incidents
         self._payload = pickle.dumps(incidents)
         self._jobs = jobs
-        self._pace_s = 0.01
+        self._seconds_per_run = 0.01
         self._pool = Pool()
 
     def run(self, spans: Sequence[Span]) -> Iterator[tuple[Span, list[Row]]]:
@@ -203,19 +203,25 @@ class _Crew:
             RuntimeError: an incident crashed, by a bug of leadersim or of a protocol.
         """
         if self._pool.workers == 1:
-            self._pool = pool_for(None, self._jobs, self._pace_s * sum(span.length for span in spans))
-        for span, done in Dispatch(self._pool, spans, self._work, self._pace_s).in_order(self._learn):
+            self._pool = pool_for(
+                None, self._jobs, self._seconds_per_run * sum(span.length for span in spans)
+            )
+        for span, done in Dispatch(self._pool, spans, self._work, self._seconds_per_run).in_order(
+            self._learn
+        ):
             for row in done.rows["runs"]:
                 if row.get("error"):
                     raise RuntimeError(f"incident {row['seed']} crashed:\n{row['error']}")
             yield span, done.rows["runs"]
 
     def _work(self, span: Span) -> Work:
-        numbers = [self._incidents.number(span.cell, position) for position in range(span.start, span.stop)]
+        numbers = [
+            self._incidents.number(span.configuration, position) for position in range(span.start, span.stop)
+        ]
         return Work(self._payload, numbers, needs_main=b"__main__" in self._payload, run=measure)
 
     def _learn(self, span: Span, done: Done) -> None:
-        self._pace_s = done.pace_s
+        self._seconds_per_run = done.seconds_per_run
 
     def close(self) -> None:
         """End the workers."""

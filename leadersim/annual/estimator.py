@@ -157,7 +157,7 @@ def _usual(samples: Sequence[Sample], name: str) -> float:
 
 
 def _skew(samples: Sequence[Sample], name: str) -> float:
-    """Return how skew the error of the mean is: rare and large harms make it so."""
+    """Return how skew the error of the mean is: rare and large values make it so."""
     square = cube = 0.0
     for sample in samples:
         apart = np.array(sample.values[name]) - np.mean(sample.values[name])
@@ -196,7 +196,7 @@ def _rates(samples: Sequence[Sample]) -> dict[str, Floats]:
     }
 
 
-def most_years(samples: Sequence[Sample], name: str) -> tuple[float, float]:
+def prediction_interval(samples: Sequence[Sample], name: str) -> tuple[float, float]:
     """Return between what nine years in ten lie: years are put together from the simulated incidents."""
     sums, rates = np.zeros(YEARS), _rates(samples)
     for number, sample in enumerate(samples):

@@ -80,7 +80,7 @@ class Incidents:
     kinds: tuple[Kind, ...]
     lead_ns: int
     chance_ns: int
-    harms: tuple[str, ...] = field(default=())
+    anomalies: tuple[str, ...] = field(default=())
 
     @classmethod
     def of(cls, scenario: Scenario) -> Incidents:
@@ -116,7 +116,7 @@ class Incidents:
         if is_restless or not causes:
             kinds.append(Kind(QUIET, arrivals.idle * YEAR_S * SECOND / QUIET_NS, is_quiet=True))
         damage = scenario.workload.spec.damage if scenario.workload else {}
-        harms = tuple(
+        anomalies = tuple(
             name for name in damage if "." not in name and name not in ("stale_writes", "updates_lost")
         )
         entries = {"faults": _absolute(scenario.written.get("faults", ()), Path(scenario.source).parent)}
@@ -126,13 +126,13 @@ class Incidents:
             tuple(kinds),
             start_ns + SETTLED_NS,
             max(LEAST_CHANCE_NS, timer_ns),
-            harms,
+            anomalies,
         )
 
     @property
     def figures(self) -> tuple[str, ...]:
         """The names of all that is measured."""
-        return (*FIGURES, *self.harms)
+        return (*FIGURES, *self.anomalies)
 
     def under(self, setting: str) -> Incidents:
         """Return the same incidents with another value of the scenario, such as `protocol.ttl=10s`."""
@@ -194,7 +194,12 @@ def measure(incidents: Incidents, number: int) -> Rows:
         is_over = _is_over(facts)
         if is_over:
             break
-    row = {"seed": number, "calms": calms, "is_over": is_over, **harm(run, facts, first_ns, incidents.harms)}
+    row = {
+        "seed": number,
+        "calms": calms,
+        "is_over": is_over,
+        **figures_of(run, facts, first_ns, incidents.anomalies),
+    }
     return {"runs": [row]}
 
 
@@ -204,7 +209,7 @@ def _is_over(facts: Facts) -> bool:
     return line.leaders[-1][1] != "" and not (two and two[-1][1] == line.to_ns)
 
 
-def harm(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = ()) -> Row:
+def figures_of(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = ()) -> Row:
     """Return what went wrong from an instant on; times in seconds.
 
     A write that was under way when a fault struck has waited since before, up to the bound.
@@ -267,7 +272,7 @@ def _settle(values: dict[str, Any]) -> tuple[int, bool]:
         if facts.first_worked_ns is None:
             raise UserError(f"{values['name']}: no leader within 10min, even without a fault")
         start_ns = max(start_ns, facts.first_worked_ns)
-        is_restless |= any(harm(run, facts, start_ns + SPREAD_NS).values())
+        is_restless |= any(figures_of(run, facts, start_ns + SPREAD_NS).values())
     return start_ns + SPREAD_NS, is_restless
 
 

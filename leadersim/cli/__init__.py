@@ -200,10 +200,10 @@ def report_exception(replay: str = "") -> Exit:
     import traceback
 
     from leadersim.runner.replay_command import explaining, shortest
-    from leadersim.runner.user_traceback import in_code_of_users
+    from leadersim.runner.user_traceback import user_traceback
 
     error = sys.exception()
-    theirs = in_code_of_users(error)
+    theirs = user_traceback(error)
     code = Exit.FAIL
     if isinstance(error, BusyLoop):
         warn(str(error))
@@ -211,7 +211,7 @@ def report_exception(replay: str = "") -> Exit:
         warn(OUT_OF_MEMORY)
         return Exit.BAD_INPUT
     elif theirs:
-        say(theirs.told)
+        say(theirs.text)
         warn(f"the exception comes from your code, {shortest(theirs.file)}")
     else:
         code = Exit.OUR_BUG

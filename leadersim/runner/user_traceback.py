@@ -9,14 +9,14 @@ from typing import NamedTuple
 OURS = ("leadersim", "analysis", "sim", "protocols")
 
 
-class Blame(NamedTuple):
+class UserTraceback(NamedTuple):
     """A file of the user's, and the traceback from there on."""
 
     file: str
-    told: str
+    text: str
 
 
-def in_code_of_users(error: BaseException | None) -> Blame | None:
+def user_traceback(error: BaseException | None) -> UserTraceback | None:
     """Return where an exception came through code that is neither leadersim's nor installed, if it did.
 
     Its causes count too: SimPy raises anew what ends one of its processes, such as a restart.
@@ -29,6 +29,6 @@ def in_code_of_users(error: BaseException | None) -> Blame | None:
         package = str(at.tb_frame.f_globals.get("__name__", "")).partition(".")[0]
         file = at.tb_frame.f_code.co_filename
         if package not in OURS and not file.startswith((*installed, "<")):
-            return Blame(file, "".join(traceback.format_exception(type(error), error, at)).strip())
+            return UserTraceback(file, "".join(traceback.format_exception(type(error), error, at)).strip())
         at = at.tb_next
-    return in_code_of_users(error.__cause__)
+    return user_traceback(error.__cause__)

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 from leadersim.runner.notebook_progress import progress
 from leadersim.sweeps.dispatch import TARGET_S, Dispatch, Finished
-from leadersim.sweeps.grid import Configuration, Refused, Source, Span, cells
+from leadersim.sweeps.grid import Configuration, Refused, Source, Span, configurations
 from leadersim.sweeps.pools import DaskPool, LocalPool, Pool, cores
 from leadersim.sweeps.store import Rows, Store, arrow, gaps
 from leadersim.sweeps.worker import CODE, EVERYTHING, Done, Work, run_chunk
@@ -65,8 +65,8 @@ def sweep(
     store = None if out is None else ready.store(Path(out), resume)
     tables: list[pa.Table] = []
     with progress(f"{ready.planned} runs", lambda: sum(map(len, tables)) / ready.planned):
-        for batch in conduct(ready, store, jobs, scheduler):
-            tables.append(arrow("runs", batch.cell, batch.rows["runs"]))
+        for batch in run_sweep(ready, store, jobs, scheduler):
+            tables.append(arrow("runs", batch.configuration, batch.rows["runs"]))
     frame: pd.DataFrame = pa.concat_tables(tables).to_pandas()
     return frame
 
@@ -84,7 +84,7 @@ def plan(
 ) -> SweepPlan:
     """Return what would be run; see `sweep`, and `leadersim.load` for `trusted`.
 
-    `refused` and `skipped` get what cannot be run, as `cells` says.
+    `refused` and `skipped` get what cannot be run, as `configurations` says.
     """
     sources = [scenarios] if isinstance(scenarios, str | Path | Mapping) else list(scenarios)
     if not seeds or (not isinstance(seeds, range) and len(set(seeds)) < len(seeds)):
@@ -94,9 +94,9 @@ def plan(
         path: [each if isinstance(each, str) else json.dumps(each) for each in listed]
         for path, listed in (vary or {}).items()
     }
-    found = cells(sources, protocols, values, overrides, refused, skipped, trusted)
+    found = configurations(sources, protocols, values, overrides, refused, skipped, trusted)
     asked = {
-        "scenarios": list(dict.fromkeys(cell.scenario for cell in found)),
+        "scenarios": list(dict.fromkeys(configuration.scenario for configuration in found)),
         "protocols": list(protocols),
         "vary": values,
         "set": list(overrides),
@@ -107,21 +107,21 @@ def plan(
 
 @dataclass(frozen=True)
 class SweepPlan:
-    """Cells under the same seeds. `arguments` are what the user asked for, as JSON has it."""
+    """Configurations under the same seeds. `arguments` are what the user asked for, as JSON has it."""
 
-    cells: tuple[Configuration, ...]
+    configurations: tuple[Configuration, ...]
     seeds: Sequence[int]
     arguments: dict[str, Any]
 
     @property
     def planned(self) -> int:
         """The number of runs."""
-        return len(self.cells) * len(self.seeds)
+        return len(self.configurations) * len(self.seeds)
 
     @cached_property
     def identity(self) -> dict[str, Any]:
         """What must be the same for a sweep to be resumed."""
-        texts = {cell.scenario: cell.text for cell in self.cells}
+        texts = {configuration.scenario: configuration.text for configuration in self.configurations}
         return {"leadersim": CODE, "arguments": self.arguments, "scenarios": texts}
 
     def store(self, folder: Path, resume: bool) -> Store:
@@ -133,47 +133,47 @@ class SweepPlan:
 
 @dataclass(frozen=True, slots=True)
 class Batch:
-    """Rows of consecutive seeds of one cell; `fresh` if they were run now."""
+    """Rows of consecutive seeds of one configuration; `fresh` if they were run now."""
 
-    cell: Configuration
+    configuration: Configuration
     rows: Rows
     fresh: bool
 
 
-def conduct(
+def run_sweep(
     plan: SweepPlan,
     store: Store | None = None,
     jobs: int | None = None,
     scheduler: str | None = None,
     metrics: Collection[str] = EVERYTHING,
 ) -> Generator[Batch, None, None]:
-    """Run what is missing and yield everything, in the order of cells and seeds.
+    """Run what is missing and yield everything, in the order of configurations and seeds.
 
     `jobs` processes at once, by default one per core; in this process if one is asked for, or if there
     is little to do. `scheduler` is that of a Dask cluster to use instead. Rows have these `metrics`, and all
     of them where a `store` keeps the rows. Close the iterator to end the workers.
     In the end the `store` is closed.
     """
-    needs_main = any(b"__main__" in cell.payload for cell in plan.cells)
+    needs_main = any(b"__main__" in configuration.payload for configuration in plan.configurations)
     wanted = metrics if store is None else EVERYTHING
 
     def work(span: Span) -> Work:
-        seeds, payload = plan.seeds[span.start : span.stop], plan.cells[span.cell].payload
+        seeds, payload = plan.seeds[span.start : span.stop], plan.configurations[span.configuration].payload
         return Work(payload, seeds, wanted, tables=store is not None, needs_main=needs_main)
 
     def keep(span: Span, done: Done) -> None:
         if store is not None:
-            store.write(plan.cells[span.cell], span, done.rows)
+            store.write(plan.configurations[span.configuration], span, done.rows)
 
     finished = [] if store is None else store.spans()
-    missing = list(gaps(finished, len(plan.cells), len(plan.seeds)))
+    missing = list(gaps(finished, len(plan.configurations), len(plan.seeds)))
     old = ((span, None) for span in finished)
     try:
         for span, done in merge(old, _fresh(missing, work, keep, jobs, scheduler), key=lambda each: each[0]):
             if done is not None:
-                yield Batch(plan.cells[span.cell], done.rows, fresh=True)
+                yield Batch(plan.configurations[span.configuration], done.rows, fresh=True)
             elif store is not None:
-                yield Batch(plan.cells[span.cell], store.read(span), fresh=False)
+                yield Batch(plan.configurations[span.configuration], store.read(span), fresh=False)
     finally:
         if store is not None:
             store.close()
@@ -189,18 +189,18 @@ def _fresh(
     """Run what is missing. Without a cluster the first seeds run here, to see what a run costs."""
     if not missing:
         return
-    pace_s = TARGET_S
+    seconds_per_run = TARGET_S
     if scheduler is None:
         first = missing.pop(0)
         done = run_chunk(replace(work(first), budget_s=PROBE_S))
-        span, pace_s = replace(first, stop=first.start + done.ran), done.pace_s
+        span, seconds_per_run = replace(first, stop=first.start + done.ran), done.seconds_per_run
         if span.stop < first.stop:
             missing.insert(0, replace(first, start=span.stop))
         keep(span, done)
         yield span, done
-    pool = pool_for(scheduler, jobs, pace_s * sum(each.length for each in missing))
+    pool = pool_for(scheduler, jobs, seconds_per_run * sum(each.length for each in missing))
     try:
-        yield from Dispatch(pool, missing, work, pace_s).in_order(keep)
+        yield from Dispatch(pool, missing, work, seconds_per_run).in_order(keep)
     finally:
         pool.close()
 

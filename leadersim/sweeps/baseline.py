@@ -57,10 +57,10 @@ def looks(seeds: int) -> list[int]:
 
 
 class Collected:
-    """The runs of one cell so far, from seed 0 on; `marks`: numbers of runs to remember a digest at."""
+    """The runs of one configuration so far, from seed 0 on; `marks`: numbers of runs to remember a digest at."""
 
-    def __init__(self, cell: Configuration, metrics: Iterable[str], marks: Sequence[int]) -> None:
-        self.cell = cell
+    def __init__(self, configuration: Configuration, metrics: Iterable[str], marks: Sequence[int]) -> None:
+        self.configuration = configuration
         self.values: dict[str, list[float]] = {name: [] for name in metrics}
         self.runs = 0
         self.not_passed: dict[int, str] = {}  # seed -> reason
@@ -93,7 +93,7 @@ class Collected:
 
 @dataclass(frozen=True, slots=True)
 class Recorded:
-    """One cell as it was: how to run it, and what it came to."""
+    """One configuration as it was: how to run it, and what it came to."""
 
     scenario: str
     protocol: str
@@ -107,11 +107,11 @@ class Recorded:
 
     @classmethod
     def of(cls, found: Collected, overrides: tuple[str, ...]) -> Recorded:
-        """Return what is kept of a cell; metrics that nothing measured are left out."""
-        cell, means = found.cell, {name: found.mean(name) for name in found.values}
+        """Return what is kept of a configuration; metrics that nothing measured are left out."""
+        configuration, means = found.configuration, {name: found.mean(name) for name in found.values}
         metrics = {name: (each.value, each.low, each.high) for name, each in means.items() if each}
         return cls(
-            cell.scenario, cell.protocol, cell.source, overrides, text_digest(cell.text),
+            configuration.scenario, configuration.protocol, configuration.source, overrides, text_digest(configuration.text),
             found.runs, tuple(sorted(found.not_passed)), found.digests, metrics,
         )  # fmt: skip
 
@@ -121,15 +121,15 @@ def text_digest(text: str) -> str:
     return blake2b(text.encode(), digest_size=8).hexdigest()
 
 
-def write(path: Path, cells: Iterable[Recorded]) -> None:
+def write(path: Path, configurations: Iterable[Recorded]) -> None:
     """Write a baseline, whole; UserError if it cannot be."""
-    listed = [asdict(cell) for cell in cells]
-    made = {"format": FORMAT, "version": VERSION, "leadersim": CODE, "cells": listed}
+    listed = [asdict(configuration) for configuration in configurations]
+    made = {"format": FORMAT, "version": VERSION, "leadersim": CODE, "configurations": listed}
     write_text(path, json.dumps(made, indent=1, allow_nan=False) + "\n")
 
 
 def read(path: Path) -> list[Recorded]:
-    """Return the cells of a baseline file.
+    """Return the configurations of a baseline file.
 
     Raises:
         UserError: there is no such file, or it is no baseline that this version can read.
@@ -151,15 +151,17 @@ def read(path: Path) -> list[Recorded]:
             "Run the same command with --save-baseline to renew it"
         )
     try:
-        cells = TypeAdapter(list[Recorded]).validate_json(json.dumps(made.get("cells")), strict=True)
+        configurations = TypeAdapter(list[Recorded]).validate_json(
+            json.dumps(made.get("configurations")), strict=True
+        )
     except ValidationError as error:
         wrong = error.errors()[0]
-        where = ".".join(map(str, ("cells", *wrong["loc"])))
+        where = ".".join(map(str, ("configurations", *wrong["loc"])))
         raise UserError(f"{path}: damaged: {where}: {wrong['msg']}") from None
-    unknown = {name for cell in cells for name in cell.metrics} - {*METRICS}
+    unknown = {name for configuration in configurations for name in configuration.metrics} - {*METRICS}
     if unknown:
         raise UserError(f"{path}: there is no metric {min(unknown)!r}; save it again with --save-baseline")
-    return cells
+    return configurations
 
 
 # The comparison ------------------------------------------------------------------------------------
@@ -218,24 +220,26 @@ def _ratio(now: float | None, before: float | None, unknown: float) -> float:
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What a check says of one cell after so many seeds."""
+    """What a check says of one configuration after so many seeds."""
 
     before: Recorded
-    cell: Configuration
+    configuration: Configuration
     seeds: int
     same: bool  # the runs are the very same ones; what is expected of them may have changed
     changes: tuple[Change, ...]
-    fallen: dict[int, str]  # seeds that passed before and do not now, with the reason
+    regressed_seeds: dict[int, str]  # seeds that passed before and do not now, with the reason
 
     @property
     def decided(self) -> bool:
         """Whether more seeds would change nothing."""
-        return self.same or bool(self.fallen) or all(each.decision != "open" for each in self.changes)
+        return (
+            self.same or bool(self.regressed_seeds) or all(each.decision != "open" for each in self.changes)
+        )
 
     @property
     def worse(self) -> bool:
         """Whether the check fails."""
-        return bool(self.fallen) or any(each.decision == "worse" for each in self.changes)
+        return bool(self.regressed_seeds) or any(each.decision == "worse" for each in self.changes)
 
     @property
     def verdict(self) -> Literal["worse", "inconclusive", "same", "ok"]:
@@ -250,7 +254,7 @@ class Outcome:
 def compare(before: Recorded, found: Collected, allowed: float) -> Outcome:
     """Return what the runs so far say against the baseline."""
     same = before.digests.get(str(found.runs)) == found.digests.get(str(found.runs), "")
-    fallen = {seed: why for seed, why in found.not_passed.items() if seed not in before.not_passed}
+    regressed_seeds = {seed: why for seed, why in found.not_passed.items() if seed not in before.not_passed}
     measured = {} if same else before.metrics
     changes = tuple(change(name, Estimate(*was), found.mean(name), allowed) for name, was in measured.items())
-    return Outcome(before, found.cell, found.runs, same, changes, fallen)
+    return Outcome(before, found.configuration, found.runs, same, changes, regressed_seeds)

@@ -21,27 +21,27 @@ from sim.errors import UserError, one_line
 
 TARGET_S = 1.0
 LEAST_S = 0.5
-SUSPECT = 2
+FAILURES_TO_ISOLATE = 2
 """From so many failures on, a chunk runs alone."""
-GUILTY = 4
+FAILURES_TO_REPORT = 4
 """After so many failures, a chunk of one seed is reported: at least two of them alone."""
 BREAKS_MAX = 25
 """After so many broken pools without any chunk done, the fault is not in the chunks."""
 Finished = tuple[Span, Done]
 
 
-class Supply:
+class Chunker:
     """Cuts what is to be done into chunks of about a second, by what the latest runs cost."""
 
-    def __init__(self, gaps: Sequence[Span], workers: int, usual_s: float = TARGET_S) -> None:
+    def __init__(self, gaps: Sequence[Span], workers: int, estimated_s: float = TARGET_S) -> None:
         self._gaps = list(reversed(gaps))
         self._left = sum(gap.length for gap in gaps)
         self._workers = workers
-        self.learn(usual_s)
+        self.learn(estimated_s)
 
-    def learn(self, pace_s: float) -> None:
+    def learn(self, seconds_per_run: float) -> None:
         """Take note of what a run costs, in CPU seconds."""
-        self._pace_s = max(pace_s, 1e-6)
+        self._seconds_per_run = max(seconds_per_run, 1e-6)
 
     def take(self) -> Span | None:
         """Return the next chunk, None if all are taken."""
@@ -57,26 +57,28 @@ class Supply:
     def _size(self) -> int:
         """Return the length of a chunk; towards the end it is shorter, so that no worker waits for long."""
         fair = self._left // (2 * self._workers)
-        return max(1, min(int(TARGET_S / self._pace_s), max(fair, int(LEAST_S / self._pace_s))))
+        return max(
+            1, min(int(TARGET_S / self._seconds_per_run), max(fair, int(LEAST_S / self._seconds_per_run)))
+        )
 
 
 class Dispatch:
-    """Runs spans on a pool; `work` makes what is sent, `usual_s` is what a run costs at a guess."""
+    """Runs spans on a pool; `work` makes what is sent, `estimated_s` is what a run costs at a guess."""
 
     def __init__(
-        self, pool: Pool, gaps: Sequence[Span], work: Callable[[Span], Work], usual_s: float = TARGET_S
+        self, pool: Pool, gaps: Sequence[Span], work: Callable[[Span], Work], estimated_s: float = TARGET_S
     ) -> None:
         self._pool = pool
         self._gaps = gaps
-        self._supply = Supply(gaps, pool.workers, usual_s)
+        self._chunker = Chunker(gaps, pool.workers, estimated_s)
         self._work = work
         self._waiting: list[Span] = []
-        self._flying: dict[Future[Done], Span] = {}
+        self._in_flight: dict[Future[Done], Span] = {}
         self._held: dict[tuple[int, int], Finished] = {}
         self._breaks = 0
 
     def in_order(self, keep: Callable[[Span, Done], None]) -> Iterator[Finished]:
-        """Yield every chunk in the order of cells and seeds; `keep` gets each as soon as it is done.
+        """Yield every chunk in the order of configurations and seeds; `keep` gets each as soon as it is done.
 
         No more than a few chunks for each worker are held back, whatever the number of runs.
 
@@ -88,21 +90,21 @@ class Dispatch:
         for gap in self._gaps:
             at = gap.start
             while at < gap.stop:
-                while (gap.cell, at) not in self._held:
+                while (gap.configuration, at) not in self._held:
                     span, done = next(finished)
                     keep(span, done)
-                    self._held[span.cell, span.start] = span, done
-                span, done = self._held.pop((gap.cell, at))
+                    self._held[span.configuration, span.start] = span, done
+                span, done = self._held.pop((gap.configuration, at))
                 yield span, done
                 at = span.stop
 
     def _finished(self) -> Iterator[Finished]:
         while self._fill():
-            arrived, _ = wait(self._flying, PATIENCE_S, FIRST_COMPLETED)
+            arrived, _ = wait(self._in_flight, PATIENCE_S, FIRST_COMPLETED)
             if not arrived:
                 self._pool.check_workers()
-            for future in [each for each in self._flying if each in arrived]:
-                if future in self._flying:  # a broken pool takes all of them at once
+            for future in [each for each in self._in_flight if each in arrived]:
+                if future in self._in_flight:  # a broken pool takes all of them at once
                     yield from self._settle(future)
 
     # Handing in ----------------------------------------------------------------------------------
@@ -110,21 +112,23 @@ class Dispatch:
     def _fill(self) -> bool:
         """Hand in what there is room for; return whether anything is under way."""
         while self._has_room():
-            span = heappop(self._waiting) if self._waiting else self._supply.take()
+            span = heappop(self._waiting) if self._waiting else self._chunker.take()
             if span is None:
                 break
             try:
-                self._flying[self._pool.submit(self._work(span))] = span
+                self._in_flight[self._pool.submit(self._work(span))] = span
             except BrokenExecutor as error:
                 heappush(self._waiting, span)
                 self._replace_pool(error)
-        return bool(self._flying)
+        return bool(self._in_flight)
 
     def _has_room(self) -> bool:
-        if any(span.failures >= SUSPECT for span in (*self._waiting[:1], *self._flying.values())):
-            return not self._flying
+        if any(
+            span.failures >= FAILURES_TO_ISOLATE for span in (*self._waiting[:1], *self._in_flight.values())
+        ):
+            return not self._in_flight
         # A worker may have one chunk to do and one to go on with.
-        workers, under_way = self._pool.workers, len(self._flying)
+        workers, under_way = self._pool.workers, len(self._in_flight)
         room = under_way < (2 * workers if workers > 1 else 1)
         return room and (under_way + len(self._held) < 8 * workers or not under_way)
 
@@ -140,13 +144,13 @@ class Dispatch:
         except CancelledError as error:
             raise SweepLost("the scheduler dropped the work") from error
         except Exception as error:
-            yield from self._blame(self._flying.pop(future), error)
+            yield from self._retry_or_bisect(self._in_flight.pop(future), error)
         else:
-            yield self._accept(self._flying.pop(future), done)
+            yield self._accept(self._in_flight.pop(future), done)
 
     def _accept(self, span: Span, done: Done) -> Finished:
         self._breaks = 0
-        self._supply.learn(done.pace_s)
+        self._chunker.learn(done.seconds_per_run)
         stop = span.start + done.ran
         if stop < span.stop:
             heappush(self._waiting, replace(span, start=stop))
@@ -154,14 +158,14 @@ class Dispatch:
 
     def _break(self, error: BrokenExecutor) -> Iterator[Finished]:
         """Keep what was done when the pool broke; the rest of what was under way failed."""
-        wait(self._flying)
-        flying, self._flying = self._flying, {}
+        wait(self._in_flight)
+        in_flight, self._in_flight = self._in_flight, {}
         self._replace_pool(error)
-        for future, span in flying.items():
+        for future, span in in_flight.items():
             if future.exception() is None:
                 yield self._accept(span, future.result())
-            elif len(flying) == 1:
-                yield from self._blame(span, error)
+            elif len(in_flight) == 1:
+                yield from self._retry_or_bisect(span, error)
             else:
                 heappush(self._waiting, replace(span, failures=span.failures + 1))
 
@@ -174,15 +178,15 @@ class Dispatch:
             ) from error
         self._pool.rebuild()
 
-    def _blame(self, span: Span, error: Exception) -> Iterator[Finished]:
+    def _retry_or_bisect(self, span: Span, error: Exception) -> Iterator[Finished]:
         """Try again a chunk that is known to have failed, halve it, or name its one seed."""
         failures = span.failures + 1
-        if failures <= SUSPECT or (span.length == 1 and failures < GUILTY):
+        if failures <= FAILURES_TO_ISOLATE or (span.length == 1 and failures < FAILURES_TO_REPORT):
             heappush(self._waiting, replace(span, failures=failures))
         elif span.length > 1:
             middle = span.start + span.length // 2
-            heappush(self._waiting, replace(span, stop=middle, failures=SUSPECT))
-            heappush(self._waiting, replace(span, start=middle, failures=SUSPECT))
+            heappush(self._waiting, replace(span, stop=middle, failures=FAILURES_TO_ISOLATE))
+            heappush(self._waiting, replace(span, start=middle, failures=FAILURES_TO_ISOLATE))
         else:
             (seed,) = self._work(span).seeds
             rows = crashed(seed, f"the worker died of it: {one_line(error)}")

@@ -1,4 +1,4 @@
-"""What a sweep runs: the cross product of scenarios, protocols and varied values, as cells."""
+"""What a sweep runs: the cross product of scenarios, protocols and varied values, as configurations."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 Source = str | Path | Mapping[str, Any]
 """A path, the name of a shipped scenario, or a mapping of the shape of a file."""
 Varied = dict[str, str]
-"""Paths and their values in a cell, as text: {"network.loss": "5%"}."""
+"""Paths and their values in a configuration, as text: {"network.loss": "5%"}."""
 Refused = tuple[str, Varied, str]
 """A combination that a scenario does not allow: protocol ("": the file's own), values, and the reason."""
 
@@ -41,12 +41,12 @@ class Configuration:
 
     @property
     def key(self) -> tuple[str, ...]:
-        """What the cell's rows begin with: scenario, protocol, varied values."""
+        """What the configuration's rows begin with: scenario, protocol, varied values."""
         return self.scenario, self.protocol, *self.varied.values()
 
     @property
     def label(self) -> str:
-        """The cell in words: `leader-crash raft network.loss=5%`."""
+        """The configuration in words: `leader-crash raft network.loss=5%`."""
         return " ".join([self.scenario, self.protocol, *settings(self.varied)])
 
     def load(self) -> Scenario:
@@ -55,15 +55,15 @@ class Configuration:
         return scenario
 
     def replay(self, seed: int) -> str:
-        """Return the command that runs one seed of this cell again, for a shell."""
+        """Return the command that runs one seed of this configuration again, for a shell."""
         return replay.command(self.source, seed, self.flags)
 
 
 @dataclass(frozen=True, slots=True, order=True)
 class Span:
-    """Seeds of one cell, by their positions: from `start` up to, not including, `stop`."""
+    """Seeds of one configuration, by their positions: from `start` up to, not including, `stop`."""
 
-    cell: int
+    configuration: int
     start: int
     stop: int
     failures: int = 0
@@ -100,7 +100,7 @@ def split_vary(argument: str) -> tuple[str, tuple[str, ...]]:
     return path.strip(), values
 
 
-def cells(
+def configurations(
     scenarios: Iterable[Source],
     protocols: Sequence[str] = (),
     vary: Mapping[str, Sequence[str]] | None = None,
@@ -109,15 +109,15 @@ def cells(
     skipped: list[str] | None = None,
     trusted: Trusted = True,
 ) -> tuple[Configuration, ...]:
-    """Return the cells in order: scenario by scenario, protocol by protocol, the last path varying fastest.
+    """Return the configurations in order: scenario by scenario, protocol by protocol, the last path varying fastest.
 
     With a list `refused`, combinations that are not valid go there, as long as any other is. A list `skipped`
     gets a line for each scenario that is valid with its own protocol only: it may name a node that the other
     does not have.
 
     Raises:
-        ScenarioError: with every mistake of every cell.
-        UserError: the cross product is empty, or two of its cells would have one name.
+        ScenarioError: with every mistake of every configuration.
+        UserError: the cross product is empty, or two of its configurations would have one name.
     """
     from sim.scenario import find
 
@@ -126,7 +126,7 @@ def cells(
     sources = [file for each in scenarios for file in ([each] if isinstance(each, Mapping) else find([each]))]
     for source, protocol, varied in product(sources, protocols or (None,), _combinations(vary or {})):
         try:
-            found.append(_cell(source, protocol, varied, overrides, trusted))
+            found.append(_configuration(source, protocol, varied, overrides, trusted))
         except ScenarioError as error:
             if skipped is not None and protocol and _is_valid(source, varied, overrides, trusted):
                 skipped.append(f"{source} with {protocol}: {error.problems[0].message}")
@@ -143,7 +143,7 @@ def cells(
 def _is_valid(source: Source, varied: Varied, overrides: Sequence[str], trusted: Trusted) -> bool:
     """Return whether a scenario is valid with its own protocol."""
     try:
-        _cell(source, None, varied, overrides, trusted)
+        _configuration(source, None, varied, overrides, trusted)
     except ScenarioError:
         return False
     return True
@@ -161,7 +161,7 @@ def settings(varied: Varied) -> list[str]:
     return [f"{path}={value}" for path, value in varied.items()]
 
 
-def _cell(
+def _configuration(
     source: Source, protocol: str | None, varied: Varied, overrides: Sequence[str], trusted: Trusted
 ) -> Configuration:
     from sim.scenario import from_dict, load
@@ -189,7 +189,9 @@ def _as_vary(problem: Problem, varied: Varied) -> Problem:
 def _check(found: Sequence[Configuration]) -> None:
     if not found:
         raise UserError("the cross product of scenarios, protocols and values is empty")
-    keys = [cell.key for cell in found]
-    twice = next((cell for cell in found if keys.count(cell.key) > 1), None)
+    keys = [configuration.key for configuration in found]
+    twice = next((configuration for configuration in found if keys.count(configuration.key) > 1), None)
     if twice is not None:
-        raise UserError(f"two cells would be named {twice.label}; their rows could not be told apart")
+        raise UserError(
+            f"two configurations would be named {twice.label}; their rows could not be told apart"
+        )

@@ -1,10 +1,10 @@
 """The rows of a sweep, and the directory that keeps them.
 
     DIR/sweep.json                      what was run, by which code, with the texts of the scenarios
-    DIR/runs/0000-000000000-000000499.parquet      cell 0, the first 500 seeds; likewise
+    DIR/runs/0000-000000000-000000499.parquet      configuration 0, the first 500 seeds; likewise
     DIR/elections/ incidents/ leaderships/ failovers/ outages/  the rows of the same runs
 
-Sorted by name, the parts are in the order of cells and seeds. The part in `runs` is written last:
+Sorted by name, the parts are in the order of configurations and seeds. The part in `runs` is written last:
 where it exists, the chunk is finished.
 """
 
@@ -67,19 +67,19 @@ def schema(table: str, paths: Iterable[str]) -> pa.Schema:
 
     types = sweep_files.arrow_types()
     units = {name: {"unit": metric.unit} for name, metric in METRICS.items()} if table == "runs" else {}
-    cell = ("scenario", "protocol", *(f"vary.{path}" for path in paths))
+    configuration = ("scenario", "protocol", *(f"vary.{path}" for path in paths))
     return pa.schema(
-        [pa.field(name, pa.string()) for name in cell]
+        [pa.field(name, pa.string()) for name in configuration]
         + [pa.field(name, types[kind], metadata=units.get(name)) for name, kind in COLUMNS[table].items()]
     )
 
 
-def arrow(table: str, cell: Configuration, rows: Iterable[Row]) -> pa.Table:
-    """Return rows of one cell as an Arrow table, with the columns of the cell."""
+def arrow(table: str, configuration: Configuration, rows: Iterable[Row]) -> pa.Table:
+    """Return rows of one configuration as an Arrow table, with the columns of the configuration."""
     import pyarrow as pa
 
-    layout = schema(table, cell.varied)
-    same = dict(zip(layout.names, cell.key, strict=False))
+    layout = schema(table, configuration.varied)
+    same = dict(zip(layout.names, configuration.key, strict=False))
     return pa.Table.from_pylist([same | row for row in rows], schema=layout)
 
 
@@ -134,7 +134,7 @@ class Store:
             self._lock = None
 
     def __del__(self) -> None:
-        """Do so also where a campaign did not get as far as to run."""
+        """Do so also where a sweep did not get as far as to run."""
         self.close()
 
     def _compare(self, found: Mapping[str, Any], resume: bool) -> None:
@@ -149,12 +149,12 @@ class Store:
         """Return which chunks are finished, in order; where two have runs in common, one of them."""
         return [Span(*each) for each in sweep_files.disjoint(sweep_files.parts(self.folder))]
 
-    def write(self, cell: Configuration, span: Span, rows: Rows) -> None:
+    def write(self, configuration: Configuration, span: Span, rows: Rows) -> None:
         """Write the parts of a chunk; UserError, with the reason, if that cannot be."""
         import pyarrow.parquet as pq
 
         for table in TABLES:
-            found = arrow(table, cell, rows.get(table, ()))
+            found = arrow(table, configuration, rows.get(table, ()))
             write_atomically(
                 self.folder / table / part(span), partial(pq.write_table, found, compression="zstd")
             )
@@ -177,20 +177,20 @@ def part(span: Span) -> str:
 
 
 def _part(span: Span) -> sweep_files.Part:
-    return sweep_files.Part(span.cell, span.start, span.stop)
+    return sweep_files.Part(span.configuration, span.start, span.stop)
 
 
-def gaps(finished: Sequence[Span], cells: int, runs: int) -> Iterator[Span]:
-    """Yield what is missing of `cells` times `runs` runs, in order."""
-    for cell in range(cells):
+def gaps(finished: Sequence[Span], configurations: int, runs: int) -> Iterator[Span]:
+    """Yield what is missing of `configurations` times `runs` runs, in order."""
+    for configuration in range(configurations):
         start = 0
         for span in finished:
-            if span.cell == cell:
+            if span.configuration == configuration:
                 if span.start > start:
-                    yield Span(cell, start, span.start)
+                    yield Span(configuration, start, span.start)
                 start = span.stop
         if start < runs:
-            yield Span(cell, start, runs)
+            yield Span(configuration, start, runs)
 
 
 def _difference(name: str, found: Any, wanted: Any) -> str:

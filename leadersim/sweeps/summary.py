@@ -1,4 +1,4 @@
-"""What the faults did to the cluster, over the runs of one cell: time without a leader, and damage.
+"""What the faults did to the cluster, over the runs of one configuration: time without a leader, and damage.
 
 It keeps a few numbers of each run, since medians and their intervals need them all (`analysis.confidence`).
 """
@@ -26,9 +26,9 @@ BAD_MAX = 10
 
 @dataclass(slots=True)
 class Summary:
-    """What the runs of one cell came to."""
+    """What the runs of one configuration came to."""
 
-    cell: Configuration
+    configuration: Configuration
     goal: str = "downtime"  # the metric that should be small
     verdicts: Counter[str] = field(default_factory=Counter)
     values: dict[str, dict[int, float]] = field(default_factory=dict)  # by metric, then by seed
@@ -53,7 +53,7 @@ class Summary:
             verdict = row["verdict"]
             self.verdicts[verdict] += 1
             if verdict != "pass" and len(self.bad) < BAD_MAX:
-                reason, replay = row["error"].strip() or row["reason"], self.cell.replay(row["seed"])
+                reason, replay = row["error"].strip() or row["reason"], self.configuration.replay(row["seed"])
                 self.bad.append({"seed": row["seed"], "verdict": verdict, "reason": reason, "replay": replay})
             if not row["error"]:
                 self._measure(row)
@@ -69,7 +69,7 @@ class Summary:
         self.affected[EARLY] += row[EARLY] > 0
 
     @property
-    def is_fit(self) -> bool:
+    def is_comparable(self) -> bool:
         """Whether it can be compared: a leader worked before the faults began, but for a few runs."""
         return self.goal in self.values and self.affected[EARLY] <= self.runs // 20
 
@@ -83,7 +83,7 @@ class Summary:
         return merge_groups(each for each in self.by_fault if each.planned is planned)
 
     def minus(self, other: Summary, name: str = "") -> Estimate | None:
-        """Return the mean difference of a metric to another cell, seed by seed; None if no seed has both."""
+        """Return the mean difference of a metric to another configuration, seed by seed; None if no seed has both."""
         ours, theirs = (each.values.get(name or self.goal, {}) for each in (self, other))
         seeds = [seed for seed in ours if seed in theirs]
         if not seeds:
@@ -93,9 +93,9 @@ class Summary:
     def as_dict(self) -> dict[str, Any]:
         """Return it for JSON; times in seconds, intervals of 95 %."""
         return {
-            "scenario": self.cell.scenario,
-            "protocol": self.cell.protocol,
-            "vary": self.cell.varied,
+            "scenario": self.configuration.scenario,
+            "protocol": self.configuration.protocol,
+            "vary": self.configuration.varied,
             "runs": self.runs,
             "verdicts": {
                 verdict: self.verdicts[verdict] for verdict in ("pass", "fail", "inconclusive", CRASHED)

@@ -20,7 +20,7 @@ import sim
 from analysis.measures.metrics import Metrics
 from analysis.measures.verdict import judge
 from leadersim.runner.single import simulate
-from leadersim.runner.user_traceback import in_code_of_users
+from leadersim.runner.user_traceback import user_traceback
 from leadersim.sweeps.store import Rows, crashed, rows_of
 from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError
 from sim.metrics import METRICS
@@ -37,11 +37,11 @@ Run = Callable[[Any, int], Rows]
 
 @dataclass(frozen=True, slots=True)
 class Work:
-    """A chunk: seeds of one cell, whose pickled scenario is `payload`.
+    """A chunk: seeds of one configuration, whose pickled scenario is `payload`.
 
     metrics: which of them the rows have, and "digest" if they have that too.
     tables: whether there are rows of incidents and so on too.
-    needs_main: the campaign refers to the program itself, such as a protocol that a script defines. It is
+    needs_main: the sweep refers to the program itself, such as a protocol that a script defines. It is
     the same for all its chunks, since any worker may get any of them.
     code: what the client runs; a worker that has other code refuses the chunk.
     run: what makes the rows of one seed from the object in `payload`, if that is no scenario.
@@ -63,7 +63,7 @@ class Done:
 
     rows: Rows
     ran: int
-    pace_s: float  # CPU seconds a run
+    seconds_per_run: float  # CPU seconds a run
 
 
 # One chunk at a time in a process: the engine keeps what it has prepared, and is not made for threads.
@@ -113,10 +113,10 @@ def run_one(scenario: Scenario, seed: int, work: Work) -> Rows:
     except BusyLoop as error:
         return crashed(seed, str(error), "fail")
     except Exception as error:
-        theirs = in_code_of_users(error)
+        theirs = user_traceback(error)
         if theirs is None:
             return crashed(seed, traceback.format_exc())
-        return crashed(seed, f"{theirs.told} (in your code, {theirs.file})", "fail")
+        return crashed(seed, f"{theirs.text} (in your code, {theirs.file})", "fail")
 
 
 def _rows(scenario: Scenario, seed: int, names: Collection[str], tables: bool) -> Rows:

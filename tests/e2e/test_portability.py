@@ -58,7 +58,7 @@ def test_a_sweep_has_the_same_results(without_posix: Python, tmp_path: Path) -> 
     here = leadersim(*arguments, "--jobs", "1", folder=tmp_path)
 
     assert (done.returncode, "Traceback" in done.stderr) == (0, False), done.stderr
-    assert json.loads(done.stdout)["cells"] == json.loads(here.stdout)["cells"]
+    assert json.loads(done.stdout)["configurations"] == json.loads(here.stdout)["configurations"]
 
 
 @pytest.mark.slow
@@ -69,7 +69,7 @@ def test_the_other_commands_run(without_posix: Python) -> None:
         "report one -o page.html",
         "show protocols",
         "fuzz bully --cases 4 --jobs 2",
-        "year frozen-vms --most 20 --jobs 2",
+        "year frozen-vms --max-incidents 20 --jobs 2",
     )
     code = (
         "from pathlib import Path\nfrom leadersim.cli import status\n"

@@ -305,13 +305,16 @@ def test_json_is_one_object_with_every_cell(toy: Path) -> None:
     found = json.loads(
         leadersim("run", toy, "--seeds", "20", "--vary", "protocol.nodes=3,5", "--json").stdout
     )
-    cell = found["cells"][1]
+    configuration = found["configurations"][1]
 
     assert (found["planned"], found["runs"], found["seeds"]) == (40, 40, "0..19")
-    assert [each["vary"] for each in found["cells"]] == [{"protocol.nodes": "3"}, {"protocol.nodes": "5"}]
-    assert cell["verdicts"] == {"pass": 20, "fail": 0, "inconclusive": 0, "crashed": 0}
-    (lost,) = cell["failovers"]
+    assert [each["vary"] for each in found["configurations"]] == [
+        {"protocol.nodes": "3"},
+        {"protocol.nodes": "5"},
+    ]
+    assert configuration["verdicts"] == {"pass": 20, "fail": 0, "inconclusive": 0, "crashed": 0}
+    (lost,) = configuration["failovers"]
     low, high = lost["median"]["interval"]
     assert (lost["cause"], lost["runs"]) == ("crash", 20)
     assert low <= lost["median"]["value"] <= high <= lost["worst"]
-    assert cell["means"]["downtime"]["interval"] == [None, None]  # below 100 runs
+    assert configuration["means"]["downtime"]["interval"] == [None, None]  # below 100 runs

@@ -178,8 +178,8 @@ def test_the_loggers_of_dask_get_their_levels_back(scheduler: Cluster, toy: Path
     [
         (lambda folder: (folder / "sim" / "errors.py").write_text(""), "cannot import leadersim"),
         (
-            lambda folder: (folder / "leadersim" / "campaigns" / "work.py").write_text(
-                (folder / "leadersim" / "campaigns" / "work.py").read_text() + "# other\n"
+            lambda folder: (folder / "leadersim" / "sweeps" / "worker.py").write_text(
+                (folder / "leadersim" / "sweeps" / "worker.py").read_text() + "# other\n"
             ),
             "install the same",
         ),

@@ -20,7 +20,7 @@ import pytest
 
 import leadersim
 from leadersim import sweeps
-from leadersim.sweeps import SweepPlan, conduct, dispatch, plan
+from leadersim.sweeps import SweepPlan, dispatch, plan, run_sweep
 from sim.errors import UserError
 
 KILLS = int(os.environ.get("KILLS", "60"))
@@ -32,13 +32,13 @@ REFUSED = 2
 
 
 def _begin(made: SweepPlan, folder: Path, jobs: int) -> int:
-    """Fork a process that goes on with the campaign; return its id."""
+    """Fork a process that goes on with the sweep; return its id."""
     child = os.fork()
     if child:
         return child
     warnings.simplefilter("ignore")  # Python warns of helpers of its own that were killed
     try:
-        for _ in conduct(made, made.store(folder, resume=True), jobs=jobs):
+        for _ in run_sweep(made, made.store(folder, resume=True), jobs=jobs):
             pass
     except UserError:
         os._exit(REFUSED)
@@ -67,13 +67,13 @@ def _rows(folder: Path) -> list[pd.DataFrame]:
 
 @pytest.mark.soak
 def test_kills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Whoever is killed: the campaign, a worker, the server that forks them, a second writer."""
+    """Whoever is killed: the sweep, a worker, the server that forks them, a second writer."""
     monkeypatch.setattr(dispatch, "TARGET_S", 0.02)  # small parts, so that there are many moments
     monkeypatch.setattr(dispatch, "LEAST_S", 0.01)
     monkeypatch.setattr(sweeps, "PROBE_S", 0.01)
     monkeypatch.setattr(sweeps, "SERIAL_S", 0.0)
     made = plan(TOY, seeds=range(60))
-    list(conduct(made, made.store(tmp_path / "whole", resume=False), jobs=1))
+    list(run_sweep(made, made.store(tmp_path / "whole", resume=False), jobs=1))
     whole, random = _rows(tmp_path / "whole"), Random(1)
     kills = refused = finished = 0
     while kills < KILLS:
@@ -85,7 +85,7 @@ def test_kills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         victim = random.choice(_family(random.choice(writers)))
         _kill(victim)
         kills += 1
-        if victim not in writers:  # the campaign goes on, with new workers
+        if victim not in writers:  # the sweep goes on, with new workers
             time.sleep(random.random() * 0.3)
         for writer in writers:
             for each in reversed(_family(writer)) if random.random() < 0.7 else ():
@@ -97,5 +97,5 @@ def test_kills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
             for table, expected in zip(_rows(folder), whole, strict=True):
                 pd.testing.assert_frame_equal(table, expected)
             finished += 1
-    print(f"{kills} kills, {finished} campaigns finished, {refused} writers refused", file=sys.__stderr__)
+    print(f"{kills} kills, {finished} sweeps finished, {refused} writers refused", file=sys.__stderr__)
     assert finished

@@ -21,19 +21,19 @@ def test_everybody_says_the_same_of_the_same_runs(tmp_path: Path, capsys: pytest
     assert status([*RUN, "--jobs", "1", "--out", str(runs)]) == 0
     terminal = capsys.readouterr().out
     assert status([*RUN, "--jobs", "1", "--json"]) == 0
-    (cell,) = json.loads(capsys.readouterr().out)["cells"]
+    (configuration,) = json.loads(capsys.readouterr().out)["configurations"]
     assert status([*RUN, "--save-baseline", str(baseline)]) == 0
     notebook = leadersim.failover_times(runs)
     page = leadersim.report([], [runs])
 
     assert notebook["cause"].tolist() == ["crash", "partition"]
-    for row, told in zip(notebook.to_dict("records"), cell["failovers"], strict=True):
+    for row, told in zip(notebook.to_dict("records"), configuration["failovers"], strict=True):
         numbers = [row[f"{name}_s"] for name in ("median", "low", "high", "worst")]
         assert numbers == [told["median"]["value"], *told["median"]["interval"], told["worst"]]
         (line,) = [each for each in terminal.splitlines() if each.split()[:1] == [row["cause"]]]
         assert [format_duration(number * SECOND) in line for number in numbers] == [True] * 4
         assert [format_value(number, "seconds") in page for number in numbers] == [True] * 4
     downtime_s = leadersim.availability(runs)["downtime_s"].item()
-    (kept,) = json.loads(baseline.read_text())["cells"]
-    assert cell["means"]["downtime"]["value"] == pytest.approx(downtime_s)
+    (kept,) = json.loads(baseline.read_text())["configurations"]
+    assert configuration["means"]["downtime"]["value"] == pytest.approx(downtime_s)
     assert kept["metrics"]["downtime"][0] == pytest.approx(downtime_s)

@@ -20,7 +20,7 @@ def rows() -> list[dict[str, float]]:
 @pytest.fixture(scope="module")
 def found() -> Year:
     """Return the same from incidents."""
-    return year(SCENARIOS["kubernetes"], within=0.4, jobs=1)
+    return year(SCENARIOS["kubernetes"], relative_error=0.4, jobs=1)
 
 
 @pytest.mark.slow
@@ -55,9 +55,9 @@ def test_chance_allows_one_figure_of_fifteen_to_be_far_off() -> None:
 
 @pytest.mark.slow
 def test_worker_processes_change_no_number(monkeypatch: pytest.MonkeyPatch) -> None:
-    here = year("frozen-vms", within=1.0, most=10, jobs=1)
+    here = year("frozen-vms", relative_error=1.0, max_incidents=10, jobs=1)
     monkeypatch.setattr("leadersim.sweeps.SERIAL_S", 0.0)
-    there = year("frozen-vms", within=1.0, most=10, jobs=2)
+    there = year("frozen-vms", relative_error=1.0, max_incidents=10, jobs=2)
 
     assert here.rows == there.rows
     assert here.figures == there.figures

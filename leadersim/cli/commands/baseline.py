@@ -29,15 +29,18 @@ def save(request: Request, out: Path) -> Exit:
     names = baselines.DEFAULT_METRICS
     swept = Sweep(replace(request, seeds=seeds))
     marks = baselines.looks(len(seeds))
-    found = {cell.key: Collected(cell, names, marks) for cell in swept.plan.cells}
-    swept.run(("digest", *names), lambda cell, rows: found[cell.key].add(rows))
+    found = {
+        configuration.key: Collected(configuration, names, marks)
+        for configuration in swept.plan.configurations
+    }
+    swept.run(("digest", *names), lambda configuration, rows: found[configuration.key].add(rows))
     if swept.stopped:
         warn(f"{swept.stopped}; {out} was not written")
         return swept.code
     baselines.write(out, [Recorded.of(each, request.overrides) for each in found.values()])
     for each in found.values():
         if each.not_passed:
-            warn(f"{each.cell.label}: {len(each.not_passed)} of {each.runs} seeds do not pass")
+            warn(f"{each.configuration.label}: {len(each.not_passed)} of {each.runs} seeds do not pass")
     scenarios = "1 scenario" if len(found) == 1 else f"{len(found)} scenarios"
     say(f"wrote {out}: {scenarios}, {len(seeds)} seeds each")
     return Exit.PASS
@@ -101,10 +104,10 @@ def _outcome(before: Recorded, seeds: int, allowed: float, asked: Request) -> Ou
         overrides=before.overrides,
     )
     swept = Sweep(request)
-    (cell,) = swept.plan.cells
-    if baselines.text_digest(cell.text) != before.text_digest:
+    (configuration,) = swept.plan.configurations
+    if baselines.text_digest(configuration.text) != before.text_digest:
         warn(f"{before.source} is no longer the file of the baseline; save it again if so meant")
-    found = Collected(cell, before.metrics, marks)
+    found = Collected(configuration, before.metrics, marks)
     for since, upto in pairwise([0, *marks]):
         swept.plan = replace(swept.plan, seeds=range(since, upto))
         swept.run(("digest", *before.metrics), lambda _, rows: found.add(rows))
@@ -125,9 +128,9 @@ def _told(outcome: Outcome, allowed: float) -> str:
     lines += [
         f"        {each} ({words.get(each.decision, 'within what is allowed')})" for each in outcome.changes
     ]
-    for seed, why in list(outcome.fallen.items())[:3]:
+    for seed, why in list(outcome.regressed_seeds.items())[:3]:
         lines.append(f"        seed {seed} passed before and does not now: {why}")
-        lines.append(f"          replay: {outcome.cell.replay(seed)}")
+        lines.append(f"          replay: {outcome.configuration.replay(seed)}")
     if before.not_passed:
         failing = f"{len(before.not_passed)} of its {before.seeds} seeds did not pass"
         lines.append(f"        note: when the baseline was saved, {failing}; they may fail here too")
@@ -164,8 +167,8 @@ def _as_dict(outcome: Outcome) -> dict[str, Any]:
             }
             for each in outcome.changes
         ],
-        "fallen": [
-            {"seed": seed, "reason": why, "replay": outcome.cell.replay(seed)}
-            for seed, why in outcome.fallen.items()
+        "regressed_seeds": [
+            {"seed": seed, "reason": why, "replay": outcome.configuration.replay(seed)}
+            for seed, why in outcome.regressed_seeds.items()
         ],
     }

@@ -29,7 +29,7 @@ from leadersim.cli.output.console import (
 from leadersim.cli.output.progress import Progress
 from leadersim.cli.output.wording import after, when, wrapped
 from leadersim.errors import SweepLost
-from leadersim.sweeps import SweepPlan, conduct, plan
+from leadersim.sweeps import SweepPlan, plan, run_sweep
 from leadersim.sweeps.grid import Configuration, Refused, split_vary
 from leadersim.sweeps.store import Row, Rows
 from leadersim.sweeps.summary import AVERAGED, DAMAGE, EARLY, MEASURED, Summary, as_dict
@@ -79,7 +79,7 @@ def compare(**flags: Any) -> Exit:
 
 @dataclass(frozen=True, slots=True)
 class Measured:
-    """What many runs came to, cell by cell."""
+    """What many runs came to, configuration by configuration."""
 
     request: Request
     swept: Sweep
@@ -100,7 +100,7 @@ class Measured:
             "runs": sum(each.runs for each in self.impacts),
             "stopped": swept.stopped or None,
             "out": None if swept.out is None else str(swept.out),
-            "cells": [each.as_dict() for each in self.impacts],
+            "configurations": [each.as_dict() for each in self.impacts],
         }
 
     def verdict(self) -> str:
@@ -110,7 +110,7 @@ class Measured:
             sum(each.verdicts[status] for each in self.impacts),
             sum(each.runs for each in self.impacts),
         )
-        protocols = ", ".join(dict.fromkeys(each.cell.protocol for each in self.impacts))
+        protocols = ", ".join(dict.fromkeys(each.configuration.protocol for each in self.impacts))
         text = f"{word}  {count} of {runs} runs ({protocols}, seeds {self.swept.plan.arguments['seeds']})\n"
         return text + self.notes()
 
@@ -119,7 +119,7 @@ class Measured:
         text = ""
         if not any(each.measured.total() for each in self.impacts):
             text += "Stale writes were not measured: the scenario has no workload.\n"
-        fixed = next((at for each in self.impacts[0].cell.load().faults if (at := each.fixed_at)), 0)
+        fixed = next((at for each in self.impacts[0].configuration.load().faults if (at := each.fixed_at)), 0)
         if fixed and self.impacts[0].runs > 1:
             at_s = fixed // SECOND
             text += f"Faults strike at the same time in each run. Better: at: {at_s}s..{at_s + 5}s\n"
@@ -135,23 +135,25 @@ class Measured:
 def measure(request: Request, goal: str = "downtime", refused: list[Refused] | None = None) -> Measured:
     """Run everything; with --verbose, print a line for each run."""
     swept = Sweep(request, refused)
-    cells = {cell.key: Summary(cell, goal) for cell in swept.plan.cells}
+    configurations = {
+        configuration.key: Summary(configuration, goal) for configuration in swept.plan.configurations
+    }
     lines: list[str] = []
 
-    def take(cell: Configuration, rows: Rows) -> None:
-        cells[cell.key].add(rows)
+    def take(configuration: Configuration, rows: Rows) -> None:
+        configurations[configuration.key].add(rows)
         if request.verbose and not request.as_json:
-            lines.extend(_line(cell, row) for row in rows["runs"])
+            lines.extend(_line(configuration, row) for row in rows["runs"])
 
     swept.run((*MEASURED, goal), take)
     sys.stdout.writelines([*lines, "\n"] if lines else [])
-    return Measured(request, swept, [*cells.values()])
+    return Measured(request, swept, [*configurations.values()])
 
 
-def _line(cell: Configuration, row: Row) -> str:
+def _line(configuration: Configuration, row: Row) -> str:
     """Return a run in a line."""
     figures = f"fail-over {format_metric('failover_time', row.get('failover_time'))}"
-    return f"{row['verdict']:<12}  {cell.label}  seed {row['seed']}  {figures}\n"
+    return f"{row['verdict']:<12}  {configuration.label}  seed {row['seed']}  {figures}\n"
 
 
 def planned(
@@ -194,9 +196,9 @@ class Sweep:
         self.code, self.stopped = Exit.PASS, ""
 
     def run(self, metrics: Sequence[str], take: Callable[[Configuration, Rows], None]) -> None:
-        """Run everything and hand the rows of each cell to `take`; they have these metrics of each run."""
+        """Run the sweep and pass each configuration's rows, which have these metrics, to `take`."""
         done = 0 if self._store is None else sum(span.length for span in self._store.spans())
-        batches = conduct(self.plan, self._store, *self._where, metrics)
+        batches = run_sweep(self.plan, self._store, *self._where, metrics)
         with Progress(self.plan.planned - done, self._quiet, paced=True) as progress, closing(batches):
             try:
                 for batch in batches:
@@ -204,7 +206,7 @@ class Sweep:
                     self.code = worst((self.code, *(OF_VERDICT[verdict] for verdict in verdicts)))
                     if batch.fresh:
                         progress.advance(verdicts.total(), verdicts.total() - verdicts["pass"])
-                    take(batch.cell, batch.rows)
+                    take(batch.configuration, batch.rows)
             except KeyboardInterrupt:
                 self._stop(Exit.INTERRUPTED, "interrupted")
             except SweepLost as lost:
@@ -222,10 +224,13 @@ def _close(found: Sequence[Summary], swept: Sweep) -> None:
     for each in found:
         for bad in each.bad[:most]:
             told = bad["reason"].rpartition("\n")[2]
-            say(f"{bad['verdict']}: {each.cell.label}, seed {bad['seed']}: {told}\n  replay: {bad['replay']}")
+            say(
+                f"{bad['verdict']}: {each.configuration.label}, seed {bad['seed']}: {told}\n"
+                f"  replay: {bad['replay']}"
+            )
         others = each.runs - each.verdicts["pass"] - len(each.bad[:most])
         if others > 0:
-            say(f"  and {others} more of {each.cell.label} that did not pass")
+            say(f"  and {others} more of {each.configuration.label} that did not pass")
     say_skipped(swept.skipped)
     if swept.stopped:
         warn(swept.stopped)
@@ -247,7 +252,7 @@ WORDS = {
 
 
 def one_screen(found: Summary) -> str:
-    """Return what happened in the runs of one cell: the answer, and a row for each fault."""
+    """Return what happened in the runs of one configuration: the answer, and a row for each fault."""
     answer = [
         f"{name.replace('_', ' ').capitalize()} in {found.affected[name]} of {found.runs} runs."
         for name in DAMAGE
@@ -264,7 +269,7 @@ def one_screen(found: Summary) -> str:
     if lost and lost.not_recovered:
         answer.append(f"No leader again in {lost.not_recovered} of {found.runs} runs.")
     text = "".join(f"{wrapped(line)}\n" for line in answer)
-    faults = found.cell.load().written.get("faults", ())
+    faults = found.configuration.load().written.get("faults", ())
     causes = Counter(each.cause for each in found.by_fault if not each.planned)
     rows = [
         (
@@ -298,8 +303,8 @@ def interval(found: Estimate) -> str:
 
 
 def several_screen(impacts: Sequence[Summary], marks: Mapping[int, str] | None = None) -> str:
-    """Return a row for each cell; `marks` stand behind the rows of these numbers."""
-    names, labels = _labels([each.cell for each in impacts])
+    """Return a row for each configuration; `marks` stand behind the rows of these numbers."""
+    names, labels = _labels([each.configuration for each in impacts])
     goal = impacts[0].goal
     head = [*names, "without a leader, per run" if goal == "downtime" else f"{goal}, mean"]
     rows = [[*label, _goal(each)] for label, each in zip(labels, impacts, strict=True)]
@@ -339,18 +344,22 @@ def _goal(found: Summary) -> str:
     return format_duration(mean.value * SECOND) + (f"  ({limits})" if limits else "")
 
 
-def _labels(cells: Sequence[Configuration]) -> tuple[list[str], list[list[str]]]:
-    """Return the names of what differs between the cells, and its values for each; at least the protocol."""
-    names = ["scenario", "protocol", *(path.rpartition(".")[2] for path in cells[0].varied)]
-    differ = [i for i in range(len(names)) if len({cell.key[i] for cell in cells}) > 1] or [1]
-    return [names[i] for i in differ], [[cell.key[i] for i in differ] for cell in cells]
+def _labels(configurations: Sequence[Configuration]) -> tuple[list[str], list[list[str]]]:
+    """Return the settings that differ between configurations (at least the protocol) and their values."""
+    names = ["scenario", "protocol", *(path.rpartition(".")[2] for path in configurations[0].varied)]
+    differ = [
+        i for i in range(len(names)) if len({configuration.key[i] for configuration in configurations}) > 1
+    ] or [1]
+    return [names[i] for i in differ], [
+        [configuration.key[i] for i in differ] for configuration in configurations
+    ]
 
 
 def _first_back(impacts: Sequence[Summary]) -> Iterator[str]:
     """Yield for each scenario which protocol has the least time without a leader, if the runs can tell."""
     groups: dict[tuple[str, ...], list[Summary]] = {}
     for each in impacts:
-        groups.setdefault((each.cell.scenario, *each.cell.varied.values()), []).append(each)
+        groups.setdefault((each.configuration.scenario, *each.configuration.varied.values()), []).append(each)
     for key, group in groups.items():
         ahead = f"{' '.join(key)}: " if len(groups) > 1 else ""
         yield from (f"{ahead}{line}" for line in _one_first_back(group))
@@ -358,25 +367,25 @@ def _first_back(impacts: Sequence[Summary]) -> Iterator[str]:
 
 def _one_first_back(group: Sequence[Summary]) -> Iterator[str]:
     """Yield the answer for one scenario, and what cannot be compared."""
-    ranked = sorted((each for each in group if each.is_fit), key=typical_goal)
+    ranked = sorted((each for each in group if each.is_comparable), key=typical_goal)
     if ranked:
         best, *others = ranked
-        name, runs = best.cell.protocol, best.runs
+        name, runs = best.configuration.protocol, best.runs
         told = f"{format_duration(typical_goal(best) * SECOND)} per run without a leader"
         if damage := next((each for each in DAMAGE if best.affected[each]), ""):
             told += f", but {damage.replace('_', ' ')} in {best.affected[damage]} of {runs} runs"
-        alike = [each.cell.protocol for each in others if not is_slower(each, best)]
+        alike = [each.configuration.protocol for each in others if not is_slower(each, best)]
         if runs < FEWEST_FOR_A_MEAN:
             yield f"{name} was back first: {told}. To be sure: --seeds {FEWEST_FOR_A_MEAN}"
         elif alike:
             yield f"{name} and {', '.join(alike)} are equally fast: {told}."
         else:
             yield f"{name} is back first: {told}."
-    yield from (unfit(each, each.cell.protocol) for each in group if not each.is_fit)
+    yield from (unfit(each, each.configuration.protocol) for each in group if not each.is_comparable)
 
 
 def unfit(found: Summary, name: str) -> str:
-    """Return why a cell is not compared."""
+    """Return why a configuration is not compared."""
     if not found.affected[EARLY]:
         return f"{name} cannot be compared: nothing was measured."
     return (
@@ -386,9 +395,9 @@ def unfit(found: Summary, name: str) -> str:
 
 
 def typical_goal(found: Summary) -> float:
-    """Return the mean of what should be small, of a cell that measured it."""
+    """Return the mean of what should be small, of a configuration that measured it."""
     mean = found.mean()
-    assert mean is not None, "only cells that measured the goal are ranked"
+    assert mean is not None, "only configurations that measured the goal are ranked"
     return mean.value
 
 
@@ -399,12 +408,12 @@ def is_slower(other: Summary, best: Summary) -> bool:
 
 
 def _differences(impacts: Sequence[Summary]) -> Iterator[dict[str, Any]]:
-    """Yield the differences of each cell to that of the first protocol, under the same seeds."""
+    """Yield the differences of each configuration to that of the first protocol, under the same seeds."""
     firsts: dict[tuple[str, ...], Summary] = {}
     for each in impacts:
-        scenario, protocol, *varied = each.cell.key
+        scenario, protocol, *varied = each.configuration.key
         first = firsts.setdefault((scenario, *varied), each)
         if first is not each:
             means = {name: as_dict(each.minus(first, name)) for name in AVERAGED}
-            yield {"scenario": scenario, "protocol": protocol, "to": first.cell.protocol,
-                   "vary": each.cell.varied, "means": means}  # fmt: skip
+            yield {"scenario": scenario, "protocol": protocol, "to": first.configuration.protocol,
+                   "vary": each.configuration.varied, "means": means}  # fmt: skip

@@ -169,7 +169,8 @@ def _check_only(request: Request) -> Exit:
     for path in find(request.paths):
         try:
             if request.is_many:
-                scenarios = [cell.load() for cell in planned(replace(request, paths=(str(path),))).cells]
+                configurations = planned(replace(request, paths=(str(path),))).configurations
+                scenarios = [configuration.load() for configuration in configurations]
             else:
                 protocol = next(iter(request.protocols), None)
                 scenarios = [load(path, request.overrides, protocol, trusted=request.trusted)]

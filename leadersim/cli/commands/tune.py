@@ -40,13 +40,17 @@ def tune(goal: str, **flags: Any) -> Exit:
         raise click.UsageError("expected what to try: --vary KEY=V,V", click.get_current_context())
     refused: list[Refused] = []
     found = measure(request, goal=goal, refused=refused)
-    if len({each.cell.scenario for each in found.impacts}) > 1:
+    if len({each.configuration.scenario for each in found.impacts}) > 1:
         raise UserError(f"{request.paths[0]}: expected one scenario, found several")
     code, answer, best = _advice(found.impacts)
     if found.swept.stopped:
         code, answer, best = found.swept.code, "Not finished: no recommendation.", None
     if request.as_json:
-        told = {"minimise": goal, "best": best and best.cell.varied, "refused": [*map(_as_dict, refused)]}
+        told = {
+            "minimise": goal,
+            "best": best and best.configuration.varied,
+            "refused": [*map(_as_dict, refused)],
+        }
         sys.stdout.write(json_of(found.as_dict() | told))
     elif found.is_shown:
         marks = {found.impacts.index(best): "<- use this"} if best else {}
@@ -59,14 +63,14 @@ def tune(goal: str, **flags: Any) -> Exit:
 
 def _advice(tried: Sequence[Summary]) -> tuple[Exit, str, Summary | None]:
     """Return the exit code, the answer, and the setting to use, if the runs can tell."""
-    fit = [each for each in tried if each.is_fit]
+    fit = [each for each in tried if each.is_comparable]
     safe = [each for each in fit if each.verdicts["pass"] == each.runs]
     runs = tried[0].runs
     if not fit:
         return Exit.INCONCLUSIVE, unfit(tried[0], _named(tried[0])), None
     if not safe:
         answer = f"No setting passes in all {runs} runs."
-        if any(each.affected["stale_writes"] for each in fit) and any(fence(fit[0].cell.load())):
+        if any(each.affected["stale_writes"] for each in fit) and any(fence(fit[0].configuration.load())):
             answer += f"\n{FENCE_IT}"
         return Exit.FAIL, answer, None
     if len(tried) > 1 and all(each.values.get(each.goal) == tried[0].values.get(each.goal) for each in tried):
@@ -78,18 +82,20 @@ def _advice(tried: Sequence[Summary]) -> tuple[Exit, str, Summary | None]:
     answer = f"Use {_named(best)}: the best that passed in all {runs} runs."
     if alike:
         answer += f"\nNot surely worse: {'; '.join(map(_named, alike))}."
-    answer += "".join(f"\n{unfit(each, _named(each))}" for each in tried if not each.is_fit)
+    answer += "".join(f"\n{unfit(each, _named(each))}" for each in tried if not each.is_comparable)
     return Exit.PASS, answer, best
 
 
 def _named(found: Summary) -> str:
-    return ", ".join(f"{path.rpartition('.')[2]}={value}" for path, value in found.cell.varied.items())
+    return ", ".join(
+        f"{path.rpartition('.')[2]}={value}" for path, value in found.configuration.varied.items()
+    )
 
 
 def _limits(best: Summary) -> str:
     """Return for what the advice holds, and how sure it is."""
     most = share(0, best.runs).high or 0.0
-    scenario = best.cell.load()
+    scenario = best.configuration.load()
     faults = [*map(phrase, scenario.written.get("faults", ()))]
     held = "; ".join(faults) if 0 < len(faults) <= 3 else "the faults of this scenario"
     text = f"Holds for: {held}."

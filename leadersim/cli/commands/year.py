@@ -46,14 +46,14 @@ SEVERAL_MATTER = 0.1
 @click.command()
 @click.argument("path", metavar="SCENARIO")
 @click.option(
-    "--within", type=read_share, metavar="SHARE", default="10%", show_default=True,
-    help="How sure the figures should be.",
+    "--relative-error", type=read_share, metavar="PERCENT", default="10%", show_default=True,
+    help="Target half-width of the 95 % confidence intervals, relative to the mean.",
 )  # fmt: skip
 @click.option("--halve", is_flag=True, help="Try the single settings that may help, on the same incidents.")
 @click.option("--show", metavar="worst|N", help="Write the worst incident, or that number, as a scenario.")
 @click.option(
-    "--most", type=click.IntRange(min=1), metavar="N", default=3000, show_default=True,
-    help="Simulate at most so many incidents.",
+    "--max-incidents", type=click.IntRange(min=1), metavar="N", default=3000, show_default=True,
+    help="Stop after about N incidents, even if the target is not reached.",
 )  # fmt: skip
 @click.option(
     "--set", "overrides", metavar="K=V", multiple=True,
@@ -70,10 +70,10 @@ SEVERAL_MATTER = 0.1
 @color_option
 def year(
     path: str,
-    within: float,
+    relative_error: float,
     halve: bool,
     show: str | None,
-    most: int,
+    max_incidents: int,
     overrides: tuple[str, ...],
     protocol: str | None,
     out: Path | None,
@@ -95,8 +95,8 @@ def year(
     from leadersim.annual import Year
     from sim.scenario import find, load
 
-    if not 0 < within <= 1:
-        raise click.BadParameter("expected a share such as 10%", param_hint="--within")
+    if not 0 < relative_error <= 1:
+        raise click.BadParameter("expected a share such as 10%", param_hint="--relative-error")
     protocols = (protocol,) if protocol else ()
     request = Request.of(None, None, trust, paths=(path,), protocols=protocols, overrides=overrides, vary=())
     (file,) = find([path])[:1]
@@ -109,13 +109,13 @@ def year(
     if show is not None and show != "worst":
         return _write(found, _number(show), out)
     if show is not None:
-        found.simulate(within, most)
+        found.simulate(relative_error, max_incidents)
         return _write(found, found.worst()["seed"], out)
     changes = flags(protocol, overrides, scenario.needs_trust)
     command = quoted(["leadersim", "year", shortest(path), *changes])
     code, tried = Exit.PASS, None
     try:
-        found.simulate(within, most)
+        found.simulate(relative_error, max_incidents)
         tried = _tried(found) if halve else None
     except KeyboardInterrupt:
         if not found.has_figures:
@@ -127,12 +127,12 @@ def year(
     elif tried is not None:
         sys.stdout.write(halve_screen(found, tried, command))
     else:
-        sys.stdout.write(screen(found, within, command))
+        sys.stdout.write(screen(found, relative_error, command))
     return code
 
 
 def _tried(found: Year) -> list[tuple[Mitigation, dict[str, Change | None]]]:
-    listed = found.remedies()
+    listed = found.mitigations()
     return list(zip(listed, found.compare([each.setting for each in listed]), strict=True))
 
 
@@ -165,7 +165,7 @@ def _bar(quiet: bool) -> Callable[[str, Callable[[], float]], Any]:
 # The year -------------------------------------------------------------------------------------------
 
 
-def screen(found: Year, within: float, command: str) -> str:
+def screen(found: Year, relative_error: float, command: str) -> str:
     """Return what a year has: the answer in sentences, a row for each figure, what is not sure."""
     seen = [each for each in found.figures.values() if each.hits]
     text = "".join(f"{line}\n" for line in answer(found))
@@ -175,14 +175,14 @@ def screen(found: Year, within: float, command: str) -> str:
                 _label(each.name),
                 amount(each.name, each.mean),
                 between(each.name, each.low, each.high),
-                between(each.name, *found.most_years[each.name]),
+                between(each.name, *found.prediction_intervals[each.name]),
                 _cause(each),
             )
             for each in seen
         ]
         head = ("in a year", "mean", "95 % interval", "9 years in 10", "mostly from")
         text += "\n" + columns(head, rows, current_look())
-    text += "\n" + "".join(f"{wrapped(line)}\n" for line in _limits(found, seen, within))
+    text += "\n" + "".join(f"{wrapped(line)}\n" for line in _limits(found, seen, relative_error))
     return text + (f"Which setting helps: {command} --halve\n" if seen else "")
 
 
@@ -196,9 +196,9 @@ def answer(found: Year) -> Iterator[str]:
     writes = [f"{amount(each.name, each.mean)} {_told(each.name)}" for each in (stale, lost) if each.hits]
     if writes:
         yield f"That makes {' and '.join(writes)} a year."
-    harms = [figures[name] for name in found.incidents.harms if figures[name].hits]
-    if harms:
-        listed = (f"{_told(each.name)}: {amount(each.name, each.mean)}" for each in harms)
+    anomalies = [figures[name] for name in found.incidents.anomalies if figures[name].hits]
+    if anomalies:
+        listed = (f"{_told(each.name)}: {amount(each.name, each.mean)}" for each in anomalies)
         yield f"Damage a year: {', '.join(listed)}."
     losses, without = figures["failovers"], figures["downtime"]
     if losses.hits:
@@ -208,7 +208,7 @@ def answer(found: Year) -> Iterator[str]:
         yield "The cluster is never without a leader, and never has two."
 
 
-def _limits(found: Year, seen: Sequence[Yearly], within: float) -> Iterator[str]:
+def _limits(found: Year, seen: Sequence[Yearly], relative_error: float) -> Iterator[str]:
     """Yield what the figures do not say, where it matters."""
     count = len(found.rows)
     never = [
@@ -225,8 +225,8 @@ def _limits(found: Year, seen: Sequence[Yearly], within: float) -> Iterator[str]
         names = ", ".join(_told(each.name) for each in vague)
         yield f"Rare: {names}. Beside these, at most {often(vague[0].unseen)} of a kind not seen."
     unsure = max((_width(each) for each in seen if not each.by_rates), default=0.0)
-    if unsure > 1.5 * within:
-        yield f"The means are sure to +-{unsure:.0%} after {count} incidents; for more: --most {4 * count}"
+    if unsure > 1.5 * relative_error:
+        yield f"Relative error: {unsure:.0%} after {count} incidents. For less: --max-incidents {4 * count}"
     if any(each.by_rates for each in seen):
         counted = ", ".join(
             f"{c.name} ({c.counted} seen)" for c in found.incidents.arrivals.causes if c.counted
@@ -304,8 +304,8 @@ Tried = Sequence[tuple["Mitigation", dict[str, "Change | None"]]]
 
 def halve_screen(found: Year, tried: Tried, command: str) -> str:
     """Return which single setting helps most against the worst harm, and how each changes the figures."""
-    harms = [*found.incidents.harms, "lost_writes", "stale_writes", "split_brain_time", "downtime"]
-    names = [name for name in harms if found.figures[name].hits]
+    anomalies = [*found.incidents.anomalies, "lost_writes", "stale_writes", "split_brain_time", "downtime"]
+    names = [name for name in anomalies if found.figures[name].hits]
     if not names or not tried:
         return "There is nothing to improve.\n" if not names else "No setting is known to be worth trying.\n"
     lines, best = _advice(names[0], tried)
@@ -362,7 +362,7 @@ def _write(found: Year, number: int, out: Path | None) -> Exit:
     """Write an incident as a scenario, and say what happened in it."""
     import yaml
 
-    row = next((row for row in found.rows if row["seed"] == number), None) or found.look(number)
+    row = next((row for row in found.rows if row["seed"] == number), None) or found.simulate_incident(number)
     values = found.incident(number)
     target = out or Path(f"{found.scenario.name}-{number}.yaml")
     text = yaml.safe_dump(_plain(values), sort_keys=False, default_flow_style=None, width=110)
@@ -403,7 +403,7 @@ def _as_dict(found: Year, tried: Tried) -> dict[str, Any]:
         "protocol": found.scenario.protocol.name,
         "incidents": len(found.rows),
         "figures": {
-            name: asdict(each) | {"most_years": found.most_years[name]}
+            name: asdict(each) | {"prediction_interval": found.prediction_intervals[name]}
             for name, each in found.figures.items()
         },
         **(

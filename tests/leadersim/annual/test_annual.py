@@ -16,7 +16,7 @@ import yaml
 import leadersim
 from leadersim.annual import Year
 from leadersim.annual.arrivals import YEAR_S, Arrivals, Cause, causes_of
-from leadersim.annual.estimator import Sample, change, most_years, unseen, yearly
+from leadersim.annual.estimator import Sample, change, prediction_interval, unseen, yearly
 from leadersim.annual.strata import Incidents, Kind
 from leadersim.cli.commands.year import count, often
 from sim.errors import UserError
@@ -138,7 +138,7 @@ class Toy(Year):
 
     seed = 0
 
-    def _take(self, crew: Any, wanted: Sequence[int]) -> None:
+    def _take(self, runner: Any, wanted: Sequence[int]) -> None:
         for sample, want in zip(self.samples, wanted, strict=True):
             while sample.size < want:
                 share = (self.seed * 0.7548776662 + self.incidents.share(sample.size)) % 1
@@ -222,7 +222,10 @@ def test_a_rate_from_a_count_is_the_larger_uncertainty() -> None:
     assert not known.by_rates
     assert counted.by_rates
     assert (counted.low, counted.high) == pytest.approx((1.35, 9.5), rel=0.1)
-    assert most_years([sample(4, [1] * 400, counted=4)], "x")[1] > most_years([sample(4, [1] * 400)], "x")[1]
+    assert (
+        prediction_interval([sample(4, [1] * 400, counted=4)], "x")[1]
+        > prediction_interval([sample(4, [1] * 400)], "x")[1]
+    )
 
 
 def test_two_settings_are_compared_incident_by_incident() -> None:
@@ -244,7 +247,7 @@ def test_two_settings_are_compared_incident_by_incident() -> None:
 def test_an_incident_is_a_scenario_that_replays_identically(tmp_path: Path) -> None:
     """What the year counted is what the file does when it is run, to the last write."""
     year = Year(scenario(clocks={"drift": {"uniform": ["-200ppm", "200ppm"]}}), 1)
-    row = next(row for row in map(year.look, range(1, 99)) if row["stale_writes"])
+    row = next(row for row in map(year.simulate_incident, range(1, 99)) if row["stale_writes"])
     path = tmp_path / "incident.yaml"
     path.write_text(yaml.safe_dump(_lists(year.incident(row["seed"]))), "utf-8")
 

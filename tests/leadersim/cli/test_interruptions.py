@@ -120,7 +120,7 @@ def test_an_interrupted_year_shows_its_figures_so_far(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """They are those of a year that stops after its first round of incidents."""
-    first_round = leadersim("year", "frozen-vms", "--most", "1", "--jobs", "1", folder=tmp_path)
+    first_round = leadersim("year", "frozen-vms", "--max-incidents", "1", "--jobs", "1", folder=tmp_path)
     monkeypatch.setattr("leadersim.annual.needed", raising(KeyboardInterrupt()))
     done = leadersim("year", "frozen-vms", "--jobs", "1", folder=tmp_path)
 

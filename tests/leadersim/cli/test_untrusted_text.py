@@ -143,10 +143,14 @@ def test_records_that_contradict_each_other_are_damage(
 @pytest.mark.parametrize(
     ("was", "now", "told"),
     [
-        ('"digests": {', '"digests": [], "x": {', "damaged: cells.0.digests: Input should be an object"),
+        (
+            '"digests": {',
+            '"digests": [], "x": {',
+            "damaged: configurations.0.digests: Input should be an object",
+        ),
         ('"downtime"', '"100%"', "there is no metric '100%'"),
-        ('"seeds": 1', '"seeds": "1"', "damaged: cells.0.seeds: Input should be a valid integer"),
-        ('"cells": [', '"cells": [[], ', "damaged: cells.0: "),
+        ('"seeds": 1', '"seeds": "1"', "damaged: configurations.0.seeds: Input should be a valid integer"),
+        ('"configurations": [', '"configurations": [[], ', "damaged: configurations.0: "),
     ],
 )
 def test_damaged_baselines_are_told_in_a_line(

@@ -86,7 +86,7 @@ def test_an_incident_is_written_as_a_file_that_runs(run: Run, file: str, tmp_pat
     ("arguments", "told"),
     [
         (["--show", "wurst"], "--show wurst: expected `worst`, or the number of an incident"),
-        (["--within", "0%"], "expected a share such as 10%"),
+        (["--relative-error", "0%"], "expected a share such as 10%"),
         (
             ["--set", "faults.0.rate=24"],
             "found 24 without a unit, expected a rate such as 100/s, 6/min or 24/year",

@@ -80,7 +80,7 @@ def test_a_run_that_does_not_pass_any_more_shuts_the_gate() -> None:
     values = [100.0] * 10
     failing = rows(values, verdict="fail", digest="e")
 
-    assert list(check(kept(rows(values)), failing).fallen) == list(range(10))
+    assert list(check(kept(rows(values)), failing).regressed_seeds) == list(range(10))
     assert check(kept(rows(values)), failing).worse
     assert not check(kept(rows(values, verdict="fail")), failing).worse
 
@@ -126,7 +126,7 @@ def test_a_baseline_comes_back_as_it_was(tmp_path: Path) -> None:
         ("{}", "leadersim run --save-baseline makes one"),
         ('{"format": "leadersim-baseline", "version": 9}', "version 9"),
         ('{"format": "leadersim-baseline", "version": 2}', "--save-baseline to renew it"),
-        ('{"format": "leadersim-baseline", "version": 3, "cells": [{}]}', "damaged"),
+        ('{"format": "leadersim-baseline", "version": 3, "configurations": [{}]}', "damaged"),
         ('{"format": "leadersim-baseline", "version": 3}', "damaged"),
     ],
 )

@@ -13,7 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from leadersim.errors import SweepLost
-from leadersim.sweeps.dispatch import Dispatch, Finished, Supply
+from leadersim.sweeps.dispatch import Chunker, Dispatch, Finished
 from leadersim.sweeps.grid import Span
 from leadersim.sweeps.pools import Pool
 from leadersim.sweeps.store import CRASHED
@@ -84,8 +84,8 @@ def dispatch(pool: ScriptedPool, gaps: Sequence[Span], kept: list[Span] | None =
 
 
 def seeds_of(found: Sequence[Finished]) -> list[tuple[int, int]]:
-    """Return cell and seed of every row, in the order in which they came."""
-    return [(span.cell, row["seed"]) for span, done in found for row in done.rows["runs"]]
+    """Return configuration and seed of every row, in the order in which they came."""
+    return [(span.configuration, row["seed"]) for span, done in found for row in done.rows["runs"]]
 
 
 def crashed(found: Sequence[Finished]) -> list[int]:
@@ -115,7 +115,7 @@ def kill_at(*times: int) -> Fate:
 
 
 WHOLE = [Span(0, 0, RUNS), Span(1, 0, RUNS)]
-EVERY_SEED = [(cell, 1000 + position) for cell in (0, 1) for position in range(RUNS)]
+EVERY_SEED = [(configuration, 1000 + position) for configuration in (0, 1) for position in range(RUNS)]
 
 
 @pytest.mark.parametrize("workers", [1, 2, 4])
@@ -175,9 +175,9 @@ def test_what_is_done_when_the_pool_breaks_is_kept_once() -> None:
     """`keep` gets each chunk as it ends; together they are the whole, without overlap."""
     kept: list[Span] = []
     dispatch(ScriptedPool(2, killer(1009)), WHOLE, kept)
-    positions = [(span.cell, position) for span in kept for position in range(span.start, span.stop)]
+    positions = [(span.configuration, position) for span in kept for position in range(span.start, span.stop)]
 
-    assert sorted(positions) == [(cell, seed - 1000) for cell, seed in EVERY_SEED]
+    assert sorted(positions) == [(configuration, seed - 1000) for configuration, seed in EVERY_SEED]
 
 
 def test_workers_that_always_die_are_no_endless_loop() -> None:
@@ -234,7 +234,7 @@ def test_nothing_is_lost_or_doubled(workers: int, most: int, poison: set[int], k
 
 def test_chunks_take_about_a_second_of_what_runs_cost() -> None:
     """10 ms a run: 100 runs; towards the end less, but half a second at least."""
-    supply = Supply([Span(0, 0, 1000)], workers=2)
+    supply = Chunker([Span(0, 0, 1000)], workers=2)
     supply.learn(0.01)
     lengths = []
     while (span := supply.take()) is not None:
@@ -247,7 +247,7 @@ def test_chunks_take_about_a_second_of_what_runs_cost() -> None:
 
 def test_chunk_of_slow_runs_is_one_run() -> None:
     """A run of ten seconds is a chunk."""
-    supply = Supply([Span(0, 0, 3)], workers=2)
+    supply = Chunker([Span(0, 0, 3)], workers=2)
     supply.learn(10.0)
 
     assert supply.take() == Span(0, 0, 1)

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 import pytest
 
 from leadersim.sweeps import plan
-from leadersim.sweeps.grid import cells, split_vary
+from leadersim.sweeps.grid import configurations, split_vary
 from sim.errors import ScenarioError, UserError
 
 TOY = {
@@ -50,24 +50,29 @@ def test_vary_without_path_or_values_is_refused(argument: str) -> None:
 
 def test_cells_are_the_cross_product_in_order() -> None:
     """The last path varies fastest."""
-    found = cells([TOY], vary={"protocol.nodes": ["3", "5"], "network.loss": ["0%", "1%"]})
+    found = configurations([TOY], vary={"protocol.nodes": ["3", "5"], "network.loss": ["0%", "1%"]})
 
-    assert [cell.key for cell in found] == [
+    assert [configuration.key for configuration in found] == [
         ("toy", "raft", "3", "0%"),
         ("toy", "raft", "3", "1%"),
         ("toy", "raft", "5", "0%"),
         ("toy", "raft", "5", "1%"),
     ]
-    assert [pickle.loads(cell.payload).protocol.parameters.nodes for cell in found] == [3, 3, 5, 5]
+    assert [pickle.loads(configuration.payload).protocol.parameters.nodes for configuration in found] == [
+        3,
+        3,
+        5,
+        5,
+    ]
 
 
 def test_replay_repeats_every_flag_that_changes_what_happens() -> None:
     """In the order in which they were applied: --set before what varies."""
-    (cell,) = cells(
+    (configuration,) = configurations(
         ["leader-crash-stop"], ["raft"], {"protocol.election_timeout": ["[1s, 2s]"]}, ["duration=3s"]
     )
 
-    assert cell.replay(7).split(" --seed ")[1] == (
+    assert configuration.replay(7).split(" --seed ")[1] == (
         "7 --protocol raft --set duration=3s --set 'protocol.election_timeout=[1s, 2s]'"
     )
 
@@ -85,7 +90,7 @@ def test_wrong_cells_are_refused_by_the_option_that_made_them(
 ) -> None:
     """A user of --vary has not written --set."""
     with pytest.raises(ScenarioError) as refused:
-        cells([TOY], protocols, vary)
+        configurations([TOY], protocols, vary)
 
     assert str(refused.value).startswith(message)
 
@@ -93,7 +98,7 @@ def test_wrong_cells_are_refused_by_the_option_that_made_them(
 def test_mistakes_of_all_cells_are_told_at_once() -> None:
     """Not one after each repair."""
     with pytest.raises(ScenarioError) as refused:
-        cells([TOY], vary={"network.loss": ["a", "b"], "protocol.nodes": ["3", "5"]})
+        configurations([TOY], vary={"network.loss": ["a", "b"], "protocol.nodes": ["3", "5"]})
 
     assert [problem.file for problem in refused.value.problems] == [
         "--vary network.loss=a",
@@ -104,22 +109,25 @@ def test_mistakes_of_all_cells_are_told_at_once() -> None:
 def test_empty_product_is_refused() -> None:
     """No scenario, or a path without values."""
     with pytest.raises(UserError, match="is empty"):
-        cells([])
+        configurations([])
     with pytest.raises(UserError, match="no values"):
-        cells([TOY], vary={"network.loss": []})
+        configurations([TOY], vary={"network.loss": []})
 
 
 def test_cells_of_one_name_are_refused() -> None:
     """Two files may have the same `name:`; their rows could not be told apart."""
-    with pytest.raises(UserError, match="two cells would be named toy raft"):
-        cells([TOY, TOY | {"duration": "2s"}])
+    with pytest.raises(UserError, match="two configurations would be named toy raft"):
+        configurations([TOY, TOY | {"duration": "2s"}])
 
 
 def test_values_may_be_numbers_and_lists_in_python() -> None:
     """They are written as JSON, which --set reads."""
     made = plan(TOY, seeds=range(2), vary={"protocol.nodes": [3, 5]})
 
-    assert [cell.varied for cell in made.cells] == [{"protocol.nodes": "3"}, {"protocol.nodes": "5"}]
+    assert [configuration.varied for configuration in made.configurations] == [
+        {"protocol.nodes": "3"},
+        {"protocol.nodes": "5"},
+    ]
 
 
 @pytest.mark.parametrize("seeds", [(), (1, 1)])

@@ -13,7 +13,7 @@ import pytest
 
 import leadersim
 from leadersim import run
-from leadersim.sweeps import conduct, plan, sweep
+from leadersim.sweeps import plan, run_sweep, sweep
 from leadersim.sweeps.grid import Span
 from leadersim.sweeps.store import COLUMNS, OUTCOME, TABLES, Row, Store, gaps, part
 from leadersim.sweeps.worker import Work, fingerprint, run_chunk, run_one
@@ -40,7 +40,7 @@ def _patient(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def same(one: Any, other: Any) -> bool:
-    """Return whether two cells are equal, where missing is missing."""
+    """Return whether two values are equal, where missing is missing."""
     return one == other or all(each is None or each != each for each in (one, other))
 
 
@@ -110,7 +110,7 @@ def test_row_has_only_the_metrics_that_are_asked_for() -> None:
 def test_chunk_ends_when_its_budget_is_spent() -> None:
     """But does one run at least, and says how many it did."""
     made = plan(TOY, seeds=range(50))
-    done = run_chunk(Work(made.cells[0].payload, range(50), budget_s=0))
+    done = run_chunk(Work(made.configurations[0].payload, range(50), budget_s=0))
 
     assert (done.ran, [row["seed"] for row in done.rows["runs"]]) == (1, [0])
 
@@ -119,7 +119,7 @@ def test_worker_of_other_code_refuses() -> None:
     """Its rows would not be the client's."""
     made = plan(TOY, seeds=range(1))
     with pytest.raises(UserError, match=r"the client 0\.0\.1\+old: install the same"):
-        run_chunk(Work(made.cells[0].payload, range(1), code="0.0.1+old"))
+        run_chunk(Work(made.configurations[0].payload, range(1), code="0.0.1+old"))
 
 
 def test_fingerprint_changes_with_any_module(tmp_path: Path) -> None:
@@ -146,8 +146,8 @@ def test_parts_give_back_what_was_written(tmp_path: Path) -> None:
     """Bit for bit: a resumed summary is made of them."""
     made = plan(TOY, seeds=range(4))
     store = made.store(tmp_path / "out", resume=False)
-    fresh = [batch.rows for batch in conduct(made, store, jobs=1)]
-    again = [batch.rows for batch in conduct(made, made.store(tmp_path / "out", resume=True), jobs=1)]
+    fresh = [batch.rows for batch in run_sweep(made, store, jobs=1)]
+    again = [batch.rows for batch in run_sweep(made, made.store(tmp_path / "out", resume=True), jobs=1)]
 
     assert [{table: rows[table] for table in ("failovers", "runs")} for rows in fresh] == again
     assert sum(len(rows["runs"]) for rows in fresh) == 4
@@ -170,19 +170,19 @@ def test_chunk_counts_as_finished_only_with_its_runs(tmp_path: Path) -> None:
     """`runs` is written last: a chunk of which only elections are there is done again."""
     made = plan(TOY, seeds=range(3))
     store = made.store(tmp_path, resume=False)
-    list(conduct(made, store, jobs=1))
+    list(run_sweep(made, store, jobs=1))
     (span,) = store.spans()
     (tmp_path / "runs" / part(span)).unlink()
 
     assert store.spans() == []
-    assert [batch.fresh for batch in conduct(made, store, jobs=1)] == [True]
+    assert [batch.fresh for batch in run_sweep(made, store, jobs=1)] == [True]
     assert store.spans() == [span]
 
 
 def test_left_overs_of_a_killed_client_are_removed(tmp_path: Path) -> None:
     """Half-written files are no parts, nor is a part of a chunk whose runs are not there."""
     made = plan(TOY, seeds=range(1))
-    list(conduct(made, made.store(tmp_path, resume=False), jobs=1))
+    list(run_sweep(made, made.store(tmp_path, resume=False), jobs=1))
     half = tmp_path / "runs" / ".0000-000000001-000000002.parquet.99.part"
     orphan = tmp_path / "elections" / part(Span(0, 1, 3))
     for left in (half, orphan):
@@ -209,7 +209,7 @@ def test_directory_of_a_sweep_is_not_overwritten(tmp_path: Path) -> None:
     ],
 )
 def test_gaps_are_what_no_part_covers(finished: list[Span], expected: list[Span]) -> None:
-    """Of two cells with nine seeds."""
+    """Of two configurations with nine seeds."""
     assert list(gaps(finished, 2, 9)) == expected
 
 
@@ -232,25 +232,27 @@ def test_nothing_is_nan() -> None:
 def test_a_second_writer_is_refused_by_name(tmp_path: Path) -> None:
     """Two writers would do everything twice; when the first is over, the second may go on."""
     made = plan(TOY, seeds=range(2))
-    first = conduct(made, made.store(tmp_path, resume=False), jobs=1)
+    first = run_sweep(made, made.store(tmp_path, resume=False), jobs=1)
     next(first)
 
     with pytest.raises(UserError, match=f"is being written by process {os.getpid()} on "):
         made.store(tmp_path, resume=True)
     first.close()
-    assert [batch.fresh for batch in conduct(made, made.store(tmp_path, resume=True), jobs=1)] == [False]
+    assert [batch.fresh for batch in run_sweep(made, made.store(tmp_path, resume=True), jobs=1)] == [False]
 
 
 def test_runs_are_never_counted_twice(tmp_path: Path) -> None:
     """Parts with runs in common, as two writers left them before there was a lock: refused, and mended."""
     made = plan(TOY, seeds=range(4))
     store = made.store(tmp_path, resume=False)
-    (batch,) = conduct(made, store, jobs=1)
-    store.write(made.cells[0], Span(0, 1, 3), {table: rows[1:3] for table, rows in batch.rows.items()})
+    (batch,) = run_sweep(made, store, jobs=1)
+    store.write(
+        made.configurations[0], Span(0, 1, 3), {table: rows[1:3] for table, rows in batch.rows.items()}
+    )
 
     with pytest.raises(TraceError, match=r"have runs in common; .* --resume puts that right"):
         leadersim.runs(tmp_path)
-    batches = list(conduct(made, made.store(tmp_path, resume=True), jobs=1))
+    batches = list(run_sweep(made, made.store(tmp_path, resume=True), jobs=1))
     assert [row["seed"] for batch in batches for row in batch.rows["runs"]] == [0, 1, 2, 3]
     assert list(leadersim.runs(tmp_path)["seed"]) == [0, 1, 2, 3]
 

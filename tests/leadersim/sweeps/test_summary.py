@@ -1,4 +1,4 @@
-"""What the runs of a cell come to: means, losses by fault, and damage."""
+"""What the runs of a configuration come to: means, losses by fault, and damage."""
 
 from __future__ import annotations
 
@@ -63,4 +63,4 @@ def test_cell_without_a_leader_before_the_faults_cannot_be_compared() -> None:
     lucky.add({"runs": [run_of(seed=seed, downtime=1.0, **{early: int(seed == 0)}) for seed in range(20)]})
     unfit.add({"runs": [run_of(seed=seed, downtime=1.0, **{early: int(seed < 2)}) for seed in range(20)]})
 
-    assert (lucky.is_fit, unfit.is_fit) == (True, False)
+    assert (lucky.is_comparable, unfit.is_comparable) == (True, False)

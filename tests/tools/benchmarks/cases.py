@@ -34,7 +34,7 @@ import leadersim
 from leadersim.cli import status
 from leadersim.play.playground import Playground, example
 from leadersim.play.server import Server
-from leadersim.sweeps import conduct, plan
+from leadersim.sweeps import plan, run_sweep
 from protocols.api import MS
 from sim.cluster.topology import Topology
 from sim.engine.kernel import Kernel
@@ -396,9 +396,9 @@ def sweep_memory(rounds: int) -> Iterator[Found]:
     runs, rows = 10_000, 0
     peaks: list[int] = []
     with tempfile.TemporaryDirectory() as folder:
-        campaign = plan(crash_trial(), seeds=range(runs))
+        planned = plan(crash_trial(), seeds=range(runs))
         tracemalloc.start()
-        for batch in conduct(campaign, campaign.store(Path(folder) / "sweep", resume=False), 2):
+        for batch in run_sweep(planned, planned.store(Path(folder) / "sweep", resume=False), 2):
             rows += len(batch.rows["runs"])
             if not peaks and rows >= runs // 2:
                 peaks.append(tracemalloc.get_traced_memory()[1])

@@ -21,7 +21,7 @@ from analysis.measures.metrics import Facts
 from leadersim.annual import Year, year
 from leadersim.annual.arrivals import YEAR_S
 from leadersim.annual.estimator import mean_and_error
-from leadersim.annual.strata import FIGURES, SPREAD_NS, harm
+from leadersim.annual.strata import FIGURES, SPREAD_NS, figures_of
 from leadersim.sweeps.pools import cores
 from protocols.api import SECOND
 from sim.run import simulate
@@ -119,7 +119,7 @@ def every_hour(name: str, seed: int, hours: int = WORLD_H) -> dict[str, float]:
         "faults": [{**fault, "from": "1min"} for fault in SCENARIOS[name]["faults"]],
     }
     run = simulate(from_dict(values), seed, digest=False)
-    found = harm(run, Facts(run), SETTLED_NS)
+    found = figures_of(run, Facts(run), SETTLED_NS)
     return {figure: found[figure] / hours for figure in COMPARED}
 
 
@@ -143,8 +143,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.tools.calibration.yearly", description=__doc__)
     parser.add_argument("names", nargs="*", choices=[*SCENARIOS, []], help="by default all")
     parser.add_argument("--hours", type=int, default=3000, help="of each scenario")
-    parser.add_argument("--within", type=float, default=0.02, help="how sure the figures by incidents are")
-    parser.add_argument("--most", type=int, default=10_000, help="incidents of each scenario")
+    parser.add_argument(
+        "--relative-error", type=float, default=0.02, help="how sure the figures by incidents are"
+    )
+    parser.add_argument("--max-incidents", type=int, default=10_000, help="incidents of each scenario")
     parser.add_argument("--jobs", type=int, default=cores(), help="processes at once")
     asked = parser.parse_args(arguments)
     found: list[Comparison] = []
@@ -152,7 +154,14 @@ def main(arguments: Sequence[str] | None = None) -> int:
     for name in asked.names or SCENARIOS:
         rows = hourly(name, asked.hours, asked.jobs)
         new = compare(
-            name, rows, year(SCENARIOS[name], within=asked.within, most=asked.most, jobs=asked.jobs)
+            name,
+            rows,
+            year(
+                SCENARIOS[name],
+                relative_error=asked.relative_error,
+                max_incidents=asked.max_incidents,
+                jobs=asked.jobs,
+            ),
         )
         for each in new:
             pairs = (f"{mean:.4g} +-{error:.2g}" for mean, error in (each.hourly, each.by_incidents))
