@@ -41,7 +41,16 @@ def two_leaders() -> Result:
     cut = tuple((a, b) for a in NODES for b in NODES if a != b and "n1" in (a, b))
     events = [
         *_reign("n1", 1, 100),
-        FaultStarted(5000 * MS, 0, "partition", ("n1", "n2", "n3"), "n1 | n2, n3"),
+        FaultStarted(
+            5000 * MS,
+            0,
+            "partition",
+            ("n1", "n2", "n3"),
+            "n1 | n2, n3",
+            "partition",
+            "was partitioned",
+            "partition",
+        ),
         LinksCut(5000 * MS, cut),
         *_reign("n2", 2, 5200),
         EffectJudged(7000 * MS, "store", "n1", 1, True, 2),
@@ -84,7 +93,7 @@ def _reign(node: str, term: int, at: int) -> list[Record]:
 
 def _crash(at: int, number: int, node: str, term: int) -> list[Record]:
     return [
-        FaultStarted(at * MS, number, "crash", (node,), f"crash {node}"),
+        FaultStarted(at * MS, number, "crash", (node,), f"crash {node}", "crash", "crashed", "crash"),
         Followed(at * MS, node, term, "crashed"),
         Crashed(at * MS, node, "crash", True),
     ]

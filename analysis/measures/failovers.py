@@ -24,8 +24,6 @@ from analysis.measures.availability import Interval, Timeline, overlaps_ns, time
 from analysis.measures.state_history import FaultsOn, started
 from sim.trace.records import ClockChanged, FaultEnded, FaultStarted, Followed, Led, Record, RunStarted
 
-ORDERS = frozenset({"stop", "transfer", "members"})
-"""Faults that are orders to a leader; what follows is planned."""
 _AT = attrgetter("at_ns")
 
 
@@ -33,7 +31,7 @@ _AT = attrgetter("at_ns")
 class Failover:
     """One loss, from the last working leader to the next one.
 
-    planned: the leader gave up by itself, or had got one of `ORDERS` within the bound before.
+    planned: the leader gave up by itself, or had got a planned fault within the bound before.
     fault: the fault that hit the old leader, its links, or its majority; None if none did.
     new_leader: the next working leader, which may be the old one; None if the run ended without one.
     election_ns: until the next leader thought that it leads; None if the old one went on, or nobody won.
@@ -99,7 +97,7 @@ def _single(records: Sequence[Record], line: Timeline) -> Iterator[Failover]:
     suspects = _suspects(records, [since for since, _ in gaps])
     for i, (since, to), recovery_ns, (recent, others) in zip(missing, gaps, recovery, suspects, strict=True):
         old, new = str(leaders[i - 1][1]), leaders[i + 1][1]
-        orders = [fault for fault in recent if fault.action in ORDERS and old in fault.targets]
+        orders = [fault for fault in recent if fault.planned and old in fault.targets]
         yield Failover(
             from_ns=since,
             to_ns=to,

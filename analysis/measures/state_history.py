@@ -10,7 +10,6 @@ from dataclasses import dataclass
 
 from sim.trace.cluster_state import State
 from sim.trace.records import (
-    AT_ONCE,
     Campaigned,
     ClockChanged,
     Crashed,
@@ -189,7 +188,7 @@ class FaultsOn:
     def apply(self, record: Record) -> None:
         """Take in one record; other kinds change nothing."""
         if type(record) is FaultStarted:
-            if record.action not in AT_ONCE:
+            if not record.at_once:
                 self.on.pop((record.fault, record.targets), None)
                 self.on[record.fault, record.targets] = record
         elif type(record) is FaultEnded:
@@ -208,7 +207,7 @@ class FaultsOn:
 
 
 def _stepped(fault: FaultStarted, change: ClockChanged) -> bool:
-    return fault.action == "clock" and fault.at_ns == change.at_ns and change.node in fault.targets
+    return fault.category == "clock" and fault.at_ns == change.at_ns and change.node in fault.targets
 
 
 @dataclass(frozen=True, slots=True)
@@ -221,6 +220,8 @@ class Band:
     targets: tuple[str, ...]
     from_ns: int
     to_ns: int
+    past: str
+    category: str
 
 
 def bands(records: Sequence[Record]) -> list[Band]:
@@ -228,7 +229,7 @@ def bands(records: Sequence[Record]) -> list[Band]:
     found: list[Band] = []
     on: dict[tuple[int, tuple[str, ...]], FaultStarted] = {}
     for record in records:
-        if type(record) is FaultStarted and record.action in AT_ONCE:
+        if type(record) is FaultStarted and record.at_once:
             found.append(_band(record, record.at_ns))
         elif type(record) is FaultStarted:
             on[record.fault, record.targets] = record
@@ -240,7 +241,9 @@ def bands(records: Sequence[Record]) -> list[Band]:
 
 def _band(begun: FaultStarted, to_ns: int) -> Band:
     about = begun.about or " ".join([begun.action, *begun.targets])
-    return Band(begun.fault, begun.action, about, begun.targets, begun.at_ns, to_ns)
+    return Band(
+        begun.fault, begun.action, about, begun.targets, begun.at_ns, to_ns, begun.past, begun.category
+    )
 
 
 # Causes ------------------------------------------------------------------------------------------

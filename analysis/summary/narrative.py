@@ -13,23 +13,6 @@ from analysis.measures.state_history import started
 from sim.metrics import COUNTED, DAMAGE
 from sim.trace.records import MADE_AT, Crashed, Damaged, EffectJudged, Led, Record, Resumed
 
-WHAT_HIT = {
-    # The fault: what its victim did or suffered.
-    "crash": "crashed",
-    "restart": "was restarted",
-    "pause": "was paused",
-    "stop": "was stopped",
-    "transfer": "handed over",
-    "members": "lost its seat",
-    "campaign": "was challenged",
-    "slow": "was slowed down",
-    "disk": "had a bad disk",
-    "clock": "had a wrong clock",
-    "degrade": "had a bad network",
-}
-"""Any other fault cuts links."""
-CUT_OFF = "was cut off"
-
 
 @dataclass(frozen=True, slots=True)
 class Event:
@@ -158,7 +141,7 @@ def _blame(loss: Failover, crashed: bool) -> str:
     if loss.old_leader in victims:
         victims = (loss.old_leader,)
     who = " ".join(victims) if len(victims) < 3 else f"{len(victims)} nodes"
-    return f"{who} {WHAT_HIT.get(fault.action, CUT_OFF)}"
+    return f"{who} {fault.past}"
 
 
 @dataclass(frozen=True, slots=True)

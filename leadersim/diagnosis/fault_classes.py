@@ -11,12 +11,10 @@ from dataclasses import dataclass
 from functools import partial
 
 from leadersim.fuzzing.shrink import Case, is_duration, put, walk, without, without_faults
-from sim.faults import FAULTS, Fault
+from sim.faults import Fault, fault_type
 from sim.schema.quantities import duration, written_duration
 
 FASTER = 20
-CUTS = tuple(name for name, fault in FAULTS.items() if "mode" in fault.model_fields)
-"""The faults that take links away: each says whether it drops messages or holds them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,27 +27,29 @@ class Hardship:
     eased: Callable[[Case], Case]
 
 
-def _cut_off_instead(kinds: tuple[str, ...], world: Case) -> Case:
+def _cut_off_instead(category: str, world: Case) -> Case:
     """Return the world in which those nodes run on, and are cut off for as long."""
     common = {field.alias or name for name, field in Fault.model_fields.items()}
     for index, fault in enumerate(world.get("faults", ())):
-        kind = next((key for key in kinds if key in fault), None)
+        kind = fault_type(fault)
         length = fault.get("for", fault.get("restart_after"))
-        if kind and length:
+        if kind.category == category and kind.main_key() in fault and length:
             timing = {key: value for key, value in fault.items() if key in common}
-            world = put(world, ("faults", index), {**timing, "isolate": fault[kind], "for": length})
+            world = put(
+                world, ("faults", index), {**timing, "isolate": fault[kind.main_key()], "for": length}
+            )
     return world
 
 
-def _without_faults(kinds: tuple[str, ...], world: Case) -> Case:
+def _without_faults(category: str, world: Case) -> Case:
     faults = enumerate(world.get("faults", ()))
-    numbers = [index for index, fault in faults if any(kind in fault for kind in kinds)]
+    numbers = [index for index, fault in faults if fault_type(fault).category == category]
     return without_faults(world, *numbers) if numbers else world
 
 
-def _perfect(block: str, kind: str, world: Case) -> Case:
+def _perfect(block: str, category: str, world: Case) -> Case:
     """Return the world without that block, and without faults of that kind."""
-    return _without_faults((kind,), without(world, (block,)) if world.get(block) else world)
+    return _without_faults(category, without(world, (block,)) if world.get(block) else world)
 
 
 def _never(key: str, world: Case) -> Case:
@@ -61,7 +61,7 @@ def _never(key: str, world: Case) -> Case:
 
 
 def _lossless(world: Case) -> Case:
-    return _without_faults(CUTS, _never("loss", world))
+    return _without_faults("partition", _never("loss", world))
 
 
 def _faster(world: Case) -> Case:
@@ -77,7 +77,7 @@ HARDSHIPS = (
         "restarts",
         "nodes that restart are only cut off for as long",
         "Look for what a restart forgets. Save it before others rely on it, or wait until it has run out.",
-        partial(_cut_off_instead, ("crash", "stop")),
+        partial(_cut_off_instead, "crash"),
     ),
     Hardship(
         "clocks",
@@ -95,7 +95,7 @@ HARDSHIPS = (
         "pauses",
         "nodes that stand still are only cut off for as long",
         "Time passes between a check and the act. Read the clock again, or let the receiver check the term.",
-        partial(_cut_off_instead, ("pause",)),
+        partial(_cut_off_instead, "pause"),
     ),
     Hardship(
         "duplicates",

@@ -30,6 +30,8 @@ from sim.trace.run_data import Run
 LINES = 10
 HEARD = 2
 """So many messages are shown for each node involved: the last ones that it heard."""
+SHOWN_BY_NODE = ("crash", "pause")
+"""Categories of faults that need no line of their own, because each affected node gets one."""
 FIELDS, SMALL = 3, 100_000
 
 Line = tuple[int, str]
@@ -61,13 +63,14 @@ def traced(world: Mapping[str, Any], symptom: Symptom) -> Run:
 
 
 def _events(records: Sequence[Any], until_ns: int) -> Iterator[Line]:
+    started_faults = {record.fault: record for record in records if type(record) is FaultStarted}
     for record in records:
-        text = _told(record) if record.at_ns <= until_ns else ""
+        text = _told(record, started_faults) if record.at_ns <= until_ns else ""
         if text:
             yield record.at_ns, text
 
 
-def _told(record: Any) -> str:
+def _told(record: Any, faults: Mapping[int, FaultStarted]) -> str:
     """Return what a record says in a few words; "" if it is of no interest here."""
     match record:
         case Led() | ServiceLed():
@@ -77,15 +80,15 @@ def _told(record: Any) -> str:
         case Crashed():
             return f"{record.node} crashes"
         case Paused():
-            return f"{record.node} stands still"
+            return f"{record.node} is paused"
         case Resumed():
-            return f"{record.node} goes on"
+            return f"{record.node} resumes"
         case Started() if record.incarnation:
-            return f"{record.node} starts again"
-        case FaultStarted() if record.action not in ("crash", "pause"):
-            return f"{record.action} begins for {', '.join(record.targets)}"
-        case FaultEnded() if record.action not in ("crash", "pause", "stop"):
-            return f"{record.action} ends"
+            return f"{record.node} restarts"
+        case FaultStarted() if record.planned or record.category not in SHOWN_BY_NODE:
+            return f"{record.noun} begins for {', '.join(record.targets) or 'the cluster'}"
+        case FaultEnded() if faults[record.fault].category not in SHOWN_BY_NODE:
+            return f"{faults[record.fault].noun} ends"
         case EffectJudged() if record.accepted:
             return f"{record.resource} accepts a write of {record.node} from term {record.term}"
     return ""

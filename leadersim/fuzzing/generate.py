@@ -18,7 +18,7 @@ from leadersim.fuzzing.random_faults import Entry, FaultContext, by_chance, log_
 from leadersim.fuzzing.random_parameters import ParameterSampler, timeouts_of
 from leadersim.fuzzing.targeted_faults import aimed, bad_network, unrest
 from protocols import registry
-from protocols.api import Assumptions
+from protocols.api import Assumptions, fields_of_kind
 from sim.rng.streams import Seed, Stream
 from sim.schema.quantities import duration
 from sim.workloads.registry import keeps_log
@@ -64,7 +64,9 @@ class SampledConfig:
         if calm:  # what is to be steady must have settled, whatever its timers
             within = max(within, 2 * sum(times))
         within = min(within, 1e18 if calm else 0.5 * most) if recovers else 0
-        steady = min(10 * max(times), most) if calm and not getattr(self.parameters, "hold_for", 0) else 0
+        hold_times = fields_of_kind(self.parameters, "hold_time")
+        resigns = any(getattr(self.parameters, field.name) for field in hold_times)
+        steady = min(10 * max(times), most) if calm and not resigns else 0
         span = min(pace * log_uniform(rng, 5, 30), max(3 * pace, most - within - steady))
         return pace, max(span, 20 * self.latency_ns + 100_000), within, steady
 

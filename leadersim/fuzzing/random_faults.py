@@ -5,9 +5,11 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from protocols.api import Assumptions
+from sim.faults import FAULTS, Fault
 from sim.rng.streams import Stream
 from sim.schema.quantities import written_duration
 
@@ -193,6 +195,12 @@ def _campaign(rng: Stream, ground: FaultContext, who: str) -> Entry:
     return {"campaign": rng.choice(("a contender", "a follower"))}
 
 
+def _registered(fault: type[Fault], rng: Stream, ground: FaultContext, who: str) -> Entry:
+    """Return an entry that the fault class draws itself."""
+    victims = list(ground.victims) if fault.category == "crash" else []
+    return fault.random_entry(rng, victims or who, ground.length(rng))
+
+
 def orders(ground: FaultContext) -> list[tuple[Kind, int]]:
     """Return the kinds of order that the processes know, each with its weight."""
     known = {each.partition(" ")[0] for each in ground.orders}
@@ -222,5 +230,6 @@ def _kinds(ground: FaultContext) -> list[Kind]:
         (_rate, 1, tolerates.clock_rate_ppm != 0),
         (_slow, 1, still and timely),
         *((kind, weight, True) for kind, weight in orders(ground)),
+        *((partial(_registered, fault), fault.fuzz_weight(tolerates), True) for fault in FAULTS.values()),
     )
     return [kind for kind, weight, fits in allowed if fits for _ in range(weight)]

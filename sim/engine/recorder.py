@@ -158,7 +158,8 @@ def _integers(record: Record) -> list[int]:
 @lru_cache(maxsize=256)
 def _fields_of(cls: type) -> tuple[int, Callable[[Record], tuple[Any, ...]]]:
     """Return a record class's code, and a function to its fields (every class has two or more)."""
-    return code_of(cls.__name__), attrgetter(*[field.name for field in fields(cls)])
+    digested = [field.name for field in fields(cls) if field.metadata.get("digested", True)]
+    return code_of(cls.__name__), attrgetter(*digested)
 
 
 def _code_of_value(value: Any) -> int:

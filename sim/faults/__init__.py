@@ -61,6 +61,19 @@ class _Entry:
 FaultField = Annotated[Fault, _Entry()]
 
 
+def fault_type(entry: Mapping[str, Any]) -> type[Fault]:
+    """Return the class of an entry of `faults:`.
+
+    The entry must come from a validated scenario: a user-defined class is imported without a trust check.
+    """
+    return _imported(entry[NAME]) if NAME in entry else next(FAULTS[key] for key in entry if key in FAULTS)
+
+
+def _imported(target: str) -> type[Fault]:
+    kind: type[Fault] = imported(target, "a Fault", lambda it: isinstance(it, type) and issubclass(it, Fault))
+    return kind
+
+
 def _read(value: Any, context: Context) -> Fault:
     if not isinstance(value, Mapping):
         raise mistake(f"found {found(value)}, expected a mapping such as {{at: 10s, crash: leader}}")
@@ -95,9 +108,7 @@ def _named(target: Any, context: Context) -> type[Fault]:
     except ValueError as error:
         raise mistakes([((NAME,), str(error))]) from None
     try:
-        kind: type[Fault] = imported(
-            target, "a Fault", lambda it: isinstance(it, type) and issubclass(it, Fault)
-        )
+        kind = _imported(target)
     except (LookupError, ImportError) as error:
         raise mistakes([((NAME,), f"unknown fault '{target}': {error.args[0]}")]) from None
     common = {name: info for name, info in Fault.model_fields.items() if name != "for_"}

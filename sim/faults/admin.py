@@ -19,7 +19,8 @@ from sim.schema.selectors import Nodes, Targets
 class Campaign(Fault):
     """Processes are told to stand for election."""
 
-    at_once, order = "happens", "campaign"
+    past, category = "was challenged", "admin"
+    at_once, command = True, "campaign"
     campaign: Targets = Field(description="processes that campaign at once, without waiting for their timers")
 
     def begin(self, on: ActiveFault) -> None:
@@ -27,13 +28,14 @@ class Campaign(Fault):
         for node in on.nodes:
             if node.process is not None and not node.paused:
                 _check(on, node.process)
-                getattr(node.process, self.order)()
+                getattr(node.process, self.command)()
 
 
 class Transfer(Fault):
     """Leadership is handed over on order."""
 
-    at_once, order = "is told", api.TransferLeadership
+    noun, past, category, planned = "handover", "handed over", "admin", True
+    at_once, command = True, api.TransferLeadership
     hint = " (Raft: leadership_transfer)"
     transfer: Targets = Field(description="node that hands over: leader, or service leader")
     to: Targets | None = Field(None, description="next leader (default: the node that is best fit)")
@@ -41,9 +43,9 @@ class Transfer(Fault):
     def begin(self, on: ActiveFault) -> None:
         """Tell the leader, unless `to` means nobody just now."""
         if self.to is None:
-            _order(on, api.TransferLeadership(None))
+            _send(on, api.TransferLeadership(None))
         elif on.groups[1]:
-            _order(on, api.TransferLeadership(on.groups[1][0]))
+            _send(on, api.TransferLeadership(on.groups[1][0]))
 
 
 class _Membership(Model):
@@ -58,7 +60,8 @@ class _Membership(Model):
 class Members(Fault):
     """Members are added, promoted or removed."""
 
-    at_once, order = "is told", api.ChangeMembers
+    noun, past, category, planned = "membership change", "lost its seat", "admin", True
+    at_once, command = True, api.ChangeMembers
     hint = " (Raft: membership)"
     members: _Membership = Field(description="the change")
 
@@ -75,25 +78,27 @@ class Members(Fault):
         parts: list[Nodes] = [
             () if part is None else next(groups) for part in (change.voters, change.learners, change.remove)
         ]
-        _order(on, api.ChangeMembers(*parts))
+        _send(on, api.ChangeMembers(*parts))
 
 
-def _order(on: ActiveFault, order: Any) -> None:
+def _send(on: ActiveFault, command: Any) -> None:
     """Give an order to the nodes that are to hear it."""
     for node in on.nodes:
         if node.process is None:
             continue
         _check(on, node.process)
-        node.receive(node.name, order)
+        node.receive(node.name, command)
 
 
 def _check(on: ActiveFault, process: api.Process) -> None:
     """Refuse an order to a process that only the run could find, such as "that node"."""
-    if not knows(process, on.fault.order):
+    if not supports(process, on.fault.command):
         protocol = on.world.protocol.name
-        raise UserError(f"{on.fault.name}: a {protocol} process does not know this order{on.fault.hint}")
+        raise UserError(
+            f"{on.fault.name}: a {protocol} process does not support this admin command{on.fault.hint}"
+        )
 
 
-def knows(process: api.Process, order: Any) -> bool:
-    """Return whether a process knows an order: a class of message, or the name of a method."""
-    return hasattr(process, order) if isinstance(order, str) else order in process.handlers
+def supports(process: api.Process, command: Any) -> bool:
+    """Return whether a process supports an order: a class of message, or the name of a method."""
+    return hasattr(process, command) if isinstance(command, str) else command in process.handlers

@@ -6,7 +6,7 @@ and `begin` does it. The class also says whether `heal` ends it and which other 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from math import prod
@@ -21,10 +21,10 @@ from sim.schema.base import Duration, Model, PositiveDuration
 from sim.schema.distributions import Lasting
 from sim.schema.quantities import Counted, Rate, Written, duration
 from sim.schema.selectors import EACH, Nodes, Selector, words_of
-from sim.trace.records import kind_of
+from sim.trace.records import FaultStarted, kind_of
 
 if TYPE_CHECKING:
-    from protocols.api import Group
+    from protocols.api import Assumptions, Group
     from sim.engine.kernel import Kernel, Steps
     from sim.engine.node import Node
     from sim.engine.world import World
@@ -85,6 +85,25 @@ def _time_schema() -> dict[str, Any]:
     }
 
 
+def with_article(noun: str) -> str:
+    """Return a noun with its indefinite article: "a crash", "an isolation"."""
+    return f"{'an' if noun.startswith(tuple('aeiou')) else 'a'} {noun}"
+
+
+def in_words(value: Any) -> str:
+    """Return a value from a scenario file as a short phrase."""
+    if isinstance(value, Mapping) and "uniform" in value:
+        return " to ".join(map(in_words, value["uniform"]))
+    if isinstance(value, Mapping):
+        return ", ".join(
+            in_words(part) if key == "of" else key if part is True else f"{key} {in_words(part)}"
+            for key, part in value.items()
+        )
+    if isinstance(value, list | tuple):
+        return " | ".join(map(in_words, value))
+    return str(value).replace("_", " ")
+
+
 class Fault(Model):
     """An entry of `faults:`."""
 
@@ -116,21 +135,74 @@ class Fault(Model):
     for_: Lasting | None = Field(None, alias="for", description="for how long (default: until healed)")
 
     name: ClassVar[str]
-    """Its key in `faults:` and its name in records: that of the class, DiskFault -> disk."""
+    noun: ClassVar[str]
+    past: ClassVar[str]
+    category: ClassVar[str] = ""
+    planned: ClassVar[bool] = False
     acts_on: ClassVar[str] = ""
-    """Two faults that act on the same of the same nodes contradict each other; "": it contradicts none."""
     heals: ClassVar[bool] = False
-    """Whether `heal` ends it."""
-    at_once: ClassVar[str] = ""
-    """Whether it is over as soon as it began; as a word for messages: it "happens" or "is told" at once."""
-    order: ClassVar[Any] = None
-    """What processes are told: a class of message, or the name of a method; None: nothing."""
+    at_once: ClassVar[bool] = False
+    command: ClassVar[Any] = None
     hint: ClassVar[str] = ""
-    """What to say to those whose protocol does not know the order."""
 
     def __init_subclass__(cls, **kwargs: Any) -> None:
         super().__init_subclass__(**kwargs)
         cls.name = kind_of(cls).removesuffix("_fault")
+        cls.noun = vars(cls).get("noun", kind_of(cls).replace("_", " "))
+        cls.past = vars(cls).get("past", f"was hit by {with_article(cls.noun)}")
+        cls.category = cls.category or cls.name
+
+    @classmethod
+    def main_key(cls) -> str:
+        """Return the key of the first field that the subclass adds, usually its targets; "" if none."""
+        own = (
+            info.alias or name for name, info in cls.model_fields.items() if name not in Fault.model_fields
+        )
+        return next(own, "")
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a noun phrase for an entry of `faults:`, without its timing: "pause of the leader"."""
+        value = entry.get(cls.main_key(), True)
+        if value is True:
+            return cls.noun
+        words = in_words(value)
+        if isinstance(value, Mapping) and "of" not in value:
+            return f"{cls.noun} {words}"
+        article = "the " if words in ("leader", "service leader", "followers", "servers") else ""
+        return f"{cls.noun} of {article}{words}"
+
+    @classmethod
+    def fuzz_weight(cls, tolerated: Assumptions) -> int:
+        """Return how often the fuzzer draws `random_entry`, relative to other faults.
+
+        The default, 0, means never. The built-in faults have weights from 1 to 5, which the fuzzer sets
+        itself. Only faults that are registered under their `name` are asked.
+
+        Args:
+            tolerated: The fault model of the test case. Return 0 if the fault would exceed it.
+        """
+        return 0
+
+    @classmethod
+    def random_entry(cls, rng: Stream, target: str | list[str], duration: str) -> dict[str, Any]:
+        """Return an entry of `faults:` for the fuzzer, without its timing.
+
+        The default sets the targets and the duration. Override it if the fault has other required keys.
+
+        Args:
+            rng: The only source of randomness that may be used.
+            target: A randomly chosen selector, such as "leader", or a list of node names.
+            duration: A random duration on the scale of the protocol's timeouts, such as "1500us".
+        """
+        key = "restart_after" if "restart_after" in cls.model_fields else "for"
+        return {cls.main_key(): target} | ({} if cls.at_once else {key: duration})
+
+    @classmethod
+    def start_record(cls, at_ns: int, index: int, targets: Nodes, description: str = "") -> FaultStarted:
+        """Return the trace event for the start of such a fault, which is entry `index` of `faults:`."""
+        traits = cls.noun, cls.past, cls.category, cls.planned, cls.at_once
+        return FaultStarted(at_ns, index, cls.name, targets, description, *traits)
 
     def begin(self, on: ActiveFault) -> Steps | None:
         """Do it, and tell `on` how to undo it.
@@ -178,7 +250,7 @@ class Fault(Model):
         """Return why `for` cannot be said; "" if it can."""
         if "restart_after" in cls.model_fields:
             return "expected restart_after, which is when the process starts again"
-        return f"which {cls.at_once} at once" if cls.at_once else ""
+        return "which happens at once" if cls.at_once else ""
 
     @property
     def length_ns(self) -> int | Distribution | None:

@@ -54,6 +54,7 @@ class _ToDisks(_OneOf):
 class DiskFault(Fault):
     """Something happens to disks."""
 
+    past = "had a bad disk"
     disk: _ToDisks = Field(description="which ones, and what")
 
     def begin(self, on: ActiveFault) -> None:
@@ -116,6 +117,7 @@ class _ToClocks(_OneOf):
 class ClockFault(Fault):
     """Something happens to clocks."""
 
+    past = "had a wrong clock"
     acts_on = "rate"
     clock: _ToClocks = Field(description="which ones, and what")
 

@@ -13,7 +13,7 @@ from sim.rng.distributions import Distribution, Exponential
 from sim.rng.sampling import Draws, Sampler
 from sim.rng.streams import Stream
 from sim.schema.selectors import Moment, resolve_all
-from sim.trace.records import AT_ONCE, FaultEnded, FaultStarted
+from sim.trace.records import FaultEnded
 
 
 class Nemesis:
@@ -81,7 +81,7 @@ class Nemesis:
             return
         groups = resolve_all(fault.selectors, Moment(world, stream, event_node))
         on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all)
-        world.trace.milestone(FaultStarted(world.now, index, fault.name, on.targets, fault.description))
+        world.trace.milestone(fault.start_record(world.now, index, on.targets, fault.description))
         if fault.lasts:
             self._ongoing[on] = None
         steps = fault.begin(on)
@@ -89,8 +89,6 @@ class Nemesis:
             process = self._env.task(self._follow(on, steps))
             on.at_end(process.cancel)
             world.finalizers.append(process.cancel)  # else it would clean up whenever Python collects it
-        if fault.at_once and fault.name not in AT_ONCE:
-            self._record_end(on)
         if fault.lasts and fault.length_ns is not None:
             yield self._env.timeout(self._length_ns(on, fault.length_ns))
             self._end(on)
@@ -113,10 +111,7 @@ class Nemesis:
         if on in self._ongoing:
             del self._ongoing[on]
             on.end()
-            self._record_end(on)
-
-    def _record_end(self, on: ActiveFault) -> None:
-        self._world.trace.milestone(FaultEnded(self._world.now, on.index, on.fault.name, on.targets))
+            self._world.trace.milestone(FaultEnded(self._world.now, on.index, on.fault.name, on.targets))
 
     def _end_all(self, chosen: Callable[[Fault], bool]) -> None:
         for on in [each for each in self._ongoing if chosen(each.fault)]:

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import combinations, product
 from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
 
 from pydantic import Field, model_validator
 
-from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, Needed
+from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, Needed, in_words
 from sim.faults.triggers import ClassName
 from sim.schema.base import Model, PositiveDuration, mistakes
 from sim.schema.links import LinkChanges
@@ -24,6 +24,7 @@ Pair = tuple[str, str]
 class Partition(Fault):
     """Groups of nodes do not reach each other; nodes in no group keep all links."""
 
+    past = "was partitioned"
     acts_on, heals = NETWORK, True
     partition: Annotated[tuple[Targets, ...], Field(min_length=2)] = Field(
         description="the groups, such as [[leader], [others]]"
@@ -33,6 +34,11 @@ class Partition(Fault):
     def begin(self, on: ActiveFault) -> None:
         """Cut the links between different groups."""
         on.cut(between_groups(on.groups), self.mode)
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "partition between n1, n2 and others"."""
+        return f"{cls.noun} between {' and '.join(map(in_words, entry['partition'])).replace(' | ', ', ')}"
 
 
 def between_groups(groups: Sequence[Sequence[str]]) -> list[Pair]:
@@ -56,6 +62,7 @@ class _FromTo(Model):
 class Cut(Fault):
     """Links carry nothing in one direction."""
 
+    noun, past, category = "link cut", "was partitioned in one direction", "partition"
     acts_on, heals = "cut", True
     cut: _FromTo = Field(description="the links that carry nothing")
     mode: Mode = "drop"
@@ -77,6 +84,7 @@ def between(sources: Sequence[str], targets: Sequence[str]) -> list[Pair]:
 class Isolate(Fault):
     """Nodes are cut off from all others."""
 
+    noun, past, category = "isolation", "was isolated", "partition"
     acts_on, heals = "isolation", True
     isolate: Targets = Field(description="nodes that are cut off")
     direction: Literal["both", "in", "out"] = Field(
@@ -119,6 +127,7 @@ def around(nodes: Sequence[str], everyone: Sequence[str], direction: str) -> lis
 class Bridge(Fault):
     """Two halves of the servers see each other through some nodes only."""
 
+    noun, past, category = "bridge partition", "was partitioned", "partition"
     acts_on, heals = NETWORK, True
     bridge: Targets = Field(description="nodes that see both halves")
     mode: Mode = "drop"
@@ -147,6 +156,7 @@ def both_ways(ones: Sequence[str], others: Sequence[str]) -> list[Pair]:
 class Ring(Fault):
     """Every server sees a majority, and no two see the same."""
 
+    noun, past, category = "ring partition", "was partitioned", "partition"
     acts_on, heals = NETWORK, True
     ring: Literal[True] = Field(description="true")
     mode: Mode = "drop"
@@ -182,6 +192,7 @@ class _Flapping(Model):
 class Flap(Fault):
     """Links come and go."""
 
+    noun, past, category = "flapping link", "had a flapping link", "partition"
     acts_on, heals = "flapping", True
     flap: _Flapping = Field(description="which links, and how")
     mode: Mode = "drop"
@@ -215,6 +226,7 @@ class _Degrading(LinkChanges):
 class Degrade(Fault):
     """Links get worse."""
 
+    noun, past = "network degradation", "had a bad network"
     acts_on, heals = "degradation", True
     degrade: _Degrading = Field(description="which links, and how")
     for_: Needed
@@ -232,6 +244,13 @@ class Degrade(Fault):
         specs = {pair: replace(network.spec(*pair), **changes) for pair in between(*on.groups)}
         network.degrade(on, specs, f"fault {on.stream_number} at {on.env.now}")
         on.at_end(lambda: network.restore(on))
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "network degradation with latency 1s for each vote reply"."""
+        changes = dict(entry["degrade"])
+        only = f" for each {in_words(changes.pop('message'))}" if "message" in changes else ""
+        return f"{cls.noun} with {in_words(changes)}{only}"
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
         """Return its links; degradations of different classes of message do not contradict each other."""
@@ -254,7 +273,8 @@ class Degrade(Fault):
 class Heal(Fault):
     """All partitions, cuts and degradations end."""
 
-    at_once = "happens"
+    past = "was reconnected"
+    at_once = True
     heal: Literal[True] = Field(description="true")
 
     def begin(self, on: ActiveFault) -> None:

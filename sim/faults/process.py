@@ -24,6 +24,7 @@ SLOW_BASE_NS = 10_000
 class Crash(Fault):
     """Processes die."""
 
+    past = "crashed"
     acts_on = "process"
     crash: Targets = Field(description="processes that die")
     restart_after: Lasting | None = Field(
@@ -46,6 +47,7 @@ class Crash(Fault):
 class Stop(Fault):
     """Processes are told to end (SIGTERM): a leader may hand its leadership over first."""
 
+    past, category, planned = "was stopped", "crash", True
     acts_on = "process"
     stop: Targets = Field(description="processes that are told to end")
     restart_after: Lasting | None = Field(
@@ -78,7 +80,8 @@ class Stop(Fault):
 class Restart(Fault):
     """Processes that are down start again."""
 
-    acts_on, at_once = "process", "happens"
+    past = "was restarted"
+    acts_on, at_once = "process", True
     restart: Targets = Field(description="processes that start")
 
     def begin(self, on: ActiveFault) -> None:
@@ -95,6 +98,7 @@ class Restart(Fault):
 class Pause(Fault):
     """Processes stand still, as in a garbage collection; their clocks go on."""
 
+    past = "was paused"
     acts_on = "process"
     pause: Targets = Field(description="processes that stand still")
     for_: Needed
@@ -113,6 +117,7 @@ class Pause(Fault):
 class Slow(Fault):
     """Processes get slow."""
 
+    noun, past = "slowdown", "was slowed down"
     acts_on = "speed"
     slow: Targets = Field(description="processes that get slow")
     factor: Factor = Field(description="how many times as slow, such as 10x")

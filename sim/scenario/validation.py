@@ -12,7 +12,7 @@ from typing import Any
 
 from protocols import registry as protocols
 from protocols.api import ProtocolSpec
-from sim.faults.admin import knows
+from sim.faults.admin import supports
 from sim.faults.base import Fault
 from sim.scenario.components import Choice
 from sim.schema.base import Context, mistakes, nearest
@@ -73,7 +73,7 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: Choice, context: C
     Raises:
         ValidationError: with each such order.
     """
-    given = {index: fault for index, fault in enumerate(faults) if fault.order is not None}
+    given = {index: fault for index, fault in enumerate(faults) if fault.command is not None}
     if not given or context.names is None:
         return
     from protocols.testing import Bench
@@ -82,11 +82,11 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: Choice, context: C
     wrong = [
         (
             (index, fault.name),
-            f"a {protocol.name} process, as it is set, does not know this order{fault.hint}",
+            f"a {protocol.name} process, as it is set, does not support this admin command{fault.hint}",
         )
         for index, fault in given.items()
         if not all(
-            knows(processes[node], fault.order)
+            supports(processes[node], fault.command)
             for node in _told(fault.selectors[0], context)
             if node in processes
         )

@@ -7,6 +7,7 @@ exist only at the levels named in their docstrings.
 
 from __future__ import annotations
 
+from dataclasses import field
 from functools import cache
 from typing import Any, Literal
 
@@ -203,15 +204,29 @@ class LinksHealed:
     links: tuple[tuple[str, str], ...]
 
 
+NOT_DIGESTED = {"digested": False}
+"""Metadata of a record field that the digest leaves out, so that rewording it changes no digest."""
+
+
 @record
 class FaultStarted:
-    """A fault of the scenario was applied; `fault` is its number there, from 0."""
+    """A fault of the scenario began.
+
+    `fault` is its index in `faults:`, and `action` its key there. `noun`, `past`, `category`, `planned` and
+    `at_once` are copied from its `Fault` class, so that a saved run can be analysed without that class.
+    A fault with `at_once` has no `FaultEnded`.
+    """
 
     at_ns: int
     fault: int
     action: str
     targets: tuple[str, ...]
     about: str
+    noun: str = field(default="fault", metadata=NOT_DIGESTED)
+    past: str = field(default="was hit by a fault", metadata=NOT_DIGESTED)
+    category: str = field(default="", metadata=NOT_DIGESTED)
+    planned: bool = field(default=False, metadata=NOT_DIGESTED)
+    at_once: bool = field(default=False, metadata=NOT_DIGESTED)
 
 
 @record
@@ -222,10 +237,6 @@ class FaultEnded:
     fault: int
     action: str
     targets: tuple[str, ...]
-
-
-AT_ONCE = frozenset({"restart", "campaign", "transfer", "members", "heal"})
-"""Faults that are over when they begin, and have no `FaultEnded`. Others of that kind have one."""
 
 
 @record

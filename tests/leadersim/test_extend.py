@@ -55,17 +55,19 @@ def test_a_fault_that_ends_before_its_process_cleans_up(scenario: str) -> None:
 
 
 def test_a_fault_may_be_over_at_once(scenario: str) -> None:
-    """The records say so; those of ours that are over at once are known by name."""
+    """Its start event says so, and it has no end event."""
     Path(scenario).with_name("quick_faults.py").write_text(
         "from leadersim.faults import Fault, Targets\n\n"
-        "class Jump(Fault):\n    at_once = 'happens'\n    nodes: Targets\n\n"
+        "class Jump(Fault):\n    at_once = True\n    nodes: Targets\n\n"
         "    def begin(self, on):\n        for node in on.nodes:\n            node.clock.step(1000)\n"
     )
     result = run(
         scenario, overrides=["faults.0={at: 5s, name: quick_faults:Jump, nodes: n1}", "preconditions=[]"]
     )
 
-    assert [r.at_ns for r in result.records if type(r) in (FaultStarted, FaultEnded)] == [5 * S, 5 * S]
+    (start,) = (r for r in result.records if isinstance(r, FaultStarted | FaultEnded))
+    assert isinstance(start, FaultStarted)
+    assert (start.at_ns, start.at_once) == (5 * S, True)
 
 
 @pytest.mark.parametrize(

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from analysis.result import Result
+from sim.faults import FAULTS
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
     Crashed,
@@ -65,4 +66,6 @@ def isolation(node: str, others: str = "abc") -> tuple[tuple[str, str], ...]:
 
 def fault(at: int, number: int, action: str, *targets: str) -> FaultStarted:
     """Return the start of a fault."""
+    if action in FAULTS:
+        return FAULTS[action].start_record(at, number, targets)
     return FaultStarted(at, number, action, targets, "")

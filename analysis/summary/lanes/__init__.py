@@ -16,7 +16,6 @@ from typing import Any, Literal
 from analysis.measures.metrics import Metrics
 from analysis.measures.split_brain import Leadership, leaderships
 from analysis.measures.state_history import bands, end_ns, nodes_of, started, stays
-from analysis.summary.narrative import CUT_OFF, WHAT_HIT
 from sim.metrics import DAMAGE
 from sim.trace.records import (
     Campaigned,
@@ -132,8 +131,8 @@ def strikes(records: Sequence[Record]) -> list[Strike]:
     found = []
     for band in bands(records):
         nodes = band.targets
-        what = WHAT_HIT.get(band.action, CUT_OFF).removeprefix("was ").removeprefix("had a ")
-        if band.action not in WHAT_HIT and band.from_ns in lost:
+        what = band.past.removeprefix("was ").removeprefix("had a ")
+        if band.category == "partition" and band.from_ns in lost:
             links = lost[band.from_ns]
             nodes = nodes or tuple(links)  # a ring names nobody
             nodes = tuple(node for node in nodes if links[node] == max(links[each] for each in nodes))

@@ -261,7 +261,9 @@ def one_screen(found: Summary) -> str:
     lost, handed = found.failovers(), found.failovers(planned=True)
     if lost:
         times = f"{_typical(lost)}, at worst in {_longest(lost)}"
-        answer.append(f"After {after(lost.cause)} the cluster is back in {times}.")
+        answer.append(
+            f"After {after(lost.cause, found.configuration.load().faults)} the cluster is back in {times}."
+        )
     if handed:
         answer.append(f"A planned hand-over takes {_typical(handed)}, at worst {_longest(handed)}.")
     if not lost and not handed:

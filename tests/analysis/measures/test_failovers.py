@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from analysis.measures.failovers import Failover, failovers
+from sim.faults import FAULTS
 from sim.trace.records import (
     FaultEnded,
     FaultStarted,
@@ -23,7 +24,7 @@ SUCCESSOR: list[Record] = [Led(25, "b", 2), Served(27, "b", 2)]
 
 def struck(at_ns: int, action: str, *targets: str, number: int = 0) -> FaultStarted:
     """Return the beginning of a fault."""
-    return FaultStarted(at_ns, number, action, targets, "")
+    return FAULTS[action].start_record(at_ns, number, targets)
 
 
 def lost(*events: Record) -> list[Failover]:

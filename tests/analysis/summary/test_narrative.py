@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from analysis.summary.narrative import answer, events
+from sim.faults import FAULTS
 from sim.trace.records import (
     Crashed,
     EffectJudged,
-    FaultStarted,
     Followed,
     Led,
     Paused,
@@ -39,7 +39,7 @@ def test_no_leader_ever_worked() -> None:
 
 def test_leader_that_crashes_and_nobody_follows() -> None:
     """It crashed at 6 s; the run ended at 10 s."""
-    crash = FaultStarted(6 * S, 0, "crash", ("n1",), "")
+    crash = FAULTS["crash"].start_record(6 * S, 0, ("n1",))
 
     assert told(crash, Crashed(6 * S, "n1", "fault 0", True)) == (
         ["The cluster lost its leader once and had no leader again."],
@@ -49,7 +49,7 @@ def test_leader_that_crashes_and_nobody_follows() -> None:
 
 def test_same_leader_comes_back() -> None:
     """It was paused for 2 s, and nobody else led."""
-    pause = FaultStarted(6 * S, 0, "pause", ("n1",), "")
+    pause = FAULTS["pause"].start_record(6 * S, 0, ("n1",))
 
     assert told(pause, Paused(6 * S, "n1"), Resumed(8 * S, "n1")) == (
         ["The cluster lost its leader once and was back after 2.0 s."],
@@ -59,7 +59,7 @@ def test_same_leader_comes_back() -> None:
 
 def test_hand_over_is_no_loss() -> None:
     """It was ordered, and took 20 ms."""
-    order = FaultStarted(6 * S, 0, "transfer", ("n1",), "")
+    order = FAULTS["transfer"].start_record(6 * S, 0, ("n1",))
     new = 6 * S + 20_000_000
 
     assert told(order, Followed(6 * S, "n1", 1, "transfer"), Led(new, "n2", 2), Served(new, "n2", 2)) == (
@@ -70,7 +70,7 @@ def test_hand_over_is_no_loss() -> None:
 
 def test_stale_writes_come_before_the_loss() -> None:
     """n1 wakes up at 5 s, after n2 took over, and writes from 5.1 s to 5.6 s."""
-    pause = FaultStarted(2 * S, 0, "pause", ("n1",), "")
+    pause = FAULTS["pause"].start_record(2 * S, 0, ("n1",))
     stale = [EffectJudged(at * S // 10, "r1", "n1", 1, True, 2) for at in (51, 56)]
     sentences, found = told(
         pause, Paused(2 * S, "n1"), Led(4 * S, "n2", 2), Served(4 * S, "n2", 2), Resumed(5 * S, "n1"), *stale

@@ -7,8 +7,9 @@ import pytest
 from leadersim import Result
 from leadersim.cli.output.console import Look
 from leadersim.cli.output.run_summary import expected, measured, report, sections
+from sim.faults import FAULTS
 from sim.trace.expectation import Condition
-from sim.trace.records import FaultStarted, Record, Violated
+from sim.trace.records import Record, Violated
 from tests.support.cli_fakes import (
     BAD,
     NO_VIOLATION,
@@ -93,7 +94,7 @@ def test_header_names_the_run_and_what_was_drawn() -> None:
 def test_faults_stand_above_the_lanes_with_their_key() -> None:
     """A fault at 5 s of 10 s is in column 35 of 71."""
     before, after = until(5 * S)
-    lines = shown(result([*before, FaultStarted(5 * S, 0, "crash", ("n1",), ""), *after]))
+    lines = shown(result([*before, FAULTS["crash"].start_record(5 * S, 0, ("n1",)), *after]))
 
     assert next(line for line in lines if line.startswith("faults")) == "faults  " + " " * 35 + "a"
     assert "  a  at 5s: crash n1" in lines

@@ -168,7 +168,7 @@ def test_a_fault_of_the_fuzzer_is_told_in_words() -> None:
 
     assert phrase(fault) == "pause of the leader (for 1s to 2s, on receiving renew reply, 1 in 3)"
     late = {"at": "0s", "degrade": {"message": "vote_reply", "latency": "1s"}, "for": "2s"}
-    assert phrase(late) == "bad network with latency 1s for each vote reply (for 2s, at 0s)"
+    assert phrase(late) == "network degradation with latency 1s for each vote reply (for 2s, at 0s)"
     apart = {"at": "0s", "partition": [["n1", "n2"], ["others"]]}
     assert phrase(apart) == "partition between n1, n2 and others (at 0s)"
 

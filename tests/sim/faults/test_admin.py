@@ -58,7 +58,7 @@ def test_an_order_that_the_processes_do_not_know_is_a_mistake(
 
     (problem,) = refused.value.problems
     (name,) = order
-    told = f"a {protocol['name']} process, as it is set, does not know this order{hint}"
+    told = f"a {protocol['name']} process, as it is set, does not support this admin command{hint}"
     assert (problem.line, problem.path, problem.message) == (7, f"faults.0.{name}", told)
 
 
@@ -117,5 +117,5 @@ def problem(fault: dict[str, Any]) -> str:
 def test_mistakes_are_told_in_a_line() -> None:
     """Before anything runs."""
     assert "nothing changes; expected one of voters" in problem({"at": "1s", "members": {"of": "leader"}})
-    assert "which is told at once" in problem({"at": "1s", "transfer": "leader", "for": "1s"})
+    assert "which happens at once" in problem({"at": "1s", "transfer": "leader", "for": "1s"})
     assert "expected restart_after" in problem({"at": "1s", "stop": "leader", "for": "1s"})

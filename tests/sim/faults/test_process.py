@@ -71,7 +71,7 @@ def test_campaign_needs_a_protocol_that_knows_the_order(monkeypatch: pytest.Monk
     cluster = world([{"at": "10ms", "campaign": "n2"}])  # as if only the run could tell who is meant
     monkeypatch.delattr(Raft, "campaign")
 
-    with pytest.raises(UserError, match="a raft process does not know this order"):
+    with pytest.raises(UserError, match="a raft process does not support this admin command"):
         at(cluster, 100)
 
 
