@@ -117,6 +117,6 @@ def test_a_trace_that_would_fill_the_memory_is_refused_early(monkeypatch: pytest
 def test_counting_changes_nothing(tie_break: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """The digest is the same whether or not somebody looks."""
     usual = run(scenario(duration="5s", tie_break=tie_break)).digest
-    monkeypatch.setattr(run_limits.RunLimits, "watch", lambda *_: None)
+    monkeypatch.setattr(run_limits.RunLimits, "limit_work", lambda *_: None)
 
     assert run(scenario(duration="5s", tie_break=tie_break)).digest == usual
