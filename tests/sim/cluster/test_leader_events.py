@@ -15,7 +15,7 @@ class Play:
     """Nodes that say what a protocol would say, at a millisecond."""
 
     def __init__(self) -> None:
-        self.world = World(3, bound_ns=BOUND)
+        self.world = World(3, client_timeout_ns=BOUND)
         self.world.on_start = lambda probe: setattr(probe, "log", ListLog())
 
     def at(self, ms: int, node: str, kind: str, *values: object) -> None:
