@@ -1,12 +1,11 @@
-"""The contract between a protocol and whatever runs it.
+"""The interface between a protocol and the environment that runs it.
 
-A protocol is a class whose methods are called one at a time with what happened, and which acts only
-through the narrow `Host` that it was given. It reads no clock, no randomness and no network of its
-own, so that it can be unit-tested with a `RecordingHost` (`protocols.testing`) and would run
-unchanged over real sockets.
+A protocol is a class whose methods are called one at a time, for each message and timer. It acts only through
+the `Host` that it was given, and has no clock, randomness or network of its own. It can therefore be
+unit-tested with a `RecordingHost`, and would run unchanged over real sockets.
 
-The outbox is one FIFO per process and a save is a barrier: what is sent after a `save` leaves only
-once that save is durable, what is sent before it does not wait. "Persist before replying" is thus
+Each process has one FIFO outbox, and a save is a barrier in it. A message sent after a `save` leaves only
+when that save is durable; a message sent before it does not wait. "Persist before replying" is therefore just
 the order of two lines.
 """
 
@@ -37,35 +36,72 @@ Handler = Callable[[NodeId, Any], None]
 T = TypeVar("T")
 P = ParamSpec("P")
 
-# Freezing costs a third of a whole run, so it is on under `python -X dev` only; the tests run every
-# scenario once in that mode, which proves that nobody mutates a message.
+# Frozen dataclasses cost a third of a run's time, so they are used only under `python -X dev`. The tests run
+# every scenario once in that mode, to show that no code mutates a message.
 _FROZEN = sys.flags.dev_mode
 
 
 @dataclass_transform(frozen_default=True)
 def message(cls: type[T]) -> type[T]:
-    """Make `cls` a slotted dataclass that must not be changed once it was built."""
+    """Class decorator for values passed to `Host.send`.
+
+    Instances must not be mutated, because sender and receiver share them. `python -X dev` enforces this.
+
+    Args:
+        cls: A class with annotated fields.
+
+    Returns:
+        The class as a slotted dataclass.
+
+    Example:
+        >>> from leadersim.protocol import message
+        >>> @message
+        ... class Heartbeat:
+        ...     term: int
+        >>> Heartbeat(3)
+        Heartbeat(term=3)
+    """
     return dataclass(slots=True, frozen=_FROZEN)(cls)
 
 
 @dataclass_transform(frozen_default=True)
 def record(cls: type[T]) -> type[T]:
-    """Do the same to a record: what is written to disk (`Host.save`), or kept of a run."""
+    """Class decorator for values passed to `Host.save`. Instances must not be mutated.
+
+    Args:
+        cls: A class with annotated fields.
+
+    Returns:
+        The class as a slotted dataclass.
+
+    Example:
+        >>> from leadersim.protocol import record
+        >>> @record
+        ... class Voted:
+        ...     term: int
+        ...     candidate: str
+        >>> Voted(3, "n1").candidate
+        'n1'
+    """
     return message(cls)
 
 
 class Timer(Protocol):
-    """A named alarm of one process; `set` replaces what was set before."""
+    """A named one-shot timer of a process, created by `Host.timer`. A crash cancels it."""
 
     def set(self, after_ns: int) -> None:
-        """Fire once, `after_ns` nanoseconds from now on the node's *local* clock."""
+        """Start the timer, replacing any earlier deadline.
+
+        Args:
+            after_ns: The delay in nanoseconds, measured on the node's local clock, which may drift.
+        """
 
     def cancel(self) -> None:
-        """Do not fire; harmless when nothing is set."""
+        """Stop the timer. This has no effect if it is not set."""
 
 
 class Random(Protocol):
-    """The node's own stream; the same draws for the same seed on every machine and version."""
+    """A node's random stream. A seed gives the same draws on every machine and Python version."""
 
     def random(self) -> float:
         """Return a float in [0, 1)."""
@@ -74,141 +110,240 @@ class Random(Protocol):
         """Return an integer in [start, stop)."""
 
     def choice(self, items: Sequence[T]) -> T:
-        """Return one of `items`."""
+        """Return an element of `items`, chosen uniformly."""
 
 
 class Host(Protocol):
-    """All that a process can do."""
+    """A process's only access to the network, its disk, its clocks and the trace."""
 
     @property
     def id(self) -> NodeId:
-        """This node's name."""
+        """The name of this node, such as "n1"."""
 
     @property
     def random(self) -> Random:
-        """This node's own stream."""
+        """The random stream of this node."""
 
     def send(self, to: NodeId, message: Any) -> None:
-        """Send; unreliable. To itself: delivered at once after the barrier, never re-entrantly."""
+        """Send a message once all records saved so far are durable.
+
+        The network may delay, drop, duplicate or reorder the message. A message to the node itself arrives
+        without delay, but only after the current handler has returned.
+
+        Args:
+            to: The name of the receiving node.
+            message: An instance of a class decorated with `message`.
+        """
 
     def save(self, record: Any) -> None:
-        """Write to the log of this node; a barrier for everything sent afterwards."""
+        """Write a record to this node's disk. Messages sent afterwards wait until it is durable.
+
+        Args:
+            record: An instance of a class decorated with `record`. It is passed to `Storage.apply`.
+        """
 
     def timer(self, name: str, callback: Callable[[], None]) -> Timer:
-        """Return this process's timer of that name, not set yet."""
+        """Return this process's timer with the given name. A new timer is not set.
+
+        Args:
+            name: The name, which appears in traces.
+            callback: Called when the timer fires. It is ignored if the timer exists already.
+        """
 
     def now(self) -> int:
         """Return the local monotonic clock, in nanoseconds since an arbitrary start."""
 
     def wall(self) -> int:
-        """Return the local wall clock, in nanoseconds since 1970; it may step."""
+        """Return the local wall clock, in nanoseconds since 1970. It may jump in either direction."""
 
     def connect(self, to: NodeId) -> None:
-        """Be told, by a `Refused`, when the process that runs at `to` now ends and its machine stays up.
+        """Request a `Refused` message when the process at `to` ends while its machine stays up.
 
-        What the operating system tells the other end of a TCP connection. It holds for these two
-        incarnations; a process that handles no `Refused` is not told.
+        This models the reset of a TCP connection. The request lapses when either process restarts, and has no
+        effect unless this process handles `Refused`.
+
+        Args:
+            to: The name of the other node.
         """
 
     def lead(self, term: int) -> None:
-        """Say that this node thinks from now on that it leads, under `term`."""
+        """Report that this node considers itself the leader from now on.
+
+        Args:
+            term: The term, epoch or fencing token of this leadership.
+        """
 
     def follow(self, reason: str) -> None:
-        """Say that this node no longer thinks that it leads, and why."""
+        """Report that this node no longer considers itself the leader.
+
+        Args:
+            reason: A short explanation for the trace, such as "lease expired".
+        """
 
     def note(self, kind: str, *values: Any) -> None:
-        """Report a protocol event, one of the kinds in `NOTES`, for traces and checkers."""
+        """Report a protocol event to the trace and the invariants.
+
+        Args:
+            kind: A key of `NOTES`.
+            *values: The values that `NOTES` lists for this kind, in that order.
+        """
 
     def noter(self, kind: str) -> Callable[..., None]:
-        """Return a function of the values that reports events of that kind, for what is reported often."""
+        """Return a function that is equivalent to `note(kind, ...)`, but faster.
+
+        Args:
+            kind: A key of `NOTES`.
+        """
 
 
 @record
 class Entry:
-    """One slot of a replicated log: the term of the leader that made it, and its command."""
+    """An entry of a replicated log.
+
+    Attributes:
+        term: The term of the leader that created the entry.
+        command: The command for the state machine.
+    """
 
     term: int
     command: Any
 
 
 class ReplicatedLog(Protocol):
-    """What checkers may look at, from outside: the attribute `log` of a process or image that keeps one."""
+    """The read-only view of a log that invariants inspect. Indices start at 1."""
 
     @property
     def first_index(self) -> int:
-        """Index of the oldest entry still there; `last_index + 1` when there is none."""
+        """The index of the oldest retained entry, or `last_index + 1` if there is none."""
 
     @property
     def last_index(self) -> int:
-        """Index of the newest entry, or of the snapshot when there is none."""
+        """The index of the newest entry, or of the snapshot if there is no entry."""
 
     def entry(self, index: int) -> Entry:
-        """Return the entry at `index`, first_index <= index <= last_index."""
+        """Return the entry at `index`, which lies between `first_index` and `last_index` inclusive."""
 
 
 class Storage(Protocol):
-    """What survives a crash: the records saved so far, folded into an image."""
+    """A disk image: the state built from all durable records, which survives a crash.
+
+    An image may also implement `KeepsLog`, `VotingStorage` and `PreloadableStorage`.
+    """
 
     def apply(self, record: Any) -> None:
-        """Fold one record, in the order of saving; called when it is durable."""
+        """Update the image with a record that has become durable. Records arrive in the order of saving."""
 
     def copy(self) -> Storage:
         """Return an independent copy, which a restarted process may keep and change."""
 
 
 class VotingStorage(Storage, Protocol):
-    """The same for a server that votes: checkers look at its vote from outside."""
+    """The disk image of a server that votes. Invariants inspect the stored vote."""
 
     @property
     def current_term(self) -> int:
-        """The newest term that it has seen."""
+        """The highest term that the server has seen."""
 
     @property
     def voted_for(self) -> NodeId | None:
-        """Who has its vote in that term."""
+        """The candidate that it voted for in that term, if any."""
+
+
+class PreloadableStorage(Storage, Protocol):
+    """A disk image that can start with log entries. A scenario's `initial:` block requires this."""
+
+    def preload(self, length: int) -> None:
+        """Fill the empty log with `length` entries."""
 
 
 class Process(Protocol):
-    """One incarnation of one node; it may have `resign()`: give up the leadership, its work is done."""
+    """One incarnation of a node's program. Every restart creates a new instance.
+
+    Only `handlers` and `start` are required. The optional abilities are:
+
+    - `log` (`KeepsLog`): expose a replicated log to the invariants.
+    - `leads()` (`SupportsLeads`): check the leadership before acting.
+    - `resign()` (`SupportsResign`): give up the leadership.
+    - `campaign()` (`SupportsCampaign`): start an election on command.
+    - `stays_out_of(term)` (`MayLagBehind`): be exempt from catching up with a leader.
+    - `reads_alone()` (`LeaseReader`): answer reads under a lease.
+    - Handlers for `Request`, `Refused`, `Stop`, `TransferLeadership` and `ChangeMembers`.
+    """
 
     @property
     def handlers(self) -> Mapping[type, Handler]:
-        """For each class of message: what to call with (source, message). Others are ignored."""
+        """The handler of each message class, called as `handler(source, message)`.
+
+        Messages of other classes are ignored.
+        """
 
     def start(self) -> None:
-        """Begin; called once, before anything else."""
+        """Start the process. This is called once, before any handler or timer."""
+
+
+# Optional abilities of a process ----------------------------------------------------------------
+# The simulator looks these up by name. A process needs no base class for them.
+
+
+class KeepsLog(Protocol):
+    """A process or disk image with a replicated log, which the log invariants then check."""
+
+    @property
+    def log(self) -> ReplicatedLog:
+        """The log. A leader with a log counts as serving from its first commit."""
 
 
 class SupportsLeads(Protocol):
-    """A process that can be asked whether it leads, as its own code would ask before it acts.
+    """A process that can check whether it still leads, as an application would before it acts.
 
-    A process without this method is taken to believe what it last said by `Host.lead` and `Host.follow`.
+    Without this method, a process leads from its call of `Host.lead` until its call of `Host.follow`.
     """
 
     def leads(self) -> int | None:
-        """Return the term under which it leads, judged now by its local clock; None: it does not."""
+        """Return the term in which the process leads, judged by its local clock, or None."""
+
+
+class SupportsResign(Protocol):
+    """A process that can give up its leadership. Workloads call this, for example to release a lock."""
+
+    def resign(self) -> None:
+        """Stop leading, and let another contender take over."""
+
+
+class SupportsCampaign(Protocol):
+    """A process that can be made to start an election. The `campaign` fault requires this."""
+
+    def campaign(self) -> None:
+        """Start an election now, without waiting for a timeout."""
 
 
 class MayLagBehind(Protocol):
-    """A process that may be unable to follow a rightful leader, by the rules of its protocol."""
+    """A process that the rules of its protocol may prevent from following a legitimate leader."""
 
     def stays_out_of(self, term: int) -> bool:
-        """Return whether that is so for the leader of `term`; then it need not catch up (`left_behind`)."""
+        """Return whether it cannot follow the leader of `term`, which exempts it from `left_behind`."""
 
 
 class LeaseReader(Protocol):
-    """A process that may answer reads without asking anybody, for as long as it has a lease."""
+    """A process that answers reads locally while it holds a lease."""
 
     def reads_alone(self) -> bool:
-        """Return whether it would do so now."""
+        """Return whether it would answer a read now without contacting another node."""
+
+
+# Describing a protocol --------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """Who is who: node names by role, in order.
+    """The names of all nodes, by role.
 
-    Contenders want to lead. Servers are the members of a service that decides who does; where the
-    contenders decide among themselves, as in Raft, they are the servers too.
+    Attributes:
+        contenders: The nodes that compete for the leadership.
+        servers: The members of the service that decides who leads. If the contenders decide among themselves,
+            as in Raft, they are the servers too.
+        clients: The clients of the workload.
+        resources: The external resources that leaders write to.
     """
 
     contenders: tuple[NodeId, ...]
@@ -292,25 +427,50 @@ def fields_of_kind(parameters: Any, kind: ParameterKind) -> list[Field[Any]]:
 
 @dataclass(frozen=True, slots=True)
 class Role:
-    """One kind of node of a protocol, and how to make its processes."""
+    """A kind of node in a protocol, and how to create its processes.
+
+    Attributes:
+        name: "contender" or "server"; see `Group`.
+        prefix: The prefix of the node names. "n" gives n1, n2 and so on.
+        count: A function from the protocol's parameters to the number of nodes.
+        create: Called at every start as `create(host, group, parameters, image)`, where `image` is a copy of
+            the node's `Storage`. It returns the process.
+        storage: A function that returns an empty disk image.
+    """
 
     name: Literal["contender", "server"]
-    prefix: str  # names are prefix + number, from 1
-    count: Callable[[Any], int]  # from the parameters
-    create: Callable[[Host, Group, Any, Any], Process]  # host, group, parameters, stored image
+    prefix: str
+    count: Callable[[Any], int]
+    create: Callable[[Host, Group, Any, Any], Process]
     storage: Callable[[], Storage]
 
 
 @dataclass(frozen=True, slots=True)
 class Assumptions:
-    """What a protocol needs to be safe; None: it needs nothing of the kind."""
+    """The fault model under which a protocol is safe. A limit of None means that it needs none.
 
-    clock_rate_ppm: int | None = None  # no clock runs faster or slower by more
-    pause_ns: int | None = None  # no process stands still for longer
+    A violation that occurs after a run has exceeded a limit is reported as beyond the assumptions.
+
+    Attributes:
+        clock_rate_ppm: The largest rate error of any clock, in parts per million.
+        pause_ns: The longest process pause, in nanoseconds.
+        stable_storage: Whether data that a disk reported as durable must survive a crash.
+        clock_error_ns: The largest difference between a wall clock and true time, in nanoseconds.
+        delay_ns: The longest message delay, in nanoseconds.
+        down_at_once: The largest number of nodes that are down at the same time. Without stable storage, a
+            restarted node counts as down until it leads or knows a leader.
+
+    Example:
+        >>> from leadersim.protocol import SECOND, Assumptions
+        >>> Assumptions(clock_rate_ppm=500, pause_ns=2 * SECOND).stable_storage
+        True
+    """
+
+    clock_rate_ppm: int | None = None
+    pause_ns: int | None = None
     stable_storage: bool = True
-    clock_error_ns: int | None = None  # no wall clock is further from the truth
-    delay_ns: int | None = None  # no message takes longer
-    # No more nodes are down at once; without stable storage, until they lead or know a leader.
+    clock_error_ns: int | None = None
+    delay_ns: int | None = None
     down_at_once: int | None = None
 
 
@@ -350,41 +510,65 @@ class Runner(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class ProtocolSpec:
-    """Everything that a scenario and a cluster need to know of a protocol."""
+    """The description of a protocol, from which scenarios are validated and clusters are built.
+
+    Attributes:
+        name: The name under which scenarios refer to the protocol.
+        summary: A one-line description.
+        parameters: A frozen dataclass whose fields are declared with `parameter`.
+        roles: The kinds of node. Without a "server" role, the contenders are the servers too.
+        check: A function from the parameters to the rules that they break, one sentence for each.
+        term_name: The protocol's own word for a term, such as "epoch" or "ballot".
+        assumptions: The fault model under which the protocol is safe.
+        assume: A function from the parameters to the assumptions. If given, it replaces `assumptions`.
+        exclusive_leadership: Whether two nodes that consider themselves leader at the same time are a
+            violation. This is true for leases, and false for Raft.
+        ordered_terms: Whether a later leadership always has a higher term. If false, terms only identify
+            acquisitions, as Redlock's random values do. To allow fencing, contenders must then report
+            `acquiring` with the term before each attempt, and implement `SupportsResign`.
+        independent_servers: Whether the servers are unaware of each other, so that a contender must reach a
+            majority of them itself, as in Redlock.
+        times_ns: The time scales of the protocol in nanoseconds, used if no parameter is a duration.
+        presets: The product defaults that a scenario can select with `preset:`.
+        guarantees: The names of the invariants that are checked in addition to the generic ones.
+        conditions: A function from the parameters to conditional guarantees. It maps the name of an invariant
+            to the further assumptions that it needs, or to None if these parameters do not guarantee it. The
+            invariant is no longer checked once the run exceeds those assumptions.
+        workload: For a protocol that issues its own writes, the workload that checks them. It replaces the
+            scenario's workload, and its parameters are None.
+        runner: Executes runs in another process, as hosted services require. None runs them in this one.
+
+    Example:
+        >>> from leadersim.protocol import get
+        >>> raft = get("raft")
+        >>> raft.exclusive_leadership, [role.name for role in raft.roles]
+        (False, ['contender'])
+    """
 
     name: str
     summary: str
-    parameters: type  # a frozen dataclass of `parameter` fields
-    roles: tuple[Role, ...]  # contenders are servers too where no role "server" is declared
-    check: Callable[[Any], Iterable[str]]  # parameters -> broken rules, one sentence each
+    parameters: type
+    roles: tuple[Role, ...]
+    check: Callable[[Any], Iterable[str]]
     term_name: str = "term"
     assumptions: Assumptions = Assumptions()
-    assume: Callable[[Any], Assumptions] | None = None  # parameters -> assumptions, where they depend on them
-    exclusive_leadership: bool = False  # True: two leaders at once are a bug (leases), not Raft
-    # False: terms tell acquisitions apart and no more (a random value); see sim.cluster.leader_events.
-    # The contenders note
-    # `acquiring` before each attempt, with the term that it is for, and have a method `resign`: so they can
-    # be fenced all the same (sim.workloads.fencing).
+    assume: Callable[[Any], Assumptions] | None = None
+    exclusive_leadership: bool = False
     ordered_terms: bool = True
-    # True: the servers know nothing of each other, and a contender needs a majority of them (Redlock).
     independent_servers: bool = False
-    times_ns: tuple[int, ...] = (100_000_000,)  # on which time scales it works, if no setting is a time
-    presets: tuple[Preset, ...] = ()  # what `preset:` in a scenario may name
-    guarantees: tuple[str, ...] = ()  # properties of its own, by name, beside the generic ones
-    # parameters -> property -> what it takes beside the assumptions; None: not promised with these settings.
-    # Such a promise is not judged any more once its condition is broken.
+    times_ns: tuple[int, ...] = (100_000_000,)
+    presets: tuple[Preset, ...] = ()
+    guarantees: tuple[str, ...] = ()
     conditions: Callable[[Any], Mapping[str, Assumptions | None]] = lambda parameters: {}
-    # What judges its writes, in place of the scenario's workload: it writes by itself.
     workload: Workload | None = None
-    # Where runs take place, if not in this process: calls a function of `sim.run` there, with its arguments.
     runner: Runner | None = None
 
     def assumed(self, parameters: Any) -> Assumptions:
-        """Return what the protocol needs to be safe when it is set so."""
+        """Return the protocol's assumptions for an instance of its parameters dataclass."""
         return self.assumptions if self.assume is None else self.assume(parameters)
 
     def guarantees_for(self, parameters: Any) -> tuple[str, ...]:
-        """Return the names of its promises beside the generic ones, when it is set so."""
+        """Return the names of the non-generic invariants that hold with these parameters."""
         conditions = self.conditions(parameters)
         names = [*self.guarantees, *conditions]
         if self.exclusive_leadership:
@@ -393,15 +577,17 @@ class ProtocolSpec:
 
 
 # Clients ---------------------------------------------------------------------------------------
-# A command is a tuple: ("put", key, value), ("get", key), ("cas", key, old, new).
 
 
 @message
 class Request:
-    """A client's command. (client, serial) names it; a server executes it at most once (Raft §8).
+    """A client's command, which servers execute at most once (Raft paper, §8).
 
-    Clients number their commands from 1 and may have several open at a time; `oldest` is the lowest
-    serial that is still open, so that servers may forget the replies below it.
+    Attributes:
+        client: The client's name. Together with `serial` it identifies the command.
+        serial: The client's sequence number, from 1. Several commands may be outstanding at a time.
+        oldest: The lowest outstanding serial. Servers may forget the replies to lower ones.
+        command: `("put", key, value)`, `("get", key)` or `("cas", key, old, new)`.
     """
 
     client: NodeId
@@ -414,8 +600,14 @@ class Request:
 class Reply:
     """The answer to a `Request`.
 
-    outcome: "ok" done, `value` is the result; "not_leader" certainly not done here and `leader` may
-    be a hint; "unknown" the server cannot tell (it lost its leadership meanwhile).
+    Attributes:
+        client: The client of the request.
+        serial: The serial of the request.
+        outcome: "ok" if the command was executed, "not_leader" if this server certainly did not execute it,
+            and "unknown" if the server lost its leadership before it knew the result.
+        value: The result, if the outcome is "ok".
+        leader: A hint at the current leader, if the server has one.
+        term: The server's term.
     """
 
     client: NodeId
@@ -428,7 +620,13 @@ class Reply:
 
 @message
 class Refused:
-    """Told to a sender that handles it: the target's machine is up but its process is not running."""
+    """Notification that a machine is up but its process is not running (connection refused).
+
+    A process that handles this class receives it after sending to such a node, or after `Host.connect`.
+
+    Attributes:
+        target: The node whose process is not running.
+    """
 
     target: NodeId
 
@@ -439,34 +637,34 @@ class Refused:
 
 
 NOTES: dict[str, tuple[str, ...]] = {
-    # liveness of the election
+    # Elections.
     "campaigned": ("term",),  # became a candidate in that term
     "vote_granted": ("candidate", "term"),
     "vote_refused": ("candidate", "term", "reason"),
-    # begins to acquire what that token will stand for; of protocols without `ordered_terms`
+    # An attempt to acquire the leadership under this token begins. Only without `ordered_terms`.
     "acquiring": ("token",),
     "leader_known": ("leader", "term"),  # first heard of that leader in that term
     "term_seen": ("term",),  # the node's own term (Raft's current_term) is now this
-    # a replicated log; entries are `Entry` objects, indices start at 1
-    "appended": ("prev_index", "prev_term", "entries"),  # to the own log, after prev_index
-    "truncated": ("from_index",),  # entries from that index on were removed from the own log
+    # The replicated log. Entries are `Entry` objects, and indices start at 1.
+    "appended": ("prev_index", "prev_term", "entries"),  # to the node's log, after prev_index
+    "truncated": ("from_index",),  # the entries from this index on were removed
     "committed": ("index", "term"),  # commit index, and the term of the node that reports it
     "applied": ("first_index", "entries"),  # to the state machine, in order
     "restored": ("index", "term"),  # the state machine was replaced by a snapshot up to index
-    "membership": ("voters", "outgoing", "learners"),  # in force from now on at this node
-    # sessions of clients, at each server
+    "membership": ("voters", "outgoing", "learners"),  # the configuration that this node now uses
+    # Client sessions, reported by each server.
     "session_opened": ("session",),  # the transaction that opens it was applied here
     "session_closed": ("session",),  # the transaction that closes it was applied here
     "znode_created": ("path", "session"),  # an ephemeral node of that session
-    "znode_removed": ("path", "session", "deleted"),  # by that session; deleted: by its wish, not its end
-    "session_renewed": ("session", "length"),  # the leader lets it last so many nanoseconds from now
-    "session_expired": ("session",),  # the leader finds that its time is over, and will close it
-    # what only the process can tell; that promise is not judged any more (`ProtocolSpec.conditions`)
+    "znode_removed": ("path", "session", "deleted"),  # deleted: explicitly, not by expiry
+    "session_renewed": ("session", "length"),  # the leader extended it to `length` ns from now
+    "session_expired": ("session",),  # the leader found it expired, and will close it
+    # The process detected that the condition of a guarantee (`ProtocolSpec.conditions`) no longer holds.
     "condition_broken": ("property",),
 }
 
 
-# Orders of an administrator ---------------------------------------------------------------------
+# Admin commands ---------------------------------------------------------------------------------
 
 
 Operation = Literal["transfer", "members"]
@@ -474,14 +672,24 @@ Operation = Literal["transfer", "members"]
 
 @message
 class TransferLeadership:
-    """Let another node lead, `to` or whichever is best fit (Dissertation §3.10)."""
+    """Admin command to hand over the leadership (Ongaro's dissertation, §3.10).
+
+    Attributes:
+        to: The successor, or None to let the leader choose the most suitable node.
+    """
 
     to: NodeId | None = None
 
 
 @message
 class ChangeMembers:
-    """Change who the members are: these get a vote, these only learn, and these are no members any more."""
+    """Admin command to change the membership. Nodes that it does not name keep their status.
+
+    Attributes:
+        voters: The nodes that become voting members.
+        learners: The nodes that become non-voting members.
+        removed: The nodes that leave the cluster.
+    """
 
     voters: tuple[NodeId, ...] = ()
     learners: tuple[NodeId, ...] = ()
@@ -490,7 +698,11 @@ class ChangeMembers:
 
 @message
 class Stop:
-    """End in an orderly way, and call `done` then (SIGTERM). Without a handler the process just ends."""
+    """Request to shut down gracefully (SIGTERM). A process without a handler for it ends at once.
+
+    Attributes:
+        done: The function that the process calls when it is ready to exit.
+    """
 
     done: Callable[[], None]
 
@@ -500,7 +712,12 @@ class Stop:
 
 @dataclass(frozen=True, slots=True)
 class Setting:
-    """One parameter of a preset: its value as it is stored (ns, not "100ms"), and where it is from."""
+    """The value of one parameter in a `Preset`.
+
+    Attributes:
+        value: The value as it is stored, for example nanoseconds rather than "100ms".
+        source: Where the value is documented.
+    """
 
     value: Any
     source: str
@@ -508,7 +725,18 @@ class Setting:
 
 @dataclass(frozen=True, slots=True)
 class Preset:
-    """A product's defaults; a parameter that it does not name keeps the protocol's own default."""
+    """The default settings of a product. Parameters that it omits keep the protocol's defaults.
+
+    Attributes:
+        name: The name that a scenario gives as `preset:`.
+        summary: A one-line description.
+        settings: The settings, by parameter name.
+
+    Example:
+        >>> from leadersim.protocol import SECOND, Preset, Setting
+        >>> Preset("acme-1", "Acme 1.0", {"lease": Setting(SECOND, "acme.conf")}).values()
+        {'lease': 1000000000}
+    """
 
     name: str
     summary: str

@@ -1,1 +1,1 @@
-"""The simulated world: one scenario, one seed -> the records of one run (`sim.run`)."""
+"""The simulator. `sim.run` turns a scenario and a seed into the records of one run."""

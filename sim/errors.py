@@ -1,51 +1,60 @@
-"""The errors of the simulator.
-
-    LeadersimError
-    +-- UserError          the input is at fault: one clear line, exit code 2, no traceback
-    |   +-- ScenarioError  a scenario file, with one `Problem` per mistake
-    |   +-- TraceError     a trace file that cannot be read
-    +-- BusyLoop           a protocol never lets time go on: the run fails, exit code 1
-    +-- SimulatorError     this cannot happen: our own bug, exit code 70
-
-A protocol that violates a property is not an error but a `Violation` in the verdict.
-"""
+"""The exception classes. `leadersim.errors` exports them, and shows their hierarchy."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
 OUT_OF_MEMORY = "out of memory; take a shorter duration, fewer nodes, or let things happen less often"
-"""What the user is told about a MemoryError."""
+"""The message that the user sees for a MemoryError."""
 
 
 class LeadersimError(Exception):
-    """Base of all errors raised on purpose."""
+    """The base class of the errors that the simulator raises deliberately."""
 
 
 class UserError(LeadersimError):
-    """The input is at fault; the message says where, what was found and what was expected."""
+    """The input is invalid. The message states where, what was found and what was expected.
+
+    The command line prints the message without a traceback, and exits with code 2.
+    """
 
 
 class TraceError(UserError):
-    """A trace file is truncated, damaged, or newer than this reader."""
+    """A trace or result file is unreadable, truncated, corrupt, or of another format version."""
 
 
 class BusyLoop(LeadersimError):
-    """A protocol acts again and again without waiting."""
+    """A protocol keeps acting without letting simulated time advance.
+
+    A timer that is always set to zero is a typical cause. The command line exits with code 1.
+    """
 
 
 class SimulatorError(LeadersimError):
-    """A rule of the simulator itself was broken; please report it."""
+    """An internal error of leadersim; please report it. The command line exits with code 70."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
 class Problem:
-    """One mistake; line and column count from 1."""
+    """One mistake in a scenario.
 
-    file: str  # or the argument of the command line that is wrong, such as `--set seed=x`
+    Attributes:
+        file: The file, or the command-line argument that is wrong, such as `--set seed=x`.
+        line: The line, counted from 1.
+        column: The column, counted from 1.
+        path: The dotted path of the key, such as "faults.2.crash". It is empty for the file as a whole.
+        message: What was found and what was expected.
+
+    Example:
+        >>> from leadersim.errors import Problem
+        >>> print(Problem("a.yaml", 3, 11, "duration", "expected a unit"))
+        a.yaml:3:11: duration: expected a unit
+    """
+
+    file: str
     line: int
     column: int
-    path: str  # "faults.2.crash"; "" for the file as a whole
+    path: str
     message: str
 
     def __str__(self) -> str:
@@ -54,14 +63,18 @@ class Problem:
 
 
 class ScenarioError(UserError):
-    """A scenario cannot be used; `problems` has every mistake found, in file order."""
+    """A scenario is invalid. The message has one line for each problem.
+
+    Attributes:
+        problems: Every `Problem` that was found, in file order.
+    """
 
     def __init__(self, problems: list[Problem]) -> None:
         super().__init__("\n".join(map(str, sorted(problems))))
         self.problems = sorted(problems)
 
     def __reduce__(self) -> tuple[type, tuple[list[Problem]]]:
-        """Cross processes whole."""
+        """Keep `problems` when the error is pickled, for example by a worker process."""
         return type(self), (self.problems,)
 
 
@@ -71,5 +84,5 @@ def one_line(error: BaseException) -> str:
 
 
 def install_command(extra: str) -> str:
-    """Return how to install an optional part. leadersim is not on PyPI, so its name alone would not do."""
+    """Return the command that installs an extra. It names a path, as leadersim is not on PyPI."""
     return f'pip install "PATH_OF_THE_CHECKOUT[{extra}]"'

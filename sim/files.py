@@ -1,4 +1,4 @@
-"""Reading files that may be anything, and writing files that appear whole."""
+"""Bounded reads of untrusted files, atomic writes, and file locks."""
 
 from __future__ import annotations
 
@@ -15,9 +15,10 @@ from sim.errors import UserError
 
 
 def read_file(path: Path, limit: int) -> bytes:
-    """Return the first `limit` bytes of a file and one more, by which one sees that there are more.
+    """Return up to `limit` + 1 bytes of a file. The extra byte shows that it exceeds the limit.
 
-    Raises OSError for what is no file: a pipe or a device could keep its reader waiting for ever.
+    Raises:
+        OSError: The path is not a regular file. Reading a pipe or a device could block forever.
     """
     descriptor = os.open(path, os.O_RDONLY | getattr(os, "O_NONBLOCK", 0) | getattr(os, "O_BINARY", 0))
     with open(descriptor, "rb") as file:
@@ -43,8 +44,8 @@ def lock(path: Path) -> ExitStack:
             path.parent.mkdir(parents=True, exist_ok=True)
             held.enter_context(FileLock(path, timeout=0, thread_local=False))
         except Timeout:
-            told = f"{path.parent} is being written by {_owner(owner)}; wait for it, or take another"
-            raise UserError(told) from None
+            message = f"{path.parent} is being written by {_owner(owner)}; wait for it, or take another"
+            raise UserError(message) from None
         except NotImplementedError as error:
             raise UserError(f"cannot lock {path}: its file system has no locks") from error
         except OSError as error:
@@ -76,9 +77,10 @@ def check_writable(path: Path) -> None:
 
 
 def write_atomically(path: Path, write: Callable[[Path], None]) -> None:
-    """Let `write` fill a temporary file and rename it to `path`.
+    """Call `write` with a temporary path, then rename that file to `path`.
 
-    Raises UserError, with the reason, if the directory cannot be written or the disk is full.
+    Raises:
+        UserError: The directory cannot be written, or the disk is full.
     """
     temporary = path.parent / f".{path.name}.{os.getpid()}.part"
     try:
@@ -88,12 +90,12 @@ def write_atomically(path: Path, write: Callable[[Path], None]) -> None:
     except OSError as error:
         raise UserError(f"cannot write {path}: {error.strerror or error}") from error
     finally:
-        with suppress(OSError):  # where nothing could be written there is nothing to remove
+        with suppress(OSError):  # the file may never have been created
             temporary.unlink(missing_ok=True)
 
 
 def write_text(path: Path, text: str) -> None:
-    """Write `text` to `path`, whole or not at all."""
+    """Write `text` to `path` atomically."""
     write_atomically(path, lambda temporary: _write(temporary, text))
 
 

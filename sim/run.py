@@ -1,4 +1,4 @@
-"""One scenario, one seed -> the records of one run."""
+"""Runs a scenario with one seed, and returns the records of the run."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from sim.scenario import Scenario
 
 Progress = Callable[[str, Callable[[], float]], AbstractContextManager[None]]
-"""Shows progress while a block runs: a label, and what tells the share that is done."""
+"""Shows progress during a `with` block. It takes a label and a function for the completed fraction."""
 
 
 _RUN_THRESHOLDS = (200_000, 50, 100)
@@ -54,7 +54,7 @@ def quiet_collector() -> Iterator[None]:
         was_promoted = gc.get_count()[1:] != older_counts
         gc.set_threshold(*thresholds)
         _collector_owner.release()
-        if was_promoted:  # a large world, next to which a full collection costs little
+        if was_promoted:  # the world was large, so a full collection is relatively cheap
             gc.collect()
         elif not gc.isenabled() or not 0 < thresholds[0] < _RUN_THRESHOLDS[0]:  # no automatic one is due
             gc.collect(0)
@@ -65,12 +65,22 @@ def simulate(
     seed: int,
     trace: Level = "digest",
     protocol: ProtocolSpec | None = None,
-    progress: Progress = lambda label, share: nullcontext(),
+    progress: Progress = lambda label, fraction: nullcontext(),
     digest: bool = True,
 ) -> Run:
-    """Run a scenario once under a seed; `protocol` takes the place of its own, with the same parameters.
+    """Run a scenario once.
 
-    Without a digest a short run takes a sixth less time.
+    Args:
+        scenario: The scenario.
+        seed: The seed of all random streams.
+        trace: How much to record. "off" also disables the invariants.
+        protocol: A protocol to run in place of the scenario's, with the same parameters.
+        progress: Displays the progress of the run.
+        digest: Whether to compute the digest. Without it, a short run takes a sixth less time.
+
+    Raises:
+        BusyLoop: The protocol does not let simulated time advance.
+        UserError: The run exceeds a limit on events, records or memory.
     """
     topology = topology_of(scenario, protocol)
     if topology.protocol.runner is not None:
@@ -87,7 +97,7 @@ def _simulate(topology: Topology, seed: int, trace: Level, progress: Progress, d
 
 
 def _run_data(cluster: Cluster) -> Run:
-    """Return what is left of a world."""
+    """Extract the records and totals of a finished run."""
     digest = cluster.trace.digest
     return Run(
         records=cluster.trace.milestones,
@@ -102,21 +112,21 @@ def _run_data(cluster: Cluster) -> Run:
 
 
 OVERTIME = 3
-"""A healed cluster without a leader gets so many times its steps more."""
+"""Extra event budget, as a multiple of the normal one, if no leader exists after healing."""
 KNOWN_LOOP = 3_000
-"""So many events at one instant show a busy loop again. To prove it anew each time would take seconds."""
+"""Events at one instant that confirm a known busy loop. The normal limit takes seconds to reach."""
 
 
 @dataclass(eq=False, slots=True)
 class Attempt:
-    """A run that ended when the first promise was broken, or after so many steps."""
+    """The outcome of `attempt`: a run that ends at its first violation or with its event budget."""
 
     run: Run
     error: str = ""  # the exception that ended it
-    lapsed: frozenset[str] = frozenset()  # promises whose condition was broken
+    lapsed: frozenset[str] = frozenset()  # guarantees whose condition was broken
     event_counts: Counter[tuple[str, str]] = field(
         default_factory=Counter
-    )  # by kind, and class of record or message
+    )  # by event kind, and class of record or message
 
 
 def attempt(
@@ -127,10 +137,18 @@ def attempt(
     trace: Level = "digest",
     loops: bool = False,
 ) -> Attempt:
-    """Run a scenario until a promise is broken, for at most so many steps of the engine and `OVERTIME`.
+    """Run a scenario until its first violation, within an event budget. The fuzzer uses this.
 
-    It keeps what clients did. `event_counts` counts the events whose kinds are in `listen`.
-    `loops`: the protocol is known to have a busy loop.
+    Client operations are always recorded. An exception in the protocol ends the run and is returned in
+    `Attempt.error`.
+
+    Args:
+        scenario: The scenario.
+        seed: The seed of all random streams.
+        steps: The event budget; see also `OVERTIME`.
+        listen: The kinds of event to count in `Attempt.event_counts`.
+        trace: How much to record.
+        loops: Whether the protocol is known to have a busy loop; see `KNOWN_LOOP`.
     """
     topology = topology_of(scenario)
     if topology.protocol.runner is not None:
@@ -143,13 +161,13 @@ def _attempt(
     topology: Topology, seed: int, steps: int, listen: Iterable[str], trace: Level, loops: bool
 ) -> Attempt:
     cluster, error = build(topology, seed, trace, digest=False), ""
-    cluster.trace.details = []  # without the size of each message
+    cluster.trace.details = []  # keeps operations without the cost of measuring message sizes
     cluster.ends_at_violation = True
     if loops:
         cluster.kernel.instant_max = KNOWN_LOOP
     event_counts: Counter[tuple[str, str]] = Counter()
 
-    def hear(kind: str) -> None:
+    def count_events(kind: str) -> None:
         def note(node: str, *values: Any) -> None:
             if node in cluster.roles:
                 event_counts[kind, kind_of(type(values[0])) if kind in ("saving", "received") else ""] += 1
@@ -157,7 +175,7 @@ def _attempt(
         cluster.trace.listen(kind, note)
 
     for kind in listen:
-        hear(kind)
+        count_events(kind)
     try:
         cluster.begin()
         _run_at_most(cluster, steps)
@@ -171,7 +189,7 @@ def _attempt(
 
 
 def _run_at_most(cluster: Cluster, steps: int) -> None:
-    """Run for so many steps, and on where a busy loop may have used them up: it must not hide itself."""
+    """Run for `steps` events, then finish the instant so that the budget cannot hide a busy loop."""
     kernel, liveness = cluster.kernel, cluster.scenario.liveness
     kernel.run_at_most(steps)
     if not cluster.ended and liveness and cluster.now >= liveness.heal_at_ns and cluster.leader() is None:
@@ -182,9 +200,9 @@ def _run_at_most(cluster: Cluster, steps: int) -> None:
 
 @quiet_collector()
 def excerpt(scenario: Scenario, seed: int, from_ns: int, to_ns: int) -> list[Record]:
-    """Run up to `to_ns`, or to the end; return every detail of a full trace since `from_ns`.
+    """Return the details of a full trace from `from_ns` to `to_ns`, or to the end of the run.
 
-    It is the run that `simulate` makes, since nothing is added to its queue.
+    This replays exactly the run of `simulate`, because it adds no event to the queue.
     """
     topology = topology_of(scenario)
     if topology.protocol.runner is not None:
@@ -202,7 +220,7 @@ def excerpt(scenario: Scenario, seed: int, from_ns: int, to_ns: int) -> list[Rec
 
 
 def build(topology: Topology, seed: int, trace: Level = "digest", digest: bool = True) -> Cluster:
-    """Return the world of one run, ready to start: with faults, and with invariants unless `off`."""
+    """Return a cluster that is ready to start, with faults and, unless `trace` is "off", invariants."""
     cluster = Cluster(topology, seed, trace, digest)
     liveness, stop_when = topology.scenario.liveness, topology.scenario.stop_when
     nemesis = Nemesis(cluster, topology.scenario.faults, liveness.heal_at_ns if liveness else None)
@@ -219,7 +237,7 @@ _last: list[tuple[Any, Any, Topology]] = []
 
 
 def topology_of(scenario: Scenario, protocol: ProtocolSpec | None = None) -> Topology:
-    """Return the layout of a scenario; the newest one is kept, since campaigns run one many times."""
+    """Return the topology of a scenario. The last one is cached, because sweeps reuse it."""
     if not _last or _last[0][0] is not scenario or _last[0][1] is not protocol:
         _last[:] = [(scenario, protocol, Topology(scenario, protocol))]
     return _last[0][2]

@@ -1,4 +1,4 @@
-"""The world of one run: kernel, network, nodes, workload, faults and checkers, wired together."""
+"""Wires the kernel, network, nodes and workload of one run together."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _ZERO = Constant(0)
 
 
 class Cluster:
-    """One world, built but not yet run; implements `sim.invariants.base.View`."""
+    """One simulation. It implements `sim.engine.world.World` and `sim.invariants.base.View`."""
 
     def __init__(self, topology: Topology, seed: int, level: Level, digest: bool = True) -> None:
         self.topology = topology
@@ -45,15 +45,17 @@ class Cluster:
         seeded = scenario.tie_break == "seeded"
         self.limits = RunLimits(self.seed.key("tie break") % KEY_SPACE if seeded else 0)
         self.kernel = Kernel(self._keys(self.limits.next_number))
-        weighed = any(each.metric == "detail.bytes" for each in (*scenario.preconditions, *scenario.expect))
+        weighed = any(
+            condition.metric == "detail.bytes" for condition in (*scenario.preconditions, *scenario.expect)
+        )
         self.costs = Costs(weigh=weighed or level in ("summary", "full"))
         self.trace = Trace(self.kernel, level, digest or self.costs.weigh)
         self.tally = OperationTally(scenario.client_timeout_ns)
         self.nodes: dict[str, Node] = {}
         self.network: Network
         self.effects_accepted = 0
-        self.finalizers: list[Callable[[], None]] = []  # what is to be done at the end of the run
-        self.torn_write_nodes: list[str] = []  # nodes whose crashes leave torn writes just now
+        self.finalizers: list[Callable[[], None]] = []  # called at the end of the run
+        self.torn_write_nodes: list[str] = []  # nodes on which a crash currently leaves a torn write
         self.ended = ""
         self.ends_at_violation = False
         self.drawn: dict[str, str] = {}
@@ -67,17 +69,17 @@ class Cluster:
         return seeded_keys(counter) if self.scenario.tie_break == "seeded" else counter
 
     def reserve_keys(self, count: int) -> Callable[[], int]:
-        """Set aside the next `count` tie-breaking keys of the kernel, and return what hands them out."""
+        """Reserve the kernel's next `count` tie-breaking keys, and return a function that yields them."""
         return self._keys(self.limits.reserve(count))
 
     def _build(self) -> None:
         scenario, topology, group = self.scenario, self.topology, self.group
-        lengths = self._log_lengths()
+        log_lengths = self._log_lengths()
         streams = self.seed.streams([f"{name} protocol" for name in self.roles])
         for name, role in self.roles.items():
             storage: Any = role.storage()
-            if name in lengths:
-                storage.preload(lengths[name])
+            if name in log_lengths:
+                storage.preload(log_lengths[name])
             self._add(name, _creator(self, role), storage, streams[f"{name} protocol"])
         if topology.workload is not None:
             for name, added in topology.workload.attach(topology.workload_parameters, self).items():
@@ -98,15 +100,15 @@ class Cluster:
         self.network.timed = self.fault_model.timed
 
     def _log_lengths(self) -> dict[str, int]:
-        """Return how long the log of each server is at the start; nothing if all are empty."""
+        """Return the initial log length of each server, or {} if all logs start empty."""
         initial = self.scenario.initial
         if initial is None:
             return {}
-        left, stream = list(initial.log_lengths), self.seed.stream("initial logs")
+        lengths, stream = list(initial.log_lengths), self.seed.stream("initial logs")
         if initial.shuffle:
-            left = [left.pop(stream.randrange(0, len(left))) for _ in initial.log_lengths]
-            self.drawn["log lengths"] = ", ".join(map(str, left))
-        return dict(zip(self.servers, left, strict=True))
+            lengths = [lengths.pop(stream.randrange(0, len(lengths))) for _ in initial.log_lengths]
+            self.drawn["log lengths"] = ", ".join(map(str, lengths))
+        return dict(zip(self.servers, lengths, strict=True))
 
     def _add(self, name: str, create: Create, storage: Storage, random: Stream) -> None:
         clock = Clock(self.kernel, self._drift(name), self._offset(name))
@@ -118,13 +120,13 @@ class Cluster:
             self.reset_service_time(node)
 
     def reset_disk_speed(self, node: Node, stream: str) -> None:
-        """Let a disk be as fast as the scenario says; draws come from streams of that name."""
+        """Give a node's disk the scenario's latencies, drawn from streams named after `stream`."""
         disk = self.scenario.disk
         if disk.write != _ZERO or disk.fsync != _ZERO or not node.disk.instant:
             node.disk.set_speed(disk.write, disk.fsync, self.seed, stream)
 
     def reset_service_time(self, node: Node) -> None:
-        """Let a node's processor be as fast as the scenario says."""
+        """Give a node's processor the scenario's service time."""
         service = self.scenario.nodes.service_time
         key = self.seed.key(f"{node.name} service")
         node.set_service_time(None if service == _ZERO else Draws(Sampler(service, key)))
@@ -157,14 +159,14 @@ class Cluster:
         self.finish()
 
     def begin(self) -> None:
-        """Start every process, and queue the end, which is later than planned if no leader works then."""
+        """Start every process, and schedule the end of the run; see `RunEnd`."""
         self.limits.limit_memory(self.kernel, len(self.nodes))
         self.start()
         end = RunEnd(self, self.scenario.client_timeout_ns, self.leader_events.is_stalled)
         self.kernel.call_at(self.scenario.duration_ns, end.check)
 
     def start(self) -> None:
-        """Start every process at time 0."""
+        """Start every process, at time 0 or after the scenario's start delay."""
         scenario, group = self.scenario, self.group
         self.trace.milestone(
             RunStarted(
@@ -182,16 +184,16 @@ class Cluster:
             )
         )
         start_background(self, scenario)
-        late = scenario.nodes.start
+        start_delay = scenario.nodes.start
         for name, node in self.nodes.items():
-            if late == _ZERO or name not in self.roles:
+            if start_delay == _ZERO or name not in self.roles:
                 node.start()
             else:
-                after_ns = Sampler(late, self.seed.key(f"{name} start")).block()[-1]
+                after_ns = Sampler(start_delay, self.seed.key(f"{name} start")).block()[-1]
                 self.kernel.call_at(after_ns, Node.start, node)
 
     def stop(self, reason: str) -> None:
-        """End the run here."""
+        """End the run before the next event."""
         if not self.ended:
             self.ended = reason
             self.kernel.stop()
@@ -204,18 +206,18 @@ class Cluster:
         self.record_totals(self.ended or "duration")
 
     def record_totals(self, reason: str) -> None:
-        """Record the totals, and why the run has ended. No code of the protocol runs."""
+        """Record the totals, and why the run ended. This calls no protocol code."""
         self.tally.finish(self.now)
         self.costs.messages = self.network.messages
         self.costs.fsyncs = sum(node.disk.fsyncs for node in self.nodes.values())
         self.trace.milestone(RunEnded(self.now, reason))
 
     def break_assumption(self, assumption: str) -> None:
-        """Remember that storage is not stable from here on."""
+        """Record that storage is no longer stable. `assumption` describes what happened."""
         self.fault_model.break_assumption(assumption)
 
     def report(self, property: str, nodes: tuple[str, ...], evidence: str) -> None:
-        """Record a violation, unless it is of a promise whose condition was broken before."""
+        """Record a violation, unless the condition of that guarantee was broken earlier."""
         if not self.fault_model.is_guaranteed(property):
             return
         outside, granted = self.fault_model.broken_assumptions()
@@ -228,11 +230,11 @@ class Cluster:
         if self.ends_at_violation and not outside:
             self.stop("violation")
 
-    # The god view -------------------------------------------------------------------------------
+    # Global state, for invariants and faults ----------------------------------------------------
 
     @property
     def now(self) -> int:
-        """True time."""
+        """The true simulated time, in nanoseconds."""
         return self.kernel._now
 
     def log(self, node: str) -> ReplicatedLog | None:
@@ -249,21 +251,21 @@ class Cluster:
         return getattr(self.nodes[node].disk.image, "log", None)
 
     def durable_vote(self, node: str) -> tuple[int, str | None] | None:
-        """Return the term on a node's disk and who has its vote in it, if it votes."""
+        """Return the term and the vote on a node's disk, or None if it stores no votes."""
         image: Any = self.nodes[node].disk.image
         return (image.current_term, image.voted_for) if hasattr(image, "voted_for") else None
 
     def clock(self, node: str) -> int:
-        """Return what a node's monotonic clock shows."""
+        """Return the value of a node's monotonic clock."""
         return self.nodes[node].clock.now()
 
     def reads_alone(self, node: str) -> bool:
-        """Return whether a live process answers reads now without asking anybody."""
+        """Return whether a live process would answer a read locally; see `LeaseReader`."""
         process: Any = self.nodes[node].process
         return hasattr(process, "reads_alone") and bool(process.reads_alone())
 
     def leading_term(self, node: str) -> int | None:
-        """Return the term under which the node thinks that it leads."""
+        """Return the term in which the node considers itself leader, or None."""
         return self.nodes[node].leading_term
 
     def leader(self) -> str | None:
@@ -271,13 +273,13 @@ class Cluster:
         return self._highest(self.contenders)
 
     def service_leader(self) -> str | None:
-        """Return the same for the servers of a service."""
+        """Return the live server that leads in the highest term, paused or not."""
         return self._highest(self.servers)
 
     def _highest(self, names: tuple[str, ...]) -> str | None:
-        beliefs = [(self.nodes[name].leading_term, name) for name in names]
-        believers = [(term, name) for term, name in beliefs if term is not None]
-        return max(believers)[1] if believers else None
+        terms = [(self.nodes[name].leading_term, name) for name in names]
+        leaders = [(term, name) for term, name in terms if term is not None]
+        return max(leaders)[1] if leaders else None
 
 
 def _creator(cluster: Cluster, role: Any) -> Create:

@@ -1,4 +1,4 @@
-"""What happens to clocks and disks by themselves, as SimPy processes: drift that wanders, NTP, stalls."""
+"""Background processes of the hardware: changing clock drift, NTP corrections and disk stalls."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from sim.scenario.model import Scenario
 
 
 def start_background(world: World, scenario: Scenario) -> None:
-    """Begin what the scenario says about clocks, and about stalls of the members' disks."""
+    """Start the scenario's clock processes on all nodes, and its disk stalls on protocol nodes."""
     env, seed, clocks, stalling = world.kernel, world.seed, scenario.clocks, scenario.disk.stalls
     drift, ntp = clocks.drift_model, clocks.ntp
     for name, node in world.nodes.items():
@@ -29,12 +29,12 @@ def start_background(world: World, scenario: Scenario) -> None:
     if stalling is not None:
         for name in dict.fromkeys((*world.contenders, *world.servers)):
             gaps = Draws(Sampler(stalling.every, seed.key(f"{name} disk stall gaps")))
-            lengths = Draws(Sampler(stalling.length, seed.key(f"{name} disk stalls")))
-            env.task(stalls(env, world.nodes[name].disk, gaps, lengths))
+            durations = Draws(Sampler(stalling.length, seed.key(f"{name} disk stalls")))
+            env.task(stalls(env, world.nodes[name].disk, gaps, durations))
 
 
 def walk(env: Kernel, clock: Clock, stream: Stream, drift: RandomWalk) -> Steps:
-    """Move a clock's rate error up or down by one step now and then, within a limit."""
+    """Move a clock's rate error up or down by one step at each interval, within a limit."""
     while True:
         yield env.timeout(drift.every_ns)
         rate_ppb = clock.own_ppb + (drift.step_ppb if stream.chance(0.5) else -drift.step_ppb)
@@ -42,31 +42,31 @@ def walk(env: Kernel, clock: Clock, stream: Stream, drift: RandomWalk) -> Steps:
 
 
 def ntp_step(env: Kernel, clock: Clock, errors: Draws, ntp: Ntp) -> Steps:
-    """Measure a wall clock's error now and then, and step it away; `errors` are those of measuring."""
+    """Periodically measure a wall clock's error and step it away. `errors` is the measurement noise."""
     while True:
         yield env.timeout(ntp.every_ns)
         clock.step(-(clock.error_ns() + errors.draw()))
 
 
 def ntp_slew(env: Kernel, clock: Clock, errors: Draws, ntp: Ntp) -> Steps:
-    """Do the same by slewing: both clocks run faster or slower until the error is gone, as on Linux."""
+    """Periodically measure the error and slew it away. As on Linux, this affects both clocks."""
     slew_ppb, poll = ntp.slew_rate_ppb, env.timeout(ntp.every_ns)
     while True:
         yield poll
         measured = clock.error_ns() + errors.draw()
         clock.slew(-slew_ppb if measured > 0 else slew_ppb if measured < 0 else 0)
-        length_ns = abs(measured) * BILLION // slew_ppb
-        gone, poll = env.timeout(length_ns), env.timeout(ntp.every_ns)
-        if length_ns <= ntp.every_ns:  # else the next measurement comes first
-            yield gone
+        slew_ns = abs(measured) * BILLION // slew_ppb
+        corrected, poll = env.timeout(slew_ns), env.timeout(ntp.every_ns)
+        if slew_ns <= ntp.every_ns:  # else the next measurement comes first
+            yield corrected
             clock.slew(0)
 
 
-def stalls(env: Kernel, disk: Disk, gaps: Draws, lengths: Draws) -> Steps:
-    """Let a disk complete nothing now and then."""
+def stalls(env: Kernel, disk: Disk, gaps: Draws, durations: Draws) -> Steps:
+    """Stall a disk repeatedly, with random gaps and durations."""
     yield env.timeout(gaps.draw())
     while True:
         disk.stall()
-        yield env.timeout(lengths.draw())
+        yield env.timeout(durations.draw())
         disk.release()
         yield env.timeout(max(1, gaps.draw()))  # a gap of 0 would stop time

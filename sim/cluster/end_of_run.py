@@ -1,4 +1,4 @@
-"""When a run ends: not in the middle of a loss of the leader."""
+"""Decides when a run ends, so that it does not end in the middle of a failover."""
 
 from __future__ import annotations
 
@@ -12,26 +12,26 @@ if TYPE_CHECKING:
     from sim.engine.world import World
 
 PATIENCE = 10
-"""So many of the longest timers of the protocol a run waits at its end for a leader."""
+"""The longest wait for a leader at the end of a run, in multiples of the protocol's longest timer."""
 
 
 class RunEnd:
-    """Ends a run when its time is over.
+    """Ends a run after its planned duration, once it has a working leader.
 
-    Without a working leader the run goes on, with no new faults, until one works. It waits for ten times the
-    longest timer of the protocol at most. So each time without a leader is known from beginning to end.
+    Until then the run continues without new faults, for at most `PATIENCE` times the protocol's longest
+    timer. This lets the last failover be measured in full.
     """
 
     def __init__(self, world: World, client_timeout_ns: int, is_stalled: Callable[[str], bool]) -> None:
         self._world = world
         self._client_timeout_ns = client_timeout_ns
-        self._is_stalled = is_stalled  # whether a write of that leader waits for longer than the bound
+        self._is_stalled = is_stalled  # whether that leader has a write pending beyond the client timeout
         self._state: State | None = None
         self._seen = 0
         self._latest_ns = world.scenario.duration_ns + PATIENCE * longest_timer(world.parameters)
 
     def check(self, _: Any) -> None:
-        """End the run if a leader works, or none will; else look again after the bound."""
+        """End the run if a leader works or the wait is over. Otherwise check again later."""
         world = self._world
         if self._has_leader():
             world.stop("duration")
@@ -52,15 +52,15 @@ class RunEnd:
 
 
 def longest_timer(parameters: Any) -> int:
-    """Return the longest time that a setting of the protocol names, in nanoseconds.
+    """Return the longest duration among a protocol's parameters, in nanoseconds.
 
-    Where settings count ticks, the parameters have a `longest_timer` of their own.
+    Parameters that count ticks provide a `longest_timer` attribute of their own.
     """
-    lengths = [getattr(parameters, "longest_timer", 0)]
-    for each in fields(parameters):
-        value, unit = getattr(parameters, each.name), each.metadata["unit"]
+    durations = [getattr(parameters, "longest_timer", 0)]
+    for parameter in fields(parameters):
+        value, unit = getattr(parameters, parameter.name), parameter.metadata["unit"]
         if unit == "duration_range":
-            lengths.append(value[1])
+            durations.append(value[1])
         elif unit == "duration":
-            lengths.append(value)
-    return max(lengths)
+            durations.append(value)
+    return max(durations)

@@ -1,12 +1,14 @@
-"""What a run did to clocks, processes and messages, against what its protocol assumes.
+"""Tracks whether a run stays within the fault model of its protocol.
 
-A protocol assumes bounds (`protocols.api.Assumptions`); a scenario grants bounds within which the
-protocol has to be safe. A violation is *beyond the assumptions* once something went beyond what the
-protocol assumes, unless the scenario grants that much: then the protocol does not fit the scenario. A
-protocol that assumes nothing of a kind has no excuse of that kind. Parameters that break a rule, and
-disks that lie to a protocol which needs them, are outside too. Two leaders in one term are never excused.
+A protocol assumes bounds on clocks, pauses and delays (`protocols.api.Assumptions`), and a scenario may state
+bounds that it `must_tolerate`. A violation is *beyond the assumptions* if the run has exceeded both. If it
+has exceeded only the protocol's bound, the violation counts, because the protocol does not fit the scenario.
+A bound that the protocol does not assume never excuses a violation.
 
-Looked at are the nodes of the protocol, contenders and servers, up to the moment of the violation.
+Parameters that break a rule, and lying disks under a protocol that needs stable storage, are also beyond the
+assumptions. Two leaders in one term are never excused.
+
+Only contenders and servers are measured, and only up to the time of the violation.
 """
 
 from __future__ import annotations
@@ -27,12 +29,15 @@ PPB_PER_PPM = 1000
 NEVER_EXCUSED = "election_safety"
 """The property whose violation fails a run whatever assumption was broken before."""
 Measured = tuple[int, str]
-"""The worst so far, and who did it: a node, or a link as "n1>n2"; "" if nobody."""
+"""The worst value so far, and its node or link ("n1>n2"). The name may be empty if the value is 0."""
 
 
 @dataclass(frozen=True, slots=True)
 class Bound:
-    """One bound: what is assumed and granted of it (None: nothing), in ppb or nanoseconds."""
+    """A limit in ppb or nanoseconds, as the protocol assumes it and as the scenario requires it.
+
+    `granted` comes from `must_tolerate`. None means that no limit was stated.
+    """
 
     name: str
     meaning: str
@@ -45,11 +50,11 @@ class Bound:
         return self.assumed is not None or self.granted is not None
 
     def is_broken(self, measured: int) -> bool:
-        """Return whether this is more than the protocol assumes."""
+        """Return whether `measured` exceeds the protocol's assumption."""
         return self.assumed is not None and measured > self.assumed
 
     def is_outside(self, measured: int) -> bool:
-        """Return whether this is more than it assumes, and than the scenario grants."""
+        """Return whether `measured` exceeds both the assumption and `must_tolerate`."""
         return self.is_broken(measured) and (self.granted is None or measured > self.granted)
 
 
@@ -68,7 +73,7 @@ def bounds_of(world: World, scenario: Scenario) -> tuple[Bound, ...]:
 
 
 class FaultModel:
-    """Watches one run."""
+    """Measures the faults of one run, and compares them with the protocol's assumptions."""
 
     def __init__(self, world: World, scenario: Scenario) -> None:
         self._world = world
@@ -97,21 +102,24 @@ class FaultModel:
         world.trace.listen("resumed", self._resumed)
         world.trace.listen("crashed", self._resumed)
         world.trace.listen("condition_broken", self._lapse)
-        if any(each and each.down_at_once is not None for each in (assumed, *self._conditions.values())):
-            self._count_down(not self._stable_storage)
+        if any(
+            condition and condition.down_at_once is not None
+            for condition in (assumed, *self._conditions.values())
+        ):
+            self._track_down_nodes(not self._stable_storage)
 
     def break_assumption(self, assumption: str) -> None:
-        """Remember that storage was not stable, which the protocol assumes."""
+        """Record that storage was not stable, if the protocol assumes that it is."""
         if self._stable_storage:
             self._broken = self._broken or assumption
 
     def timed(self, source: str, target: str) -> Callable[[int], None] | None:
-        """Return what to call with the delay of each message over a link; None if nobody bounds delays.
+        """Return the callback for the message delays of a link, or None if no delay bound applies.
 
-        Timing messages costs time, so a run without such a bound does not do it.
+        Timing messages is slow, so runs without such a bound skip it.
         """
         roles, link = self._world.roles, f"{source}>{target}"
-        bounded = any(each and each.delay_ns is not None for each in self._conditions.values())
+        bounded = any(condition and condition.delay_ns is not None for condition in self._conditions.values())
         if source not in roles or target not in roles or not (self.bounds[-1].of_interest or bounded):
             return None
 
@@ -122,23 +130,25 @@ class FaultModel:
         return took
 
     def broken_assumptions(self) -> tuple[str, str]:
-        """Return which assumption was broken before a violation that happens now, and a second text.
+        """Describe the assumptions that the run has broken so far.
 
-        Each is "" if there is nothing. The second text names bounds that the protocol does not tolerate but
-        that the scenario grants.
+        Returns:
+            Two strings, each of which may be empty. The first lists what excuses a violation. The second
+            lists exceeded bounds that do not excuse one, because the scenario requires the protocol to
+            tolerate them.
         """
         measured = [(bound, *self._measures[bound.name]()) for bound in self.bounds]
-        outside = [self._said(*found) for found in measured if found[0].is_outside(found[1])]
-        granted = [self._said(*found) for found in measured if found[0].is_broken(found[1])]
+        outside = [self._describe(*row) for row in measured if row[0].is_outside(row[1])]
+        granted = [self._describe(*row) for row in measured if row[0].is_broken(row[1])]
         return "; ".join(filter(None, (self._broken, *outside))), "" if outside else "; ".join(granted)
 
     @property
     def lapsed(self) -> frozenset[str]:
-        """The promises that are not judged any more."""
+        """The conditional guarantees that are no longer checked."""
         return frozenset(name for name in self._conditions if not self.is_guaranteed(name))
 
     def is_guaranteed(self, property: str) -> bool:
-        """Return whether the protocol promises that, and the condition of the promise was kept so far."""
+        """Return whether the property's condition, if it has one, has held so far."""
         condition = self._conditions.get(property, Assumptions())
         if condition is None:
             return False
@@ -148,24 +158,24 @@ class FaultModel:
             "pause": condition.pause_ns,
             "delay": condition.delay_ns,
         }
-        kept = all(self._measures[name]()[0] <= most for name, most in limits.items() if most is not None)
+        kept = all(self._measures[name]()[0] <= limit for name, limit in limits.items() if limit is not None)
         return kept and (condition.down_at_once is None or self._most_down <= condition.down_at_once)
 
     def _lapse(self, node: str, property: str) -> None:
-        if property in self._conditions:  # what is promised without a condition cannot be taken back
+        if property in self._conditions:  # an unconditional guarantee cannot lapse
             self._conditions[property] = None
 
-    def _said(self, bound: Bound, measured: int, who: str) -> str:
+    def _describe(self, bound: Bound, measured: int, where: str) -> str:
         assert bound.assumed is not None
         show = ratio if bound.name == "clock_rate" else length
-        protocol, more = self._world.protocol.name, show(measured - bound.assumed)
-        text = f"{bound.meaning.format(who)} {show(measured)}; {protocol} tolerates {show(bound.assumed)}"
+        protocol, excess = self._world.protocol.name, show(measured - bound.assumed)
+        text = f"{bound.meaning.format(where)} {show(measured)}; {protocol} tolerates {show(bound.assumed)}"
         if bound.granted is not None:
             text += f", {show(bound.granted)} are granted"
-        return f"{bound.name}: {text} ({more} too much)"
+        return f"{bound.name}: {text} ({excess} too much)"
 
-    def _count_down(self, until_led: bool) -> None:
-        """Watch how many nodes are down at once; `until_led`: until they know again who leads."""
+    def _track_down_nodes(self, until_led: bool) -> None:
+        """Track how many nodes are down. With `until_led`, a node counts until it knows a leader."""
         listen, roles = self._world.trace.listen, self._world.roles
 
         def down(node: str) -> None:
@@ -187,9 +197,9 @@ class FaultModel:
 
     def _resumed(self, node: str) -> None:
         if node in self._paused_at:
-            length_ns = self._world.now - self._paused_at.pop(node)
+            pause_ns = self._world.now - self._paused_at.pop(node)
             if node in self._world.roles:
-                self._pause = max(self._pause, (length_ns, node))
+                self._pause = max(self._pause, (pause_ns, node))
 
     def _longest_pause(self) -> Measured:
         now, roles = self._world.now, self._world.roles
@@ -200,15 +210,15 @@ class FaultModel:
         """Record the worst value of each bound that the protocol or the scenario names."""
         for bound in self.bounds:
             if bound.of_interest:
-                worst, who = self._measures[bound.name]()
+                worst, where = self._measures[bound.name]()
                 record = BoundMeasured(
-                    self._world.now, bound.name, bound.assumed, bound.granted, worst, who if worst else ""
+                    self._world.now, bound.name, bound.assumed, bound.granted, worst, where if worst else ""
                 )
                 self._world.trace.milestone(record)
 
 
 def ratio(ppb: int) -> str:
-    """Return a rate error as people write it.
+    """Format a clock rate error.
 
     >>> ratio(250_000_000), ratio(100_000), ratio(1)
     ('25%', '100ppm', '0.001ppm')

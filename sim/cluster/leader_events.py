@@ -1,4 +1,4 @@
-"""Milestones of a protocol: what the analysis needs to know, kept at every trace level."""
+"""Derives the leadership and membership milestones that the analysis needs from protocol events."""
 
 from __future__ import annotations
 
@@ -14,22 +14,21 @@ if TYPE_CHECKING:
 
 
 class LeaderEvents:
-    """Listens to a run and writes Campaigned, LeaderKnown, Served, Answered and Stalled.
+    """Writes the records Campaigned, LeaderKnown, Served, Answered and Stalled.
 
-    All of them are about the contenders. How the members of a service elect their own leader shows in a
-    full trace.
+    They all concern the contenders. Elections among the servers of a service appear in a full trace.
     """
 
     __slots__ = (
-        "_bound_ns", "_group", "_leader", "_nodes", "_numbering", "_pending", "_replaced",
-        "_served", "_trace", "newest_answer",
+        "_group", "_leader", "_nodes", "_numbering", "_pending", "_replaced", "_served", "_timeout_ns",
+        "_trace", "newest_answer",
     )  # fmt: skip
 
     def __init__(
         self,
         trace: Trace,
         nodes: dict[str, Node],
-        bound_ns: int,
+        client_timeout_ns: int,
         group: Group,
         numbering: AcquisitionOrder | None,
     ) -> None:
@@ -37,13 +36,14 @@ class LeaderEvents:
         self._numbering = numbering
         self._trace = trace
         self._nodes = nodes
-        self._bound_ns = bound_ns
+        self._timeout_ns = client_timeout_ns
         self._served: set[tuple[str, int]] = set()  # nodes and the terms in which they have served
-        self.newest_answer = -1  # the term from which a client had one
-        # Of the newest leader: what it appended and did not commit yet, as (index, time).
+        self.newest_answer = -1  # the highest term that has answered a client
+        # The newest leader with its term, and its uncommitted entries as (index, time of append).
         self._leader = ("", -1)
         self._pending: deque[tuple[int, int]] = deque()
-        # Of old leaders that still think they lead: the term, and since when their oldest write waits.
+        # For each deposed leader that has not stepped down: its term, and the time of its oldest pending
+        # write.
         self._replaced: dict[str, tuple[int, int]] = {}
         trace.listen("campaigned", self.campaigned)
         trace.listen("leader_known", self.leader_known)
@@ -52,12 +52,12 @@ class LeaderEvents:
         trace.listen("effect", self.effect)
 
     def campaigned(self, node: str, term: int) -> None:
-        """A node became a candidate."""
+        """Record that a contender became a candidate."""
         if node in self._group.contenders:
             self._trace.milestone(Campaigned(self._trace.now, node, self._number(term)))
 
     def leader_known(self, node: str, leader: str, term: int) -> None:
-        """A node learned who leads."""
+        """Record that a contender learned of a leader."""
         if node in self._group.contenders:
             self._trace.milestone(LeaderKnown(self._trace.now, node, leader, self._number(term)))
 
@@ -81,9 +81,9 @@ class LeaderEvents:
             listeners["committed"].append(self.committed)
 
     def followed(self, node: str, reason: str) -> None:
-        """Note a stall if an old leader leaves writes that it never committed, however short their wait was.
+        """Record a stall if a leader steps down with uncommitted writes, however recent.
 
-        A crash ends the service by itself. It is no stall, unless the leader had been replaced before.
+        A crash already ends the service, so it counts as a stall only if the leader had been replaced before.
         """
         if node in self._replaced:
             self._trace.milestone(Stalled(self._trace.now, node, *self._replaced.pop(node)))
@@ -93,7 +93,7 @@ class LeaderEvents:
                 self._trace.milestone(Stalled(self._trace.now, node, self._leader[1], waits_since))
 
     def _unwatch(self) -> int | None:
-        """Stop watching the newest leader, and return since when its oldest write waits."""
+        """Stop watching the newest leader, and return the time of its oldest pending write."""
         node, term = self._leader
         if not node:
             return None
@@ -106,11 +106,11 @@ class LeaderEvents:
         return waits_since
 
     def appended(self, node: str, prev_index: int, prev_term: int, entries: tuple[object, ...]) -> None:
-        """The leader took a command."""
+        """Track entries that the leader appended."""
         self._pending.append((prev_index + len(entries), self._trace.kernel._now))
 
     def committed(self, node: str, index: int, term: int) -> None:
-        """Note the first commit of a leader, and one that took longer than the bound."""
+        """Record a leader's first commit, and any commit that exceeded the client timeout."""
         if (node, term) not in self._served and self._nodes[node].leading_term == term:
             self._serve(node, term)
         pending = self._pending
@@ -120,9 +120,9 @@ class LeaderEvents:
                 pending.popleft()
 
     def effect(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
-        """Note the first write that a store accepts from a leader without a log.
+        """Record the first write that a store accepts from a leader without a log.
 
-        Terms may repeat: a lock service that lost its table counts from 1 again.
+        Terms may repeat, because a lock service that has lost its state counts from 1 again.
         """
         if accepted and (node, term) not in self._served:
             leader = self._nodes[node]
@@ -136,26 +136,26 @@ class LeaderEvents:
 
     def _stalled_since(self, since_ns: int) -> None:
         now = self._trace.kernel._now
-        if now - since_ns > self._bound_ns:
+        if now - since_ns > self._timeout_ns:
             self._trace.milestone(Stalled(now, *self._leader, since_ns))
 
     def is_stalled(self, node: str) -> bool:
-        """Return whether a write of that leader has waited for longer than the bound."""
+        """Return whether this leader has had a write pending for longer than the client timeout."""
         waits_since = self._trace.now
         if node == self._leader[0] and self._pending:
             waits_since = self._pending[0][1]
         elif node in self._replaced:
             waits_since = self._replaced[node][1]
-        return self._trace.now - waits_since > self._bound_ns
+        return self._trace.now - waits_since > self._timeout_ns
 
     def answered(self, client: str, node: str, term: int) -> None:
-        """A client saw a success from that term."""
+        """Record the first successful answer that a client receives from a new term."""
         if term > self.newest_answer:
             self.newest_answer = term
             self._trace.milestone(Answered(self._trace.now, client, node, term))
 
     def finish(self) -> None:
-        """At the end of the run, note a command that waited longer than the bound, or that never commits."""
+        """Record the stalls that are still in progress at the end of the run."""
         if self._pending:
             self._stalled_since(self._pending[0][1])
         for node, waited in self._replaced.items():
@@ -166,13 +166,13 @@ Members = tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]]
 
 
 class MembershipEvents:
-    """Writes MembersChanged: the first configuration of all, and each new one of the newest leader."""
+    """Writes MembersChanged for the initial configuration and each change at the newest leader."""
 
     __slots__ = ("_known", "_leader", "_trace", "_written")
 
     def __init__(self, trace: Trace) -> None:
         self._trace = trace
-        self._known: dict[str, Members] = {}  # what is in force at each node
+        self._known: dict[str, Members] = {}  # each node's current configuration
         self._written: Members | None = None
         self._leader = ("", -1)
         trace.listen("membership", self.membership)
@@ -181,13 +181,13 @@ class MembershipEvents:
     def membership(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
     ) -> None:
-        """A node has taken a configuration from its log."""
+        """Track the configuration that a node has adopted."""
         self._known[node] = voters, outgoing, learners
         if self._written is None or node == self._leader[0]:
             self._write(node)
 
     def led(self, node: str, term: int) -> None:
-        """What the newest leader has in its log is in force."""
+        """Record the configuration of a new leader, which is now the authoritative one."""
         if term > self._leader[1]:
             self._leader = node, term
             if node in self._known:

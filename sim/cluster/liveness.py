@@ -1,4 +1,4 @@
-"""The second phase of a run (`liveness`): everything is healed, and then the cluster must recover."""
+"""The liveness phase of a run (`liveness:`): all faults are healed, and the cluster must recover."""
 
 from __future__ import annotations
 
@@ -13,19 +13,22 @@ from sim.trace.records import Led, Served
 
 
 class LivenessPhase:
-    """Restarts everybody, and judges what comes of it where a majority of the servers lives."""
+    """Heals the cluster, and checks the liveness properties if a quorum is available."""
 
     def __init__(self, world: World, liveness: Liveness) -> None:
         self._world = world
         self._liveness = liveness
         self._begin_ns = liveness.heal_at_ns + liveness.settle_ns
-        self._long_ns = liveness.within_ns // 2
-        self._served = False  # a leader has, since everything was healed
-        self._due, self._by = 0, ""  # the last index that was committed long before the end, and by whom
-        self._term = 0  # in which it was
-        self._away: Nodes = ()  # who stays dead or cut off
-        # Where members change: those that each server knows, all sets of voters since the heal, and since
-        # when each server is between two sets.
+        self._half_within_ns = liveness.within_ns // 2
+        self._served = False  # whether a leader has served since healing
+        self._due, self._committer = (
+            0,
+            "",
+        )  # the last index committed in the first half of `within`, and its node
+        self._term = 0  # the term of that commit
+        self._unavailable: Nodes = ()  # nodes that stay crashed or isolated
+        # For membership changes, by server: the members it knows, its sets of voters since healing, and when
+        # it entered joint consensus.
         self._members: dict[str, set[str]] = {}
         self._voters: dict[str, list[Nodes]] = {}
         self._joint_since: dict[str, int] = {}
@@ -42,7 +45,7 @@ class LivenessPhase:
             yield world.kernel.timeout(liveness.settle_ns)
         dead = self._resolve(liveness.without)
         cut_off = self._resolve(liveness.cut_off, dead)
-        self._away = dead + cut_off
+        self._unavailable = dead + cut_off
         world.network.cut(self, around(cut_off, tuple(world.nodes), "both"), "drop")
         for name, node in world.nodes.items():
             if name in dead:
@@ -61,37 +64,39 @@ class LivenessPhase:
         yield world.kernel.timeout(min(liveness.within_ns, world.scenario.duration_ns - 1 - world.now))
         if not self._can_recover():
             return
-        # Without clients a leader commits once, when it is elected, and that may have been before.
+        # Without clients, a leader commits only when it is elected, which may have been before healing.
         if not (self._served or (not world.group.clients and self._leader_has_served())):
-            but = f" but {', '.join(self._away)}" if self._away else ""
+            but = f" but {', '.join(self._unavailable)}" if self._unavailable else ""
             world.report("convergence", world.servers, f"no leader served after everything{but} was healed")
-        self._look_for_two()
-        self._look_behind()
-        self._look_at_changes()
-        self._look_at_cut_off()
+        self._check_split_brain()
+        self._check_catch_up()
+        self._check_membership_change()
+        self._check_step_down()
         if liveness.steady_ns is not None:
-            self._watch_leader(world.now + liveness.steady_ns)
+            self._check_stability(world.now + liveness.steady_ns)
 
     def _can_recover(self) -> bool:
-        """Return whether a contender is there, and a majority of those whom any server takes for voters."""
-        world, away = self._world, set(self._away)
+        """Return whether a contender and a majority of every known set of voters are available."""
+        world, unavailable = self._world, set(self._unavailable)
         sets = [voters for known in self._voters.values() for voters in known] or [world.servers]
-        return not set(world.contenders) <= away and all(2 * len({*each} - away) > len(each) for each in sets)
+        return not set(world.contenders) <= unavailable and all(
+            2 * len({*voters} - unavailable) > len(voters) for voters in sets
+        )
 
-    def _resolve(self, who: Selector | None, named: Nodes = ()) -> Nodes:
-        """Return who is not to be healed; "another follower" is none of `named`."""
-        if who is None:
+    def _resolve(self, selector: Selector | None, named: Nodes = ()) -> Nodes:
+        """Return the nodes that are not healed. "another follower" excludes those in `named`."""
+        if selector is None:
             return ()
         stream = self._world.seed.stream("converge without")
-        return resolve(who, Moment(self._world, stream, named=named))
+        return resolve(selector, Moment(self._world, stream, named=named))
 
-    # What happens meanwhile ---------------------------------------------------------------------
+    # Listeners ----------------------------------------------------------------------------------
 
     def _changed(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
     ) -> None:
         self._members[node] = {*voters, *outgoing, *learners}
-        before = self._voters.get(node, []) if self._away else []
+        before = self._voters.get(node, []) if self._unavailable else []
         self._voters[node] = [*before, voters, outgoing or voters]
         self._joint_since.pop(node, None)
         if outgoing:
@@ -99,11 +104,11 @@ class LivenessPhase:
 
     def _committed(self, node: str, index: int, term: int) -> None:
         self._serves(node, term)
-        if index > self._due and self._world.now <= self._begin_ns + self._long_ns:
-            self._due, self._by, self._term = index, node, term
+        if index > self._due and self._world.now <= self._begin_ns + self._half_within_ns:
+            self._due, self._committer, self._term = index, node, term
 
     def _led(self, node: str, term: int) -> None:
-        """To lead is to serve where there is neither a log nor a store, also under a term led before."""
+        """Count leading as serving if there is neither a log nor a store, even in a repeated term."""
         if self._world.log(node) is None and not self._world.group.resources:
             self._serves(node, term)
 
@@ -112,7 +117,7 @@ class LivenessPhase:
         if accepted and not self._served:
             self._served = world.leading_term(node) == term and node == self._leader()
 
-    # What is judged at the end ------------------------------------------------------------------
+    # Final checks -------------------------------------------------------------------------------
 
     def _leader_has_served(self) -> bool:
         leader = self._leader()
@@ -123,25 +128,25 @@ class LivenessPhase:
         )
 
     def _leaders(self) -> tuple[str, ...]:
-        there = (node for node in self._world.contenders if node not in self._away)
-        return tuple(node for node in there if self._world.leading_term(node) is not None)
+        available = (node for node in self._world.contenders if node not in self._unavailable)
+        return tuple(node for node in available if self._world.leading_term(node) is not None)
 
     def _leader(self) -> str | None:
         return max(self._leaders(), key=lambda node: (self._world.leading_term(node), node), default=None)
 
-    def _look_for_two(self) -> None:
-        """Report leaders that lead side by side for long."""
+    def _check_split_brain(self) -> None:
+        """Report a split brain that has lasted for more than half of `within`."""
         world, leaders = self._world, self._leaders()
         began = {record.node: record.at_ns for record in world.trace.milestones if type(record) is Led}
-        # Where messages are lost another one may lead for a moment, again and again.
-        if len(leaders) > 1 and world.now - max(began[node] for node in leaders) > self._long_ns:
+        # Under packet loss, a second leader may appear briefly at any time.
+        if len(leaders) > 1 and world.now - max(began[node] for node in leaders) > self._half_within_ns:
             world.report("lasting_split", leaders, "they all lead, long after everything was healed")
 
-    def _look_behind(self) -> None:
-        """Report members that still lack what was committed long ago."""
+    def _check_catch_up(self) -> None:
+        """Report members that lack an entry committed in the first half of `within`."""
         world, due = self._world, self._due
-        living = [node for node in world.servers if node not in self._away]
-        members = self._members.get(self._by, living)
+        living = [node for node in world.servers if node not in self._unavailable]
+        members = self._members.get(self._committer, living)
         logs = {node: world.log(node) for node in living if node in members and not self._stays_out(node)}
         behind = {node: log.last_index for node, log in logs.items() if log and log.last_index < due}
         if behind:
@@ -149,29 +154,28 @@ class LivenessPhase:
             world.report("left_behind", tuple(behind), f"index {due} was committed long ago, but {ends}")
 
     def _stays_out(self, node: str) -> bool:
-        """Return whether the protocol keeps a member out of the leader's term
-        (`protocols.api.MayLagBehind`)."""
+        """Return whether the node is exempt from catching up; see `MayLagBehind`."""
         ask = getattr(self._world.nodes[node].process, "stays_out_of", None)
         return ask is not None and bool(ask(self._term))
 
-    def _look_at_changes(self) -> None:
-        """Report a leader that commits, and yet stays between two sets of voters."""
+    def _check_membership_change(self) -> None:
+        """Report a leader that commits but does not leave joint consensus."""
         world, leader = self._world, self._leader()
-        if leader == self._by and self._joint_since.get(leader, world.now) <= self._begin_ns:
+        if leader == self._committer and self._joint_since.get(leader, world.now) <= self._begin_ns:
             evidence = f"{leader} leads, and still needs both the old and the new voters"
             world.report("unfinished_change", (leader,), evidence)
 
-    def _look_at_cut_off(self) -> None:
-        """Report a leader that goes on alone, if its protocol promises that none does."""
+    def _check_step_down(self) -> None:
+        """Report an isolated leader that has not stepped down, if its protocol guarantees that."""
         world = self._world
-        for node in self._away:
+        for node in self._unavailable:
             if world.leading_term(node) is not None and "step_down" in world.protocol.guarantees_for(
                 world.parameters
             ):
                 world.report("step_down", (node,), f"{node} still leads, long after it was cut off")
 
-    def _watch_leader(self, until_ns: int) -> None:
-        """Report a leader that stops, or another one that begins, before that time."""
+    def _check_stability(self, until_ns: int) -> None:
+        """Report any change of leader before `until_ns`."""
         world, leaders = self._world, self._leaders()
         if len(leaders) != 1:
             return

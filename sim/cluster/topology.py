@@ -1,4 +1,4 @@
-"""Who is in the world of a scenario, and how they are linked: worked out once, the same for every seed."""
+"""The nodes and links of a scenario. They do not depend on the seed, so runs can share them."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 
 
 class Topology:
-    """The nodes of a scenario with their roles, and what each link between them is like."""
+    """The nodes of a scenario with their roles, and the configuration of each link."""
 
     def __init__(self, scenario: Scenario, protocol: ProtocolSpec | None = None) -> None:
-        """Lay out `scenario`; `protocol` takes the place of its own, with the same parameters."""
+        """Compute the topology. `protocol` replaces the scenario's, with the same parameters."""
         self.scenario = scenario
         self.protocol: ProtocolSpec = protocol or scenario.protocol.spec
         self.parameters = parameters = scenario.protocol.parameters
@@ -41,7 +41,7 @@ class Topology:
             resources = self.workload.resources(self.workload_parameters, self.protocol)
         contenders = tuple(name for name, role in self.roles.items() if role.name == "contender")
         servers = tuple(name for name, role in self.roles.items() if role.name == "server")
-        # Where the protocol has no servers of their own, the contenders decide among themselves.
+        # Without a server role, the contenders decide among themselves.
         self.group = Group(contenders, servers or contenders, clients, resources)
         regions = scenario.network.regions
         self.regions: dict[str, str] = dict(regions.place) if regions else {}  # node -> region
@@ -49,32 +49,32 @@ class Topology:
         self._first_draws: FirstDraws | None = None
 
     def first_draws(self, nodes: Iterable[str]) -> FirstDraws:
-        """Return the source of the first draws of the links between `nodes`, always the same ones."""
+        """Return the cached `FirstDraws` of the links. `nodes` must be the same in every call."""
         if self._first_draws is None:
             self._first_draws = FirstDraws(tuple(nodes), self.link)
         return self._first_draws
 
     def _link(self, source: str, target: str) -> LinkSpec:
-        """Return what the link from `source` to `target` is like when nothing is wrong with it."""
-        found = self._placed(source, target)
+        """Return the configuration of the link from `source` to `target` without faults."""
+        spec = self._default_link(source, target)
         for override in self.scenario.network.links:
             if source in self._nodes(override.source) and target in self._nodes(override.target):
-                found = replace(found, **override.changes())
-        return found
+                spec = replace(spec, **override.changes())
+        return spec
 
-    def _placed(self, source: str, target: str) -> LinkSpec:
-        """Return the usual link; between two regions with the latency that was measured there."""
+    def _default_link(self, source: str, target: str) -> LinkSpec:
+        """Return the default link, with the measured latency if both nodes are placed in regions."""
         network = self.scenario.network
-        usual = LinkSpec(**network.changes())
+        default = LinkSpec(**network.changes())
         regions = network.regions
         if regions is None or source not in self.regions or target not in self.regions:
-            return usual
+            return default
         one_way = regions.one_way_ns[self.regions[source], self.regions[target]]
         jitter = None if regions.jitter == Constant(0) else regions.jitter
-        return replace(usual, latency=Constant(one_way), extra_latency=jitter)
+        return replace(default, latency=Constant(one_way), extra_latency=jitter)
 
     def _nodes(self, selector: selectors.Selector) -> tuple[str, ...]:
-        """Return the nodes that a selector without words (but `all`) means."""
+        """Resolve a static selector: names, roles, regions or `all`."""
         if isinstance(selector, selectors.Several):
             return tuple(node for part in selector.parts for node in self._nodes(part))
         if isinstance(selector, selectors.Node):

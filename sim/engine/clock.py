@@ -13,17 +13,17 @@ from sim.engine.kernel import Kernel
 
 BILLION = 1_000_000_000
 STOPPED_PPB = -BILLION
-"""The rate error of a clock that stands still."""
+"""The rate error of a frozen clock."""
 
 WALL_EPOCH_NS = 1_700_000_000 * BILLION
-"""Every wall clock shows this much at the start of a run, plus its own offset."""
+"""The wall-clock time at the start of a run, before each node's offset is added."""
 
-_NEVER = 1 << 62  # a time that does not come
-_OVERDUE = -2  # instead of a deadline
+_NEVER = 1 << 62  # later than any run
+_OVERDUE = -2  # the deadline of a postponed timer
 
 
 class Clock:
-    """The clocks of one node; survives its crashes."""
+    """The monotonic clock and wall clock of one node. They survive its crashes."""
 
     __slots__ = (
         "_frozen", "_kernel", "_local_base", "_slew_ppb", "_true_base", "_worst_error_ns",
@@ -34,8 +34,8 @@ class Clock:
         self._kernel = kernel
         self._true_base = 0
         self._local_base = 0
-        self.rate_ppb = rate_ppb  # what it runs at just now
-        self.own_ppb = rate_ppb  # the same without slewing, and unless it is frozen
+        self.rate_ppb = rate_ppb  # the effective rate error
+        self.own_ppb = rate_ppb  # the rate error without slewing or freezing
         self._slew_ppb = 0
         self._frozen = False
         self.wall_offset_ns = wall_offset_ns
@@ -55,7 +55,7 @@ class Clock:
         return WALL_EPOCH_NS + self.wall_offset_ns + self.now()
 
     def error_ns(self) -> int:
-        """Return how far the wall clock is ahead of the truth."""
+        """Return how far the wall clock is ahead of true time."""
         return self.wall() - WALL_EPOCH_NS - self._kernel._now
 
     def step(self, by_ns: int) -> None:
@@ -64,26 +64,26 @@ class Clock:
         self.wall_offset_ns += by_ns
 
     def worst_error_ns(self) -> int:
-        """Return how far from the truth the wall clock was at worst: now, or just before a step."""
+        """Return the largest absolute wall-clock error, sampled now and before each step."""
         return max(self._worst_error_ns, abs(self.error_ns()))
 
     def set_rate(self, rate_ppb: int) -> None:
-        """Change the own rate error from now on; timers that are running fire earlier or later."""
+        """Set the oscillator's rate error. Running timers then fire earlier or later."""
         self.own_ppb = rate_ppb
         self._change_rate()
 
     def slew(self, by_ppb: int) -> None:
-        """Run faster or slower by so much until told otherwise, whatever the own rate error is."""
+        """Add `by_ppb` to the oscillator's rate error, replacing any earlier slew."""
         self._slew_ppb = by_ppb
         self._change_rate()
 
     def freeze(self) -> None:
-        """Stand still until `thaw`; timers do not fire."""
+        """Stop the clock until `thaw`. Timers do not fire meanwhile."""
         self._frozen = True
         self._change_rate()
 
     def thaw(self) -> None:
-        """Go on from where the clock stood."""
+        """Restart the clock from the value at which it was frozen."""
         self._frozen = False
         self._change_rate()
 
@@ -106,8 +106,8 @@ class Clock:
 class NodeTimer:
     """A resettable timer with at most one live queue entry; implements `protocols.api.Timer`.
 
-    Being reset (at every heartbeat) only moves the deadline. The entry that comes up before the
-    deadline queues itself again, so that 500 resets leave one entry and not 500.
+    Resetting the timer to a later time, as every heartbeat does, only moves the deadline. An entry that comes
+    due before the deadline requeues itself, so 500 resets leave one entry instead of 500.
     """
 
     __slots__ = ("_clock", "_deadline", "_entry", "_held", "_kernel", "callback", "divert", "name")
@@ -115,16 +115,16 @@ class NodeTimer:
     def __init__(self, name: str, kernel: Kernel, clock: Clock, callback: Callable[[], None]) -> None:
         self.name = name
         self.callback = callback
-        self.divert: Callable[[NodeTimer], None] | None = None  # what to do instead of calling back
+        self.divert: Callable[[NodeTimer], None] | None = None  # if set, called instead of the callback
         self._kernel = kernel
         self._clock = clock
         self._deadline = -1  # -1: not set
-        self._entry = _NEVER  # the time of the queue entry that counts
-        self._held = 0  # what is left, while the clock stands still
+        self._entry = _NEVER  # the time of the live queue entry
+        self._held = 0  # the remaining time while the clock is frozen
         clock.timers.append(self)
 
     def set(self, after_ns: int) -> None:
-        """Fire `after_ns` local nanoseconds from now, in place of what was set before."""
+        """Fire `after_ns` local nanoseconds from now, replacing any earlier deadline."""
         if rate_ppb := self._clock.rate_ppb:
             if rate_ppb == STOPPED_PPB:
                 self._held, after_ns = after_ns, _NEVER
@@ -137,11 +137,11 @@ class NodeTimer:
             heappush(kernel.queue, (deadline, kernel.next_key(), self._due, deadline))
 
     def cancel(self) -> None:
-        """Do not fire."""
+        """Stop the timer."""
         self._deadline = -1
 
     def local_left(self) -> int | None:
-        """Return the local nanoseconds to go, or None if it is not set."""
+        """Return the remaining local nanoseconds, or None if the timer is not set."""
         if self._deadline < 0:
             return None
         if self._clock.rate_ppb == STOPPED_PPB:
@@ -151,11 +151,11 @@ class NodeTimer:
         return -(-left * (BILLION + self._clock.rate_ppb) // BILLION)
 
     def postpone(self) -> None:
-        """Remember that the timer came due and did not call back, until it is set or cancelled."""
+        """Mark the timer as overdue. Setting or cancelling it clears the mark."""
         self._deadline = _OVERDUE
 
     def take_overdue(self) -> bool:
-        """Return whether the timer was postponed, and neither set nor cancelled since; forget it."""
+        """Return whether the timer is marked as overdue, and clear the mark."""
         overdue = self._deadline == _OVERDUE
         if overdue:
             self._deadline = -1

@@ -1,7 +1,7 @@
 """A node's disk: an ordered log of records with group commit.
 
-A record is durable once a synchronisation that began after it was written has ended. What is saved
-while one is under way goes with the next, as in real write-ahead logs.
+A record is durable once an fsync that started after its write has completed. Records saved during an fsync
+are batched into the next one, as in real write-ahead logs.
 """
 
 from __future__ import annotations
@@ -20,11 +20,11 @@ _ZERO = Constant(0)
 
 
 class DiskFull(Exception):
-    """A save found no room; the process dies of it, as etcd does."""
+    """A write failed because the disk is full. The process then crashes, as etcd does."""
 
 
 class Disk:
-    """What a node has saved; survives the node's crashes."""
+    """The durable state of a node, and its pending writes."""
 
     __slots__ = (
         "_block", "_fsync", "_generation", "_interrupted", "_kernel", "_lied", "_next", "_stalls",
@@ -32,23 +32,23 @@ class Disk:
     )  # fmt: skip
 
     def __init__(self, kernel: Kernel, image: Storage) -> None:
-        """Create a disk that holds `image` and takes no time."""
+        """Create a disk that holds `image` and has no latency."""
         self._kernel = kernel
         self.image = image
-        self.durable: Callable[[int], None] = _nobody  # told how many waiting records became durable
-        self._syncing: list[Any] = []  # what the synchronisation under way covers
-        self._next: list[Any] = []  # what goes with the next one
-        self.fsyncs = 0  # synchronisations that ended
+        self.durable: Callable[[int], None] = _ignore  # called with the number of records that became durable
+        self._syncing: list[Any] = []  # the records of the current fsync
+        self._next: list[Any] = []  # the records of the next fsync
+        self.fsyncs = 0  # completed fsyncs
         self.full = self.lying = self.corrupt = False
-        self._stalls = 0  # stalls under way
+        self._stalls = 0  # active stalls
         self._lied: list[Any] = []
-        self._interrupted = False  # the synchronisation under way ended during a stall, which it must sit out
+        self._interrupted = False  # the current fsync is waiting for a stall to end
         self._generation = 0
         self._block: list[int] = []
         self.instant = self.flawless = True
 
     def set_speed(self, write: Distribution, fsync: Distribution, seed: Seed, stream: str) -> None:
-        """Draw the lengths of writing and synchronising from these from now on."""
+        """Draw the latencies of writes and fsyncs from these distributions from now on."""
         self._write = None if write == _ZERO else Sampler(write, seed.key(f"{stream} disk write"))
         self._fsync = Sampler(fsync, seed.key(f"{stream} disk fsync"))
         self._block = []
@@ -56,17 +56,17 @@ class Disk:
         self.assess()
 
     def assess(self) -> None:
-        """Find out, after a change, whether saving is as simple as can be: no latency and no fault."""
+        """Update `flawless`, which enables the fast path: no latency, no fault and no pending fsync."""
         troubled = self._stalls or self.full or self.lying or self._syncing
         self.flawless = self.instant and not troubled
 
     @property
     def unsynced(self) -> list[Any]:
-        """What a crash would lose."""
+        """The records that a crash would lose."""
         return self._syncing + self._next
 
     def save(self, record: Any) -> bool:
-        """Write `record` and return whether it is durable already; DiskFull if there is no room."""
+        """Write `record`, and return whether it is already durable. Raise DiskFull if the disk is full."""
         if self.flawless:
             self.fsyncs += 1
             self.image.apply(record)
@@ -75,7 +75,7 @@ class Disk:
         return False
 
     def write(self, record: Any) -> None:
-        """Do the same with a disk that is not flawless: `record` is durable later."""
+        """Write `record` on the slow path. `durable` is called when its fsync completes."""
         if self.full:
             raise DiskFull
         if self._syncing:
@@ -92,8 +92,8 @@ class Disk:
         heappush(kernel.queue, (time_ns, kernel.next_key(), self._synced, self._generation))
 
     def _draw(self) -> list[int]:
-        lengths = self._fsync.array()
-        block: list[int] = (lengths if self._write is None else lengths + self._write.array()).tolist()
+        durations = self._fsync.array()
+        block: list[int] = (durations if self._write is None else durations + self._write.array()).tolist()
         self._block = block
         return block
 
@@ -120,7 +120,7 @@ class Disk:
         self.durable(len(records))
 
     def stall(self) -> None:
-        """Complete nothing until as many `release` have come."""
+        """Block fsyncs until the matching `release`. Stalls may overlap."""
         self._stalls += 1
         self.assess()
 
@@ -133,7 +133,7 @@ class Disk:
         self.assess()
 
     def tell_truth(self) -> None:
-        """Stop lying: what was only claimed to be durable is written now."""
+        """Stop lying about fsyncs, and persist the records that were falsely reported as durable."""
         self.lying = False
         for record in self._lied:
             self.image.apply(record)
@@ -141,9 +141,10 @@ class Disk:
         self.assess()
 
     def crash(self, survivors: int = 0) -> int:
-        """Lose what is not durable, but for the first `survivors` records.
+        """Discard the unsynced records, except for the first `survivors`.
 
-        Returns how many records were lost that the disk had claimed to be durable.
+        Returns:
+            The number of lost records that the disk had reported as durable.
         """
         for record in self.unsynced[:survivors]:
             if not self._lied:
@@ -151,12 +152,12 @@ class Disk:
         self._syncing, self._next = [], []
         self._interrupted = False
         self._generation += 1
-        self.durable = _nobody
+        self.durable = _ignore
         exposed = len(self._lied)
         self._lied.clear()
         self.assess()
         return exposed
 
 
-def _nobody(count: int) -> None:
-    """Hear of durable records while no process runs."""
+def _ignore(count: int) -> None:
+    """Do nothing. This is the `durable` callback while no process runs."""

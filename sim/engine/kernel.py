@@ -1,12 +1,11 @@
-"""Virtual time: a SimPy environment in integer nanoseconds with a fast lane for plain calls.
+"""The event loop: a SimPy environment in integer nanoseconds, with a fast path for plain calls.
 
-The queue holds `(time_ns, key, function, argument)`. Messages, timers and disk completions are such
-calls; SimPy's own events ride in the same queue, so processes, resources and stores work unchanged.
-The key orders what happens at one instant: in order of insertion, or, with `seeded_keys`, in an order
-drawn from the seed.
+The queue holds `(time_ns, key, function, argument)`. Messages, timers and disk completions are such calls.
+SimPy's own events use the same queue, so its processes, resources and stores work unchanged. The key orders
+simultaneous events: by insertion, or pseudo-randomly with `seeded_keys`.
 
-Only this module imports simpy. `Kernel.queue` and `Kernel.next_key` are public for the three hot
-callers (links, timers, disks), which push by themselves: a method call per event costs 15 %.
+Only this module imports simpy. `Kernel.queue` and `Kernel.next_key` are public so that links, timers and
+disks can push events directly, because a method call per event costs 15 %.
 """
 
 from __future__ import annotations
@@ -26,19 +25,19 @@ from simpy.events import NORMAL, URGENT
 
 Call = Callable[[Any], None]
 Steps = Generator[Event, Any, Any]
-"""What a SimPy process runs: it yields the events that it waits for."""
+"""The generator of a SimPy process, which yields the events that it waits for."""
 
 INSTANT_MAX = 1_000_000
-"""Where so many events happen at one instant, time will not go on."""
+"""The number of events at one instant that is treated as a busy loop."""
 KEY_SPACE = 1 << 61
 """The number of distinct tie-breaking keys."""
 
 
 class TimeStandsStill(RuntimeError):
-    """Something happens again and again, and takes no time."""
+    """Events keep occurring at one instant. The argument is that instant, in nanoseconds."""
 
     def __str__(self) -> str:
-        """Return at which instant; that is its argument, in nanoseconds."""
+        """Return the message, with the instant in seconds."""
         return f"time stands still at {self.args[0] / 1e9:.9g} s"
 
 
@@ -47,14 +46,14 @@ _PRIORITY_STEP = 1 << 62
 
 
 class Kernel(Environment):
-    """The clock and the queue of one simulated world; starts at 0 ns."""
+    """The clock and event queue of one simulation. Time starts at 0."""
 
     _now: int
     queue: list[tuple[int, int, Call, Any]]
     next_key: Callable[[], int]
 
     def __init__(self, next_key: Callable[[], int] | None = None) -> None:
-        """Create an empty world; `next_key` must return distinct integers in [0, 2**62)."""
+        """Create an empty queue. `next_key` must return distinct integers in [0, 2**62)."""
         super().__init__(0)
         self.queue = self._queue = []  # type: ignore[assignment]
         self.next_key = next_key or count().__next__
@@ -62,8 +61,8 @@ class Kernel(Environment):
         # Limits on a run. They are called after every `check_every` events, and raise to end it.
         self.checks: list[Callable[[], None]] = []
         self.check_every = INSTANT_MAX
-        # SimPy binds its event classes to the instance early, but for its own class only; without
-        # this every `process()` or `event()` of a subclass would be 12 % slower.
+        # SimPy binds its event classes to the instance in advance, but not for subclasses. Without this,
+        # every `process()` or `event()` would be 12 % slower.
         for name, event_class in _EVENT_CLASSES:
             setattr(self, name, MethodType(event_class, self))
 
@@ -97,7 +96,7 @@ class Kernel(Environment):
         queue_next()
 
     def task(self, steps: Steps) -> Task:
-        """Begin a SimPy process at once, and return it."""
+        """Start a SimPy process immediately, and return it."""
         return Task(self, steps)
 
     def schedule(self, event: Event, priority: int = NORMAL, delay: int = 0) -> None:  # type: ignore[override]
@@ -108,24 +107,28 @@ class Kernel(Environment):
         time_ns = self._now + delay
         if time_ns.__class__ is not int:
             _refuse_time(time_ns, self._now)
-        if priority == 1:  # NORMAL, spelled out: a look-up less for every event
+        if priority == 1:  # NORMAL, inlined to save a global lookup per event
             heappush(self.queue, (time_ns, self.next_key(), _process_event, event))
         else:
             key = (priority - NORMAL) * _PRIORITY_STEP + self.next_key()
             heappush(self.queue, (time_ns, key, _process_event, event))
 
     def step(self) -> None:
-        """Do the next thing; raises `simpy.core.EmptySchedule` if there is none."""
+        """Process the next event. Raise `simpy.core.EmptySchedule` if there is none."""
         if not self.queue:
             raise EmptySchedule
         self._now, _, function, argument = heappop(self.queue)
         function(argument)
 
     def run(self, until: int | Event | None = None) -> Any:  # type: ignore[override]
-        """Run up to, and without, what is due at `until`; or until that event; or to the end.
+        """Run until a time (exclusive), until an event, or until the queue is empty.
 
-        Returns the event's value. Raises ValueError for a time that is not in the future and
-        RuntimeError if nothing is left to do and the event did not happen.
+        Returns:
+            The value of the event `until`, or None.
+
+        Raises:
+            ValueError: `until` is a time that is not in the future.
+            RuntimeError: The queue became empty before the event `until` occurred.
         """
         if isinstance(until, Event):
             if until.callbacks is None:
@@ -134,7 +137,7 @@ class Kernel(Environment):
         elif until is not None:
             self._stop_at(until)
         try:
-            self._do(maxsize)
+            self._process(maxsize)
         except StopSimulation as stop:
             return stop.args[0]
         if until is not None:
@@ -142,12 +145,12 @@ class Kernel(Environment):
         return None
 
     def run_at_most(self, events: int) -> None:
-        """Run to the end, or until so many things were done."""
+        """Run until the simulation ends or `events` events have been processed."""
         with suppress(StopSimulation):
-            self._do(events)
+            self._process(events)
 
     def end_instant(self) -> None:
-        """Do what is left to do at this instant; raise TimeStandsStill if that has no end."""
+        """Process the remaining events of this instant. Raise TimeStandsStill if they do not end."""
         with suppress(StopSimulation):
             for _ in range(self.instant_max):
                 if not self.queue or self.queue[0][0] > self._now:
@@ -155,8 +158,8 @@ class Kernel(Environment):
                 self.step()
             raise TimeStandsStill(self._now)
 
-    def _do(self, events: int) -> None:
-        """Do so many things, or all that is queued; raise TimeStandsStill if time does not go on."""
+    def _process(self, events: int) -> None:
+        """Process up to `events` events. Raise TimeStandsStill if time does not advance."""
         queue, pop = self.queue, heappop
         for left in range(events, 0, -self.instant_max):
             before = self._now
@@ -177,7 +180,7 @@ class Kernel(Environment):
             check()
 
     def stop(self) -> None:
-        """End `run` before the next event; what is queued stays queued."""
+        """End `run` before the next event. Queued events stay in the queue."""
         heappush(self.queue, (self._now, -2 * _PRIORITY_STEP + self.next_key(), _raise_stop, None))
 
     def _stop_at(self, until: int) -> None:
@@ -189,11 +192,11 @@ class Kernel(Environment):
 
 
 class _Timeout(Timeout):
-    """SimPy's timeout, which queues itself: what a process does most must not cost a call more."""
+    """A SimPy timeout that pushes itself onto the queue, which saves a call on a hot path."""
 
     def __init__(self, env: Kernel, delay: int, value: Any = None) -> None:
         if delay.__class__ is not int or delay < 0:
-            super().__init__(env, delay, value)  # refuses it, as SimPy and `Kernel.schedule` do
+            super().__init__(env, delay, value)  # raises the usual error
             return
         self.env = env
         self.callbacks = []
@@ -207,11 +210,11 @@ class _Timeout(Timeout):
 
 
 class Task(Process):
-    """A SimPy process that begins at once, and that can be cancelled.
+    """A SimPy process that starts immediately and can be cancelled.
 
-    A process of `Environment.process` begins and ends with events of its own. A task has none: it does its
-    first step before `Kernel.task` returns, and it ends silently unless something waits for it. So it
-    changes the world at the same points, and in the same order, as plain calls would.
+    A process created by `Environment.process` starts and ends with events of its own. A task takes its first
+    step before `Kernel.task` returns, and ends without an event unless something waits for it. Its effects
+    therefore occur in the same order as those of plain calls.
     """
 
     def __init__(self, env: Kernel, steps: Steps) -> None:
@@ -223,7 +226,7 @@ class Task(Process):
         env._active_proc = caller
 
     def cancel(self) -> None:
-        """End it where it waits: its `finally` blocks run now. Harmless when it has ended, or is running."""
+        """Stop the task and run its `finally` blocks. Do nothing if it has ended or is executing."""
         if self.is_alive and self is not self.env.active_process:
             if self._target.callbacks is not None:
                 self._target.callbacks.remove(self._resume)
@@ -246,7 +249,7 @@ _EVENT_CLASSES: tuple[tuple[str, type], ...] = (
 def _in_order(
     calls: Iterable[tuple[int, Any]], keys: Callable[[], int], disorder_ns: int
 ) -> Iterator[tuple[int, int, Any]]:
-    """Yield time, key and argument of each call in the order of the queue, reading little ahead."""
+    """Yield the time, key and argument of each call in queue order, with minimal read-ahead."""
     waiting: list[tuple[int, int, Any]] = []
     for time_ns, argument in calls:
         while waiting and waiting[0][0] < time_ns - disorder_ns:
@@ -283,10 +286,10 @@ def _process_event(event: Event) -> None:
 
 
 def seeded_keys(counter: Callable[[], int]) -> Callable[[], int]:
-    """Return a source of tie-breaking keys: a permutation of [0, 2**61) chosen by where `counter` begins.
+    """Return a source of pseudo-random tie-breaking keys in [0, `KEY_SPACE`).
 
-    Distinct counters give distinct keys, since adding, multiplying by an odd number modulo a power
-    of two and x ^= x >> s can all be undone.
+    The first value of `counter` acts as the seed. The keys are distinct, because multiplication by an odd
+    number modulo a power of two and `x ^= x >> s` are both invertible.
     """
     mask = KEY_SPACE - 1
 

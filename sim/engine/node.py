@@ -1,6 +1,6 @@
-"""A machine with one process: what it is doing, and what becomes of what arrives.
+"""A simulated machine, the `Host` that its process uses, and its processor.
 
-What a node does with an arriving message depends on its state. The state is a table of handlers:
+A node's state determines what happens to an arriving message. The state is represented by a handler table:
 links look up `node.handlers[type(message)]`, and a crash, a pause or a busy CPU swaps the table.
 """
 
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 
 class UniformHandlers(dict[type, Handler]):
-    """A table of handlers that treats all messages alike: of a node that is down, paused or busy."""
+    """A table with one handler for all messages, used while a node is down, paused or busy."""
 
     __slots__ = ("_handler",)
 
@@ -57,11 +57,11 @@ Create = Callable[["NodeHost", Storage], Process]
 
 
 class AcquisitionOrder:
-    """Numbers the leaderships of a protocol whose own terms have no order, from 1.
+    """Numbers the leaderships of a protocol whose own terms are unordered, from 1.
 
-    A fencing token or a term says who came later. A random value (Redlock) or a record version (DynamoDB's
-    lock client) does not. Records and checkers then count in the order of events; a resource still sees the
-    protocol's own value.
+    A term or fencing token shows which leader came later. A random value (Redlock) or a record version
+    (DynamoDB's lock client) does not. Records and invariants then use these numbers, while resources still
+    see the protocol's own value.
     """
 
     __slots__ = ("_numbers",)
@@ -70,16 +70,16 @@ class AcquisitionOrder:
         self._numbers: dict[int, int] = {}
 
     def begin(self, value: int) -> int:
-        """Return the number of the acquisition that `value` stands for, the next one if it is new."""
+        """Return the number of the acquisition `value`, assigning the next one if it is new."""
         return self._numbers.setdefault(value, len(self._numbers) + 1)
 
     def of(self, value: int) -> int:
-        """Return its number, or the next one if it is none yet: that of a candidate."""
+        """Return the number of `value`, or the number it would get next, without assigning it."""
         return self._numbers.get(value, len(self._numbers) + 1)
 
 
 class Node:
-    """A machine: its clock and disk stay, its process comes and goes."""
+    """A machine. Its clock and disk persist, while its process crashes and restarts."""
 
     __slots__ = (
         "_cpu", "_create", "_random", "_table", "clock", "contends", "disk", "down_table", "handlers",
@@ -102,20 +102,20 @@ class Node:
         self.process: Process | None = None
         self.host: NodeHost | None = None
         self.incarnation = -1
-        self.contends = True  # False: a server that may lead the members of its service
+        self.contends = True  # false for a server that can only lead its own service
         self.numbering: AcquisitionOrder | None = None
-        self.leading_term: int | None = None  # the term under which it leads
-        self.token: int | None = None  # what its protocol has for it; the same where terms are ordered
+        self.leading_term: int | None = None  # set while the process considers itself leader
+        self.token: int | None = None  # the protocol's own value for that term
         self.paused = False
         self.host_up = True
         self.inbox: deque[tuple[str, Any]] = deque()  # arrivals during a pause
         self.late: list[NodeTimer] = []  # timers due during a pause
         self.down_table = UniformHandlers(self._refuse)
-        self._table: dict[type, Handler] = {}  # what process and application do with messages
-        # For each class of message: what to do with it. Others are ignored.
+        self._table: dict[type, Handler] = {}  # the handlers of process and application
+        # The table that is currently in effect. Messages of other classes are ignored.
         self.handlers: dict[type, Handler] = self.down_table
 
-    # Life ---------------------------------------------------------------------------------------
+    # Lifecycle ----------------------------------------------------------------------------------
 
     @property
     def up(self) -> bool:
@@ -124,16 +124,16 @@ class Node:
 
     @property
     def now(self) -> int:
-        """True time."""
+        """The true simulated time, in nanoseconds."""
         return self.kernel._now
 
     def start(self) -> None:
-        """Start a new incarnation from what is on the disk; refused if the disk is damaged or full."""
+        """Start a new process from the disk image, unless one exists or the disk is corrupt or full."""
         if self.process is not None:
             return
-        damage = "checksum mismatch" if self.disk.corrupt else "disk full" if self.disk.full else ""
-        if damage:
-            self.trace.milestone(StartRefused(self.now, self.name, damage))
+        refusal = "checksum mismatch" if self.disk.corrupt else "disk full" if self.disk.full else ""
+        if refusal:
+            self.trace.milestone(StartRefused(self.now, self.name, refusal))
             return
         self.incarnation += 1
         self.host_up = True
@@ -147,12 +147,18 @@ class Node:
         process.start()
 
     def attach(self, handlers: Mapping[type, Handler]) -> None:
-        """Give messages that are for an application, and not for the protocol, to `handlers`."""
+        """Add the handlers of an application that runs beside the protocol."""
         self._table |= handlers
         self.handlers = self._running_table()
 
     def crash(self, cause: str = "crash", host_up: bool = True, survivors: int = 0) -> int:
-        """End the process at once; return how many records a lying disk lost."""
+        """Kill the process, and return how many records a lying disk lost.
+
+        Args:
+            cause: The cause, for the trace.
+            host_up: Whether the machine stays up, so that peers receive `Refused`.
+            survivors: How many unsynced records reach the disk anyway (a torn write).
+        """
         if self.process is None:
             return 0
         self.stop_leading("crashed")
@@ -174,7 +180,7 @@ class Node:
         return lost
 
     def crash_after_step(self, cause: str) -> None:
-        """Let the process crash by itself, as soon as its current step is over."""
+        """Crash the process as soon as its current handler returns."""
         process = self.process
         self.handlers = self.down_table
 
@@ -185,7 +191,7 @@ class Node:
         self.kernel.call_at(self.now, die)
 
     def pause(self) -> None:
-        """Run nothing until `resume`; arrivals queue up, timers fire late, the clock goes on."""
+        """Suspend the process until `resume`. Messages and timers queue up, and the clock keeps running."""
         if self.process is None or self.paused:
             return
         self.paused = True
@@ -194,7 +200,7 @@ class Node:
         self.trace.happened(Paused(self.now, self.name))
 
     def resume(self, timers_first: bool) -> None:
-        """Run again, and handle what arrived and what came due meanwhile, in one order or the other."""
+        """Resume the process, and deliver the overdue timers before or after the queued messages."""
         if not self.paused:
             return
         self.paused = False
@@ -206,7 +212,7 @@ class Node:
         process = self.process
         work = [lambda _, timer=timer: self._fire_late(process, timer) for timer in late]
         reading = [lambda _, pair=pair: self._receive_late(process, *pair) for pair in arrivals]
-        # In this order also where ties are broken by the seed: a socket's buffer is a queue.
+        # The order must also hold when ties are broken by the seed, because a socket buffer is FIFO.
         steps: deque[Call] = deque([*work, *reading] if timers_first else [*reading, *work])
         for _ in range(len(steps)):
             self.kernel.call_at(self.now, lambda _: steps.popleft()(None))
@@ -214,7 +220,7 @@ class Node:
             self._cpu.resume()
 
     def _fire_late(self, process: Process | None, timer: NodeTimer) -> None:
-        # A message read before may have set or cancelled the timer; then it is no longer due.
+        # An earlier message may have reset or cancelled the timer, which is then no longer due.
         if self.process is process and timer.take_overdue():
             (timer.divert or self._trace_timer)(timer)
 
@@ -225,7 +231,7 @@ class Node:
     # Arrivals and timers ------------------------------------------------------------------------
 
     def receive(self, source: str, message: Any) -> None:
-        """Handle a message as the state of the node demands; links do the same without this call."""
+        """Pass a message to the current handler table. Links inline this for speed."""
         try:
             handler = self.handlers[type(message)]
         except KeyError:
@@ -236,7 +242,7 @@ class Node:
         assert self.process is not None
         if self._cpu is not None:
             return UniformHandlers(self._queue_up)
-        return dict(self._table)  # a plain one: those of subclasses take twice as long
+        return dict(self._table)  # a plain dict, because lookups in a subclass take twice as long
 
     def _hold(self, source: str, message: Any) -> None:
         self.inbox.append((source, message))
@@ -253,7 +259,7 @@ class Node:
             self.network.refuse(source, self.name)
 
     def reception(self, cls: type) -> str:
-        """Return the outcome, for traces, of a message of that class that arrives now."""
+        """Return the trace outcome of a message of class `cls` that arrives now."""
         if self.process is None:
             return "down"
         return "delivered" if cls in self._table else "ignored"
@@ -265,7 +271,7 @@ class Node:
         return timer
 
     def _diversion(self) -> Callable[[NodeTimer], None] | None:
-        """Return what a timer that comes due must call in the node's present state; None: its callback."""
+        """Return the function that intercepts due timers in the current state, or None."""
         if self.paused:
             return self._fire_later
         if self._cpu is not None:
@@ -292,36 +298,36 @@ class Node:
         timer.callback()
 
     def set_service_time(self, service: Draws | None, factor: float = 1) -> None:
-        """Handle messages and timers one after the other, each taking a draw of `service` x factor."""
+        """Handle messages and timers serially, each taking a draw of `service` times `factor`."""
         if self._cpu is not None:
-            self._cpu.set_speed(service, factor)  # what waits there is served in its turn
+            self._cpu.set_speed(service, factor)  # queued work keeps its order
         elif service is not None:
             self._cpu = Cpu(self, service, factor)
             if self.process is not None and not self.paused:
                 self.handlers = self._running_table()
                 self._divert_timers()
 
-    # Belief -------------------------------------------------------------------------------------
+    # Leadership ---------------------------------------------------------------------------------
 
     def leads(self) -> int | None:
-        """Return what the process says when it asks itself whether it leads: its token, or None."""
+        """Return the process's token if it considers itself leader now; see `SupportsLeads`."""
         ask = getattr(self.process, "leads", None)
         token: int | None = self.token if ask is None else ask()
         return token
 
     def start_leading(self, token: int) -> None:
-        """Record that the process thinks that it leads."""
+        """Record that the process considers itself leader."""
         self.token = token
         self.leading_term = term = token if self.numbering is None else self.numbering.begin(token)
         led = Led if self.contends else ServiceLed
         self.trace.happened(led(self.now, self.name, term), term)
 
     def term_of(self, token: int) -> int:
-        """Return the term in records for the protocol's own token."""
+        """Return the term that records use for the protocol's own token."""
         return token if self.numbering is None else self.numbering.of(token)
 
     def stop_leading(self, reason: str) -> None:
-        """Record that the process no longer thinks that it leads, if it did."""
+        """Record that the process has stopped leading, if it was leading."""
         term, self.leading_term, self.token = self.leading_term, None, None
         if term is not None:
             followed = Followed if self.contends else ServiceFollowed
@@ -332,11 +338,11 @@ class Node:
 
 
 Outbox = list[tuple[str, Any]]
-"""Messages, each with the node that it is for."""
+"""Pairs of a target node and a message."""
 
 
 class NodeHost:
-    """What one incarnation of a process can do; implements `protocols.api.Host`."""
+    """The `protocols.api.Host` of one incarnation of a process."""
 
     __slots__ = (
         "_disk", "_later", "_listeners", "_node", "_outbox", "_routes", "_saving", "_synced", "_timers",
@@ -351,15 +357,15 @@ class NodeHost:
         self._node = node
         self._routes = routes
         self._disk = node.disk
-        # Asked for late: by now most listeners have subscribed, and no later copy is needed.
+        # Fetched as late as possible, so that most listeners have already subscribed.
         self._listeners = listeners = node.trace.of_node(node.name)
         self._timers: dict[str, NodeTimer] = {}
         self._saving = listeners["saving"]
         self._synced = listeners["saved"]
-        # Messages that wait for the synchronisation under way, and for the next one; None: there is none.
+        # Messages that wait for the current fsync and for the next one. None if there is no such fsync.
         self._waiting: Outbox | None = None
         self._later: Outbox | None = None
-        self._outbox: Outbox | None = None  # the one of these that takes what is sent now
+        self._outbox: Outbox | None = None  # whichever of the two receives new messages
         node.disk.durable = self._on_durable
 
     def send(self, to: str, message: Any) -> None:
@@ -374,12 +380,12 @@ class NodeHost:
         route(message)
 
     def save(self, record: Any) -> None:
-        """Hand a record to the disk; what is sent from now on waits for it."""
+        """Write a record to the disk. Later messages wait until it is durable."""
         if self._saving:
             for listener in self._saving:
                 listener(self.id, record)
         disk = self._disk
-        if disk.flawless:  # `Disk.save`, spelled out
+        if disk.flawless:  # `Disk.save`, inlined for speed
             disk.fsyncs += 1
             disk.image.apply(record)
             if self._synced:
@@ -396,46 +402,46 @@ class NodeHost:
             self._node.crash_after_step("disk full")
 
     def _on_durable(self, count: int) -> None:
-        letters, routes = self._waiting, self._routes
+        outbox, routes = self._waiting, self._routes
         self._waiting, self._later = self._later, None
         if self._waiting is None:
             self._outbox = None
         for listener in self._synced:
             listener(self.id, count)
-        for to, message in letters or ():
+        for to, message in outbox or ():
             route = routes.get(to) or self._node.network.route(self.id, to)
             route(message)
 
     def timer(self, name: str, callback: Callable[[], None]) -> NodeTimer:
-        """Return the timer of that name; the first callback given to a name stays."""
-        found = self._timers.get(name)
-        if found is None:
-            found = self._timers[name] = self._node.timer(name, callback)
-        return found
+        """Return the timer with this name. An existing timer keeps its callback."""
+        timer = self._timers.get(name)
+        if timer is None:
+            timer = self._timers[name] = self._node.timer(name, callback)
+        return timer
 
     def connect(self, to: str) -> None:
         """Ask for a `Refused` when the process at `to` ends while its machine stays up."""
         self._node.network.connect(self._node, to)
 
     def lead(self, term: int) -> None:
-        """Record that the process thinks that it leads."""
+        """Record that the process considers itself leader."""
         self._node.start_leading(term)
 
     def follow(self, reason: str) -> None:
-        """Record that it no longer does."""
+        """Record that the process has stopped leading."""
         self._node.stop_leading(reason)
 
     def note(self, kind: str, *values: Any) -> None:
-        """Tell those who listen to `kind`."""
+        """Call the listeners to `kind`."""
         for listener in self._listeners[kind]:
             listener(self.id, *values)
 
     def noter(self, kind: str) -> Callable[..., None]:
-        """Return a function that tells those who listen to `kind`, now or later."""
+        """Return a function that calls the listeners to `kind`, including those added later."""
         return _NOTERS[len(NOTES[kind])](self.id, self._listeners[kind])
 
 
-# One function for each number of values: packing them up would cost as much as the rest.
+# One function for each number of values, because `*values` would double the cost of a call.
 
 
 def _note_one(node: str, listeners: list[Listener]) -> Callable[..., None]:
@@ -447,17 +453,17 @@ def _note_one(node: str, listeners: list[Listener]) -> Callable[..., None]:
 
 
 def _note_two(node: str, listeners: list[Listener]) -> Callable[..., None]:
-    def note(one: Any, two: Any) -> None:
+    def note(first: Any, second: Any) -> None:
         for listener in listeners:
-            listener(node, one, two)
+            listener(node, first, second)
 
     return note
 
 
 def _note_three(node: str, listeners: list[Listener]) -> Callable[..., None]:
-    def note(one: Any, two: Any, three: Any) -> None:
+    def note(first: Any, second: Any, third: Any) -> None:
         for listener in listeners:
-            listener(node, one, two, three)
+            listener(node, first, second, third)
 
     return note
 
@@ -465,7 +471,7 @@ def _note_three(node: str, listeners: list[Listener]) -> Callable[..., None]:
 _NOTERS = {1: _note_one, 2: _note_two, 3: _note_three}
 
 
-# A processor that takes time: one piece of work after the other.
+# A processor with a service time.
 
 
 class Cpu:
@@ -482,31 +488,31 @@ class Cpu:
         self._waiting: deque[Callable[[], None]] = deque()
 
     def set_speed(self, service: Draws | None, factor: float) -> None:
-        """Serve what is begun from now on at this speed, in order with what waits; None: in no time."""
+        """Set the service time of work that starts from now on. None means no delay."""
         self._service = service
         self._factor = factor
 
     def clear(self) -> None:
-        """Forget everything: the process has crashed."""
+        """Discard all queued work, because the process has crashed."""
         self._waiting.clear()
         self._held = False
         self._generation += 1
 
     def add(self, work: Callable[[], None]) -> None:
-        """Serve `work` after what waits already."""
+        """Append `work` to the queue."""
         self._waiting.append(work)
         if len(self._waiting) == 1:
             self._begin()
 
     def resume(self) -> None:
-        """Go on after a pause."""
+        """Continue after a pause."""
         if self._held:
             self._held = False
             self._done(self._generation)
 
     def _begin(self) -> None:
-        length = 0 if self._service is None else int(self._service.draw() * self._factor)
-        self._node.kernel.call_at(self._node.now + length, self._done, self._generation)
+        duration_ns = 0 if self._service is None else int(self._service.draw() * self._factor)
+        self._node.kernel.call_at(self._node.now + duration_ns, self._done, self._generation)
 
     def _done(self, generation: int) -> None:
         if generation != self._generation:

@@ -1,9 +1,9 @@
-"""What happened in a run: who is told, what is kept, and the digest of it all.
+"""Dispatches the events of a run to listeners, keeps its records, and computes its digest.
 
-Every event has a kind: a note of `protocols.api.NOTES`, a milestone in the life of a node (led, followed,
-service_led, service_followed, started, crashed, paused, resumed), or saving, saved and effect. Invariants,
-triggers of faults and the trace itself subscribe before the run. An event without listeners costs a
-dictionary look-up.
+Every event has a kind: a key of `protocols.api.NOTES`, a change of a node's state (led, followed,
+service_led, service_followed, started, crashed, paused, resumed), or one of saving, saved and effect.
+Invariants, fault triggers and the trace itself subscribe before the run. An event without listeners costs one
+dictionary lookup.
 """
 
 from __future__ import annotations
@@ -31,10 +31,10 @@ _FLUSH = 8192
 
 
 class Digest:
-    """A running BLAKE2b over 64-bit integers, the same on every machine.
+    """An incremental BLAKE2b hash of 64-bit integers, identical on every machine.
 
-    `add` takes an iterable of integers. It gathers them; `flush` hashes what has
-    gathered and must be called now and then by its users (see `flush_if_large`).
+    `add` appends an iterable of integers to a buffer. Callers must call `flush_if_large` regularly to keep
+    the buffer small.
     """
 
     __slots__ = ("_buffer", "_hash", "add")
@@ -45,17 +45,17 @@ class Digest:
         self.add = self._buffer.extend
 
     def flush_if_large(self) -> None:
-        """Hash what has gathered once it is enough to be worth it."""
+        """Hash the buffer if it is large."""
         if len(self._buffer) > _FLUSH:
             self.flush()
 
     def flush(self) -> None:
-        """Hash what has gathered."""
+        """Hash and empty the buffer."""
         buffer = self._buffer
         pack = struct.Struct(f"<{len(buffer)}q").pack
         try:
             packed = pack(*buffer)
-        except struct.error:  # a seed may have 64 bits without a sign
+        except struct.error:  # a seed may be an unsigned 64-bit integer
             packed = pack(*map(_in_64_bits, buffer))
         self._hash.update(packed)
         buffer.clear()
@@ -81,10 +81,11 @@ Codec = Callable[[int, int, Any], tuple[int, ...]]
 
 @lru_cache(maxsize=1024)
 def codec_of(cls: type) -> Codec:
-    """Return a function from time, link and message to integers: these two, its class, its integer fields.
+    """Return a function that encodes a delivery of a message of this class for the digest.
 
-    Log entries and texts are left out. Their effect is digested when a node saves, applies or answers.
-    The function is compiled, as those of a dataclass are: with `attrgetter` it takes 1.7 times as long.
+    The function maps (time, link, message) to the time, the link, the code of the class and the message's
+    integer fields. Log entries and strings are omitted; their effect is digested when a node saves, applies
+    or answers. The function is generated with `eval`, because `attrgetter` takes 1.7 times as long.
     """
     names = [f.name for f in fields(cls) if f.type in ("int", "bool", int, bool)] if is_dataclass(cls) else []
     values = "".join(f", message.{name}" for name in names)
@@ -93,14 +94,17 @@ def codec_of(cls: type) -> Codec:
 
 
 class Trace:
-    """The records of one run, and who is told of its events."""
+    """The records of one run, and the listeners to its events.
+
+    Milestones are kept at every level, and details only at "summary" and "full"; see `sim.trace.records`.
+    """
 
     __slots__ = ("_by_node", "codecs", "details", "digest", "kernel", "level", "listeners", "milestones")
 
     def __init__(self, kernel: Kernel, level: Level, digest: bool = True) -> None:
         self.kernel = kernel
         self.level = level
-        self.codecs: dict[type, Codec] = {}  # of the messages so far
+        self.codecs: dict[type, Codec] = {}  # for the message classes seen so far
         self.digest = Digest() if digest and level != "off" else None
         self.milestones: list[Record] = []
         self.details: list[Record] | None = [] if level in ("summary", "full") else None
@@ -119,32 +123,32 @@ class Trace:
             listeners[kind].append(listener)
 
     def of_node(self, node: str) -> Listeners:
-        """Return the listeners to one node's events: those to all nodes' and, added there, its own."""
-        found = self._by_node.get(node)
-        if found is None:
+        """Return one node's listeners. They include the global ones, and callers may add more."""
+        node_listeners = self._by_node.get(node)
+        if node_listeners is None:
             copies = {kind: listeners.copy() for kind, listeners in self.listeners.items()}
-            found = self._by_node[node] = defaultdict(list, copies)
-        return found
+            node_listeners = self._by_node[node] = defaultdict(list, copies)
+        return node_listeners
 
     def emit(self, kind: str, node: str, *values: Any) -> None:
-        """Tell those who listen to `kind`."""
+        """Call the listeners to `kind` with `node` and `values`."""
         for listener in (self._by_node.get(node) or self.of_node(node))[kind]:
             listener(node, *values)
 
     def happened(self, record: Record, *values: Any) -> None:
-        """Keep a milestone of a node, and tell those who listen to its kind, with `values`."""
+        """Keep a node's milestone, and emit an event of the same kind with `values`."""
         self.milestone(record)
         self.emit(kind_of(record.__class__), record.node, *values)
 
     def milestone(self, record: Record) -> None:
-        """Keep a milestone, whatever the level, and digest it."""
+        """Keep a record at every trace level, and add it to the digest."""
         self.milestones.append(record)
         if self.digest is not None:
             self.digest.add(_integers(record))
             self.digest.flush_if_large()
 
     def detail(self, record: Record) -> None:
-        """Keep a detail, at the levels that have them."""
+        """Keep a record if the trace level includes details."""
         if self.details is not None:
             self.details.append(record)
 
@@ -157,7 +161,7 @@ def _integers(record: Record) -> list[int]:
 
 @lru_cache(maxsize=256)
 def _fields_of(cls: type) -> tuple[int, Callable[[Record], tuple[Any, ...]]]:
-    """Return a record class's code, and a function to its fields (every class has two or more)."""
+    """Return the code of a record class, and a getter for its fields (always two or more)."""
     digested = [field.name for field in fields(cls) if field.metadata.get("digested", True)]
     return code_of(cls.__name__), attrgetter(*digested)
 
@@ -170,12 +174,12 @@ def _code_of_value(value: Any) -> int:
 
 
 def plain_fields(value: Any) -> dict[str, Any]:
-    """Return the fields of a message or record, fit for JSON."""
+    """Return the fields of a message or record as JSON-compatible values."""
     return {field.name: plain(getattr(value, field.name)) for field in fields(value)}
 
 
 def plain(value: Any) -> Any:
-    """Return `value` as numbers, texts, lists and dicts."""
+    """Convert `value` to numbers, strings, lists and dicts."""
     if is_dataclass(value):
         return plain_fields(value)
     if isinstance(value, (list, tuple)):
@@ -186,7 +190,7 @@ def plain(value: Any) -> Any:
 
 
 def record_details(trace: Trace) -> None:
-    """Record every save, synchronisation and note of a run from now on."""
+    """Record every save, fsync and protocol event from now on."""
 
     def saving(node: str, record: Any) -> None:
         trace.detail(Saved(trace.now, node, type(record).__name__, plain_fields(record)))

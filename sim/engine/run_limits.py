@@ -1,9 +1,9 @@
 """Limits on the events, records and memory of a run.
 
-What a scenario asks for follows from all of its parts: heartbeats, clients, faults, clocks, disks. So it is
-measured while it runs. Events and records are extrapolated at instants each of which is twice as late as the
-one before, which refuses most hopeless runs within seconds. Records and memory are also checked every few
-thousand events, which catches a run that grows late, or in a way that no count shows.
+The cost of a scenario depends on all of its parts (heartbeats, clients, faults, clocks, disks), so it is
+measured during the run. Events and records are extrapolated each time the simulated time doubles, which
+refuses most oversized runs within seconds. Records and memory are also checked every few thousand events,
+which catches a run that grows late, or in a way that no count shows.
 """
 
 from __future__ import annotations
@@ -22,51 +22,51 @@ from sim.engine.recorder import Trace
 from sim.errors import UserError
 
 EVENTS_MAX = 10**10
-"""Some hours of work for any machine."""
+"""The limit on events, which is some hours of CPU time."""
 RECORDS_MAX = 1_500_000
-"""About a gigabyte of memory."""
+"""The limit on records, which is about a gigabyte of memory."""
 MEMORY_MAX_GB = 2.0
 """By how much a run may enlarge its process, unless the environment variable `MEMORY_VARIABLE` is set."""
 MEMORY_VARIABLE = "LEADERSIM_MAX_MEMORY_GB"
 _SAMPLE_EVENTS, _SAMPLE_RECORDS = 300_000, 50_000
-"""From so many on it is clear where a run is going; all begin with a burst."""
+"""Extrapolation starts at these counts, because every run begins with a burst."""
 _FIRST_NS = 1000
 _BEFORE_ALL = -(1 << 70)
 EVENTS_PER_SECOND = 100_000
-"""About what a machine does; what it does to set up a run is that of some more events."""
-_SETTING_UP = 600
+"""The nominal speed of the engine. Building a cluster counts as `_SETUP_EVENTS` events."""
+_SETUP_EVENTS = 600
 
 
 def events() -> int:
-    """Return the events of all runs so far, also of those that another process did for this one."""
+    """Return the events of all runs so far, including those delegated to other processes."""
     return RunLimits.before + (RunLimits.newest.events if RunLimits.newest else 0)
 
 
 def work_s() -> float:
-    """Return the seconds of work that were spent on runs, the same ones on every machine.
+    """Return the work spent on runs so far, in nominal seconds.
 
-    So what ends after so much work ends everywhere with the same result.
+    It is computed from event counts, so a search with a work budget gives the same result on every machine.
     """
     return events() / EVENTS_PER_SECOND
 
 
 def add(events: int, cpu_s: float) -> None:
-    """Count what another process did for this one."""
+    """Add the events and CPU seconds of a run that was delegated to another process."""
     RunLimits.before += events
     RunLimits.elsewhere_s += cpu_s
 
 
 class RunLimits:
-    """Counts the events of a run, by handing out their keys."""
+    """Counts the events of a run by numbering them, and enforces the limits."""
 
     newest: ClassVar[RunLimits | None] = None
     before: ClassVar[int] = 0
     """The events of all runs before the newest one."""
     elsewhere_s: ClassVar[float] = 0.0
-    """CPU time that other processes have spent for this one."""
+    """The CPU seconds of runs that were delegated to other processes."""
 
     def __init__(self, first: int = 0) -> None:
-        RunLimits.before += _SETTING_UP + (RunLimits.newest.events if RunLimits.newest else 0)
+        RunLimits.before += _SETUP_EVENTS + (RunLimits.newest.events if RunLimits.newest else 0)
         RunLimits.newest = self
         self._first = first
         self._reserved = 0
@@ -76,11 +76,11 @@ class RunLimits:
 
     @property
     def events(self) -> int:
-        """How many events there have been, or are queued."""
+        """The number of events that were processed, queued or reserved."""
         return KEY_SPACE - int(self._numbers.__length_hint__())
 
     def reserve(self, events: int) -> Callable[[], int]:
-        """Count events that will be queued later, and return what hands out their numbers."""
+        """Count events that will be queued later, and return a function that yields their numbers."""
         reserved = count(self._first + self.events)
         deque(islice(self._numbers, events), maxlen=0)  # skips them
         self._reserved += events
@@ -107,7 +107,7 @@ class RunLimits:
         kernel.check_every = max(10, min(5000, 10**7 // nodes**2))  # one event can touch every link
 
     def limit_work(self, trace: Trace, duration_ns: int) -> None:
-        """Refuse the run with a UserError as soon as it is clear that it does or keeps too much."""
+        """End the run with a UserError once it is clear that it needs too many events or records."""
 
         def kept() -> int:
             return len(trace.milestones) + len(trace.details or ())
@@ -119,20 +119,20 @@ class RunLimits:
             if self.events > EVENTS_MAX:
                 _refuse("do", self.events, "events", duration_ns)
 
-        def look(_: Any) -> None:
+        def extrapolate(_: Any) -> None:
             now_ns, events, records = trace.now, self.events - self._reserved, kept()
             if events > _SAMPLE_EVENTS and events * duration_ns > EVENTS_MAX * now_ns:
                 _refuse("do", events * duration_ns // now_ns, "events", duration_ns)
             if records > _SAMPLE_RECORDS and records * duration_ns > RECORDS_MAX * now_ns:
                 _refuse("keep", records * duration_ns // now_ns, "records", duration_ns)
-            at(2 * now_ns)
+            schedule(2 * now_ns)
 
-        def at(time_ns: int) -> None:
-            if time_ns < duration_ns:  # with a key of its own: those of other events stay what they are
-                heappush(trace.kernel.queue, (time_ns, _BEFORE_ALL, look, None))
+        def schedule(time_ns: int) -> None:
+            if time_ns < duration_ns:  # a fixed key leaves the keys of other events unchanged
+                heappush(trace.kernel.queue, (time_ns, _BEFORE_ALL, extrapolate, None))
 
         trace.kernel.checks.append(check)
-        at(_FIRST_NS)
+        schedule(_FIRST_NS)
 
 
 def _refuse(does: str, expected: int, what: str, duration_ns: int) -> None:

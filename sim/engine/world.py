@@ -1,4 +1,4 @@
-"""What a scenario acts on while it runs: a world, as selectors, triggers and faults see it."""
+"""The interface through which faults, selectors, triggers and workloads access a running simulation."""
 
 from __future__ import annotations
 
@@ -77,10 +77,10 @@ class AnswerLog(Protocol):
 
 
 class World(Protocol):
-    """A running world; `sim.cluster.cluster.Cluster` is one."""
+    """A running simulation. `sim.cluster.cluster.Cluster` implements it."""
 
     kernel: Kernel  # a SimPy environment: virtual time, in nanoseconds
-    nodes: dict[str, Node]  # every machine by its name, clients and resources too
+    nodes: dict[str, Node]  # all machines by name, including clients and resources
     network: Network
     trace: Trace
     seed: Seed
@@ -91,8 +91,8 @@ class World(Protocol):
     group: Group
     tally: OperationTally
     effects_accepted: int
-    torn_write_nodes: list[str]  # nodes whose crashes leave torn writes just now
-    finalizers: list[Callable[[], None]]  # what is to be done at the end of the run
+    torn_write_nodes: list[str]  # nodes on which a crash currently leaves a torn write
+    finalizers: list[Callable[[], None]]  # called at the end of the run
 
     @property
     def scenario(self) -> ScenarioSettings:
@@ -104,24 +104,24 @@ class World(Protocol):
 
     @property
     def now(self) -> int:
-        """True time."""
+        """The true simulated time, in nanoseconds."""
 
     @property
     def servers(self) -> tuple[str, ...]:
-        """The nodes of which a majority decides."""
+        """The nodes whose majority decides."""
 
     @property
     def contenders(self) -> tuple[str, ...]:
         """The nodes that may lead."""
 
     def leader(self) -> str | None:
-        """Return the live contender that thinks it leads, under the highest term if there are several."""
+        """Return the live contender that considers itself leader in the highest term, if any."""
 
     def service_leader(self) -> str | None:
-        """Return the same of the servers: in Raft the leader, else the leader of the service's members."""
+        """Return the leader among the servers. In Raft this is the same as `leader`."""
 
     def leading_term(self, node: str) -> int | None:
-        """Return the term under which the node thinks that it leads."""
+        """Return the term in which the node considers itself leader, or None."""
 
     def log(self, node: str) -> ReplicatedLog | None:
         """Return the replicated log of a live process, if it has one."""
@@ -130,19 +130,19 @@ class World(Protocol):
         """Return whether the network can ever duplicate a message from this client to a contender."""
 
     def reserve_keys(self, count: int) -> Callable[[], int]:
-        """Set aside the next `count` tie-breaking keys of the kernel, and return what hands them out."""
+        """Reserve the kernel's next `count` tie-breaking keys, and return a function that yields them."""
 
     def reset_disk_speed(self, node: Node, stream: str) -> None:
-        """Let a disk be as fast as the scenario says; draws come from streams of that name."""
+        """Give a node's disk the scenario's latencies, drawn from streams named after `stream`."""
 
     def reset_service_time(self, node: Node) -> None:
-        """Let a node's processor be as fast as the scenario says."""
+        """Give a node's processor the scenario's service time."""
 
     def break_assumption(self, assumption: str) -> None:
-        """Remember that an assumption of the protocol does not hold from here on."""
+        """Record that storage is no longer stable. `assumption` describes what happened."""
 
     def report(self, property: str, nodes: tuple[str, ...], evidence: str) -> None:
         """Record a violation."""
 
     def stop(self, reason: str) -> None:
-        """End the run here."""
+        """End the run before the next event."""

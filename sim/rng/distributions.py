@@ -1,7 +1,7 @@
 """Probability distributions as plain data in integer units, and their quantiles.
 
-The fields are the keys that a scenario gives. Lengths are nanoseconds; the same classes serve for rate
-errors of clocks in parts per billion. `sim.rng.sampling` draws.
+The fields match the keys in a scenario. Durations are in nanoseconds, and clock rate errors in parts per
+billion. `sim.rng.sampling` draws from the distributions.
 
 Quantiles are computed with integers or with `decimal`, whose exp and ln are correctly rounded. The logarithms
 of the C library and of numpy differ in their last bit between versions and machines.
@@ -20,9 +20,9 @@ GRID = (*NODES, *(_TOP - word for word in reversed(NODES)))
 """The 32-bit words whose quantiles are computed; between them draws are interpolated."""
 
 _NORMAL = (*LOW, *(-z for z in reversed(LOW)))  # standard normal quantiles at the grid, times SCALE
-_Z99 = Decimal("2.32634787404084110088560778")  # the one of 0.99
+_Z99 = Decimal("2.32634787404084110088560778")  # the standard normal 0.99 quantile
 _EXACT = Context(prec=24)
-_CENTURY = Decimal(3 * 10**18)  # of nanoseconds; longer times are not told apart
+_CENTURY = Decimal(3 * 10**18)  # in nanoseconds; larger values are clamped to it
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,7 @@ class Constant:
 
 @dataclass(frozen=True, slots=True)
 class Uniform:
-    """Every value in [low, high) alike."""
+    """The uniform distribution on [low, high)."""
 
     low: int
     high: int
@@ -49,7 +49,7 @@ class Empirical:
 
 @dataclass(frozen=True, slots=True)
 class Normal:
-    """Bell curve; what lies below `minimum` becomes `minimum` (default 0 where nothing can be negative)."""
+    """The normal distribution. Values below `minimum` are raised to it."""
 
     mean: int
     sd: int
@@ -66,7 +66,7 @@ class Normal:
 
 @dataclass(frozen=True, slots=True)
 class Lognormal:
-    """Given by its median and 99th percentile."""
+    """The lognormal distribution, given by its median and 99th percentile."""
 
     median: int
     p99: int
@@ -84,7 +84,7 @@ class Lognormal:
 
 @dataclass(frozen=True, slots=True)
 class Exponential:
-    """Memoryless; `mean` includes `minimum` (default 0)."""
+    """The exponential distribution, shifted by `minimum`. `mean` includes the shift."""
 
     mean: int
     minimum: int = 0
@@ -101,7 +101,7 @@ class Exponential:
 
 @dataclass(frozen=True, slots=True)
 class Pareto:
-    """P(X > x) = (minimum / x) ** alpha."""
+    """The Pareto distribution: P(X > x) = (minimum / x) ** alpha."""
 
     minimum: int
     alpha: float
@@ -122,7 +122,7 @@ Distribution = Constant | Uniform | Empirical | Normal | Lognormal | Exponential
 
 @lru_cache(maxsize=64)
 def _lognormal(ratio: Decimal) -> list[Decimal]:
-    """Return the values in medians at each word of the grid, where p99 is so many medians."""
+    """Return the grid's quantiles of a lognormal distribution with median 1 and p99 `ratio`."""
     sigma = _EXACT.divide(_EXACT.divide(ratio.ln(_EXACT), _Z99), Decimal(SCALE))
     return [_EXACT.multiply(sigma, Decimal(z)).exp(_EXACT) for z in _NORMAL]
 

@@ -1,7 +1,7 @@
-"""Quantiles of the standard normal distribution, as integers, so that every machine has the same.
+"""Quantiles of the standard normal distribution, as integers so that they are the same everywhere.
 
-`LOW[i]` is 2**40 times the quantile at (NODES[i] + 0.5) / 2**32, rounded; the upper half is its mirror
-image. The nodes get denser towards the tail: 16 to each halving of the probability. A test compares
+`LOW[i]` is 2**40 times the quantile at (NODES[i] + 0.5) / 2**32, rounded. The upper half follows by symmetry.
+The grid gets denser towards the tail, with 16 points for each halving of the probability. A test compares
 every value with `scipy.special.ndtri`.
 """
 

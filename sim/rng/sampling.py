@@ -1,7 +1,7 @@
-"""From a distribution to draws: tables of quantiles, looked up a block at a time.
+"""Inverse transform sampling from quantile tables, a block of draws at a time.
 
-A draw is the quantile of a random word. After the tables, which are the same on every machine, there are
-only single floating-point operations, which IEEE 754 rounds correctly.
+The tables are identical on every machine, and interpolation uses only basic floating-point operations, which
+IEEE 754 rounds correctly. The draws are therefore identical too.
 """
 
 from __future__ import annotations
@@ -34,18 +34,18 @@ class Sampler:
     __slots__ = ("_key", "_transform", "drawn")
 
     def __init__(self, distribution: Distribution, key: int, drawn: int = 0) -> None:
-        """Begin after the first `drawn` draws."""
+        """Start after the first `drawn` draws of the stream `key`."""
         self._transform = transform(distribution)
         self._key = key
         self.drawn = drawn
 
     def block(self) -> list[int]:
-        """Return the next draws, the first one last, so that `pop()` takes them in order."""
+        """Return the next draws in reverse order, so that `pop()` takes them in order."""
         drawn: list[int] = self.array().tolist()
         return drawn
 
     def array(self) -> Values:
-        """Return what `block` returns, as an array."""
+        """Return the next block as an array."""
         size = block_after(self.drawn)
         drawn = self._transform(words(self._key, self.drawn, size))
         self.drawn += size
@@ -68,10 +68,12 @@ def transform(distribution: Distribution) -> Transform:
     return _lookup(np.linspace(0, GRID[-1], len(values)).astype(np.uint64), values)
 
 
-def quantiles(distribution: Distribution, shares: Sequence[float]) -> list[int]:
-    """Return for each share, 0 <= share < 1, the value that so many of the draws do not exceed."""
-    found: list[int] = transform(distribution)((np.array(shares) * 2.0**64).astype(np.uint64)).tolist()
-    return found
+def quantiles(distribution: Distribution, probabilities: Sequence[float]) -> list[int]:
+    """Return the distribution's quantile at each probability in [0, 1)."""
+    values: list[int] = transform(distribution)(
+        (np.array(probabilities) * 2.0**64).astype(np.uint64)
+    ).tolist()
+    return values
 
 
 def _uniform(low: int, width: float) -> Transform:
@@ -103,7 +105,7 @@ def _lookup(nodes: Words, quantiles: list[int]) -> Transform:
 
 
 class Chances:
-    """Which messages are chosen, each with the same probability; one word each."""
+    """Independent Bernoulli trials, each of which consumes one random word."""
 
     __slots__ = ("_block", "_drawn", "_key", "_limit")
 
@@ -114,7 +116,7 @@ class Chances:
         self._drawn = 0
 
     def draw(self) -> bool:
-        """Return whether the next message is chosen."""
+        """Return the outcome of the next trial."""
         if not self._block:
             self._block = (words(self._key, self._drawn, BLOCK) < self._limit).tolist()
             self._drawn += BLOCK

@@ -1,9 +1,9 @@
-"""Randomness: one seed, and an independent stream for each purpose.
+"""Independent, named random streams derived from one seed.
 
-The generator is SplitMix64 (Steele, Lea, Flood, "Fast splittable pseudorandom number generators",
-OOPSLA 2014, Figure 19), counter-based: word i of a stream is a fixed function of (seed, name, i).
-It is plain 64-bit integer arithmetic, so that every machine and version draws the same, and the
-blocks that numpy computes equal the words computed one by one.
+The generator is SplitMix64 (Steele, Lea, Flood, "Fast splittable pseudorandom number generators", OOPSLA
+2014, Figure 19). It is counter-based: word i of a stream is a fixed function of (seed, name, i). It uses only
+64-bit integer arithmetic, so the draws are the same on every machine and version, whether numpy computes them
+in blocks or Python one by one.
 """
 
 from __future__ import annotations
@@ -28,8 +28,8 @@ _UNIT = 2.0**-53
 
 BLOCK = 512
 FIRST_BLOCK = 32
-# Counters n, n-1 ... 1, times the golden gamma: blocks are made backwards, so that popping from
-# the end yields the words in their order whatever the size of a block.
+# The counters n, n-1 ... 1, times the golden gamma. Blocks are built in reverse, so that popping from the end
+# yields the words in order for any block size.
 _STEPS: Words = np.arange(BLOCK, 0, -1, dtype=np.uint64) * np.uint64(_GOLDEN)
 
 
@@ -46,7 +46,7 @@ def _name_key(name: str) -> int:
 
 
 class Seed:
-    """The seed of one run, from which the keys of all streams follow."""
+    """The seed of one run, from which the keys of all streams are derived."""
 
     __slots__ = ("_mixed", "value")
 
@@ -55,19 +55,19 @@ class Seed:
         self._mixed = mix((value * _GOLDEN + 1) & _MASK)
 
     def key(self, name: str) -> int:
-        """Return the 64-bit key of the stream for that purpose ("link n1>n2 latency")."""
+        """Return the 64-bit key of the stream with this name, such as "link n1>n2 latency"."""
         return mix(self._mixed ^ _name_key(name))
 
     def keys(self, names: Words) -> Words:
-        """Return the keys of many streams at once, from what `name_keys` made of their names."""
+        """Return the keys of many streams at once. `names` comes from `name_keys`."""
         return _mix_all(names ^ np.uint64(self._mixed))
 
     def stream(self, name: str) -> Stream:
-        """Return the stream for that purpose, at its beginning."""
+        """Return a new stream with this name, positioned at its start."""
         return Stream(self.key(name))
 
     def streams(self, names: Sequence[str]) -> dict[str, Stream]:
-        """Return many streams at their beginning: their first words are drawn together, which is cheaper."""
+        """Return many new streams. Drawing their first words together is faster."""
         keys = self.keys(name_keys(names))
         blocks = first_words(keys, FIRST_BLOCK).tolist()
         return {
@@ -76,17 +76,17 @@ class Seed:
 
 
 def name_keys(names: Iterable[str]) -> Words:
-    """Return what `Seed.keys` needs to know of the names of streams."""
+    """Return the hashes of stream names, for `Seed.keys`."""
     return np.array([_name_key(name) for name in names], dtype=np.uint64)
 
 
 def block_after(drawn: int) -> int:
-    """Return how many to draw at once after so many: short runs draw little."""
+    """Return the size of the next block. It grows with `drawn`, so that short runs draw little."""
     return min(BLOCK, FIRST_BLOCK + 4 * drawn)
 
 
 def words(key: int, start: int, size: int) -> Words:
-    """Return words start+size ... start+1 of a stream: `size` <= BLOCK of them, the last first."""
+    """Return `size` <= BLOCK words of a stream in reverse order, from start+size down to start+1."""
     return _mix_all(_STEPS[BLOCK - size :] + np.uint64((key + start * _GOLDEN) & _MASK))
 
 
@@ -111,13 +111,13 @@ class Stream:
     __slots__ = ("_block", "_index", "_key")
 
     def __init__(self, key: int, first: list[int] | None = None) -> None:
-        """Begin at the first word; `first` may hold the first words, the first one last."""
+        """Start at the first word. `first` may hold precomputed words, in reverse order."""
         self._key = key
         self._block = [] if first is None else first
         self._index = len(self._block)
 
     def copy(self) -> Stream:
-        """Return an independent stream that goes on with the same words."""
+        """Return an independent stream that continues with the same words."""
         other = Stream(self._key, self._block.copy())
         other._index = self._index
         return other
@@ -130,7 +130,7 @@ class Stream:
             return self._refill()
 
     def _refill(self) -> int:
-        """Fetch a block whose size grows with use: most streams are asked once or twice only."""
+        """Return the next word. Blocks grow with use, because most streams yield only a few words."""
         index = self._index
         if index < 4:
             self._index = index + 1
@@ -146,8 +146,8 @@ class Stream:
         return (self.word() >> 11) * _UNIT
 
     def randrange(self, start: int, stop: int) -> int:
-        """Return an integer in [start, stop); uneven by less than (stop - start) / 2**64."""
-        # `word()`, spelled out: election timeouts are drawn at every heartbeat.
+        """Return an integer in [start, stop), with a bias below (stop - start) / 2**64."""
+        # `word()` is inlined, because an election timeout is drawn at every heartbeat.
         try:
             word = self._block.pop()
         except IndexError:
@@ -163,7 +163,7 @@ class Stream:
         return items[self.randrange(0, len(items))]
 
     def sample(self, items: Sequence[T], size: int) -> list[T]:
-        """Return `size` different ones of `items`, in the order of `items`."""
+        """Return `size` elements of `items` without replacement, in their original order."""
         left = list(range(len(items)))
         chosen = [left.pop(self.randrange(0, len(left))) for _ in range(size)]
         return [items[index] for index in sorted(chosen)]

@@ -1,1 +1,1 @@
-"""What a run leaves behind: records, client statistics and trace files. Nothing here needs the engine."""
+"""The output of a run: records, client statistics and trace files. Nothing here needs the engine."""

@@ -1,4 +1,4 @@
-"""Client operations, summed up while the run goes on, in memory that does not grow with its length."""
+"""Running totals of client operations, kept without storing each operation."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-# What is below 1000 keeps its units, what is below 10,000 its tens, and so on.
+# Values below 1000 are rounded to units, values below 10,000 to tens, and so on.
 _THOUSANDS: list[int] = [10**digits for digits in range(3, 20)]
 _COUNTS = ("bound_ns", "ok", "fail", "info", "good", "attempts")
 _UNITS: list[int] = [10**digits for digits in range(18)]
@@ -26,10 +26,10 @@ def three_digits(value_ns: int) -> int:
 
 @dataclass(slots=True)
 class OperationTally:
-    """Counts, latencies (three significant digits) and client outages of one run.
+    """The counts, latencies (three significant digits) and client outages of one run.
 
-    An operation is *good* if it succeeded within the bound. Outages are intervals between
-    invocations, found in order of invocation: from the first bad one to the next good one.
+    An operation is *good* if it succeeded within the client timeout, `bound_ns`. With operations in order of
+    invocation, an outage lasts from the invocation of a bad one to that of the next good one.
     """
 
     bound_ns: int
@@ -44,7 +44,7 @@ class OperationTally:
     _pending: deque[list[int]] = field(default_factory=deque)
 
     def invoked(self, at_ns: int) -> list[int]:
-        """Register an operation; the returned slot is handed back to `completed`."""
+        """Register an operation, and return the slot to pass to `completed`."""
         slot = [at_ns, -1]
         self._pending.append(slot)
         return slot
@@ -78,12 +78,12 @@ class OperationTally:
                 self._open_since = invoked_at
 
     def finish(self, at_ns: int) -> None:
-        """Close at the end of the run: what is open for longer than the bound is unknown (`info`)."""
+        """End the run. Operations pending for longer than the client timeout count as `info`."""
         for slot in self._pending:
             if slot[1] < 0 and at_ns - slot[0] > self.bound_ns:
                 self.info += 1
                 slot[1] = 0
-        # What is open for less long is neither good nor bad, and hides nothing that came after it.
+        # More recent pending operations are neither good nor bad, and must not hide later ones.
         self._pending = deque(slot for slot in self._pending if slot[1] >= 0)
         self._settle()
         if self._open_since >= 0:
@@ -91,20 +91,20 @@ class OperationTally:
             self._open_since = -1
 
     def as_dict(self) -> dict[str, Any]:
-        """Return a finished tally for JSON: counts, [latency, how often] pairs, [from, to] outages."""
+        """Return a finished tally for JSON: counts, [latency, count] pairs and [start, end] outages."""
         counts = {name: getattr(self, name) for name in _COUNTS}
         return {**counts, "latencies": sorted(self.latencies.items()), "outages": self.outages}
 
     @classmethod
-    def from_dict(cls, told: Mapping[str, Any]) -> OperationTally:
-        """Return the tally that `as_dict` told of.
+    def from_dict(cls, data: Mapping[str, Any]) -> OperationTally:
+        """Rebuild a tally from the output of `as_dict`.
 
         Raises:
-            KeyError, TypeError, ValueError: it is not of that shape.
+            KeyError, TypeError, ValueError: The data has another shape.
         """
-        latencies = {int(latency): int(count) for latency, count in told["latencies"]}
-        outages = [(int(since), int(to)) for since, to in told["outages"]]
-        bound_ns, ok, fail, info, good, attempts = (int(told[name]) for name in _COUNTS)
+        latencies = {int(latency): int(count) for latency, count in data["latencies"]}
+        outages = [(int(since), int(to)) for since, to in data["outages"]]
+        bound_ns, ok, fail, info, good, attempts = (int(data[name]) for name in _COUNTS)
         return cls(bound_ns, ok, fail, info, good, attempts, latencies, outages)
 
     @property
@@ -115,7 +115,7 @@ class OperationTally:
 
 @dataclass(slots=True)
 class Costs:
-    """What the run cost; bytes only if `weigh`: asking every message for its size takes time."""
+    """The messages, bytes and fsyncs of a run. Bytes are counted only if `weigh`, because that is slow."""
 
     weigh: bool = False
     messages: int = 0

@@ -1,4 +1,4 @@
-"""The true state of the world at an instant, as the milestones tell it: who runs, is connected, and leads."""
+"""Replays milestones to reconstruct which nodes are running, connected and leading."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ from sim.trace.records import (
 
 
 class State:
-    """The state after the records so far.
+    """The global state of the cluster after the records applied so far.
 
-    A node is *live* from its start to its crash, and *running* while it is live and not paused. A crash
-    ends a leadership, a pause does not. Two nodes are connected while the links in both directions are
-    whole. `contenders` are the servers unless others are named. `independent` servers form no group, so a
-    contender needs a majority of them; of a group it needs one server that has a majority.
+    A node is *live* from its start to its crash, and *running* while it is live and not paused. A crash ends
+    a leadership; a pause does not. Two nodes are connected if neither direction is cut. `contenders` defaults
+    to the servers. If the servers are `independent`, a contender must reach a majority of them. Otherwise it
+    must reach one server that has a quorum.
     """
 
     __slots__ = (
@@ -49,21 +49,21 @@ class State:
         self.independent = independent
         self._peers = tuple(dict.fromkeys([*servers, *contenders]))
         self._servers = frozenset(servers)
-        self._voters: tuple[frozenset[str], ...] = (self._servers,)  # a majority of each of these decides
+        self._voters: tuple[frozenset[str], ...] = (self._servers,)  # a quorum needs a majority of each set
         self.live: set[str] = set()
         self.running: set[str] = set()
         self.cut: set[tuple[str, str]] = set()
-        self.beliefs: dict[str, int] = {}  # the nodes that think they lead, and in which term
+        self.beliefs: dict[str, int] = {}  # node -> term, for nodes that consider themselves leader
         self.served: set[tuple[str, int]] = set()  # the leaders that have served, and in which term
-        self.service_leaders: dict[str, int] = {}  # servers that lead the others, and are no contenders
+        self.service_leaders: dict[str, int] = {}  # node -> term, for leaders that are only servers
 
     @classmethod
     def of(cls, start: RunStarted) -> State:
-        """Return the world of a run before anything has happened."""
+        """Return the initial state of a run."""
         return cls(start.servers, start.contenders, start.resources, start.independent_servers)
 
     def apply(self, record: Record) -> bool:
-        """Take in one record; return whether it is of a kind that can change this state."""
+        """Apply one record, and return whether its kind can change the state."""
         change = _CHANGES.get(type(record))
         if change is None:
             return False
@@ -71,9 +71,9 @@ class State:
         return True
 
     def has_quorum(self, node: str) -> bool:
-        """Return whether `node` runs and reaches a majority of the servers.
+        """Return whether `node` is running and reaches a majority of the servers.
 
-        A server counts itself. A contender outside a group of servers reaches one that has a majority.
+        A server counts itself. A client of an ensemble only has to reach one server that has a quorum.
         """
         running = self.running
         if node not in running:
@@ -98,10 +98,10 @@ class State:
         return self._voters[0] is self._servers or any(node in voters for voters in self._voters)
 
     def works(self, node: str) -> bool:
-        """Return whether `node` leads, has served in its term, and reaches what it needs.
+        """Return whether `node` leads, has served in its term, and can still serve.
 
-        A server needs a majority for each command. Any other leader needs one of the resources, if there are
-        any. Whether a write waits for too long is not known here.
+        A leader that is a server needs a quorum. Any other leader must reach a resource, if there are any.
+        Stalled writes are not considered.
         """
         if (node, self.beliefs.get(node, -1)) not in self.served:
             return False
@@ -114,16 +114,16 @@ class State:
         return any(r in self.running and self._connected(node, r) for r in self.resources)
 
     def highest_believer(self) -> tuple[int, str] | None:
-        """Return (term, node) of the running node that thinks it leads in the highest term."""
+        """Return (term, node) of the running node that considers itself leader in the highest term."""
         running = self.running
         believers = [(term, node) for node, term in self.beliefs.items() if node in running]
         return max(believers) if believers else None
 
     def ailment(self, node: str) -> str:
-        """Return what keeps `node` from leading; "" if nothing does.
+        """Return why `node` cannot lead, or "" if it can.
 
-        "crash"; "pause"; "partition": cut links keep it from a majority; "quorum": so many servers are down
-        that there is no majority for it anyway.
+        The reasons are "crash", "pause", "partition" (cut links separate it from a majority) and "quorum"
+        (too many servers are down for a majority).
         """
         if node not in self.live:
             return "crash"

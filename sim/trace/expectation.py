@@ -1,4 +1,4 @@
-"""`expect:` and `preconditions:` lines as data: a metric, and what it must be."""
+"""An entry of `expect:` or `preconditions:`, as a comparison of a metric with a value."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ OPERATORS: dict[str, Callable[[float, float], bool]] = {
 
 @dataclass(frozen=True, slots=True)
 class Condition:
-    """`metric operator value`, e.g. `detail.election.elected.longest < 1.0`; value in the metric's unit.
+    """A comparison such as `failover_time < 1.0`, with `value` in the metric's unit.
 
-    `text` is what the user wrote to the right of the metric ("< 1s"), `line` where (0: not in a file).
+    `text` is the comparison as the user wrote it ("< 1s"), and `line` its line in the file, or 0.
     """
 
     metric: str
@@ -35,10 +35,10 @@ class Condition:
 
     @property
     def demands_presence(self) -> bool:
-        """True if zero does not satisfy this: a scenario that wants to see a flaw says `>= 1`."""
+        """Whether zero fails the condition, as in a scenario that expects an anomaly with `>= 1`."""
         return not OPERATORS[self.operator](0.0, self.value)
 
     @property
     def allows_any(self) -> bool:
-        """True if every value satisfies this, since no metric is below 0: `>= 0`."""
+        """Whether every value satisfies the condition, given that no metric is negative."""
         return self.operator == ">=" and self.value <= 0

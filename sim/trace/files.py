@@ -1,8 +1,8 @@
-"""Traces as files: versioned JSON lines, and Parquet for tools that read tables.
+"""Reading and writing trace files, as versioned JSON lines or as Parquet.
 
-JSON lines: the first line says what the file is, then one record a line, as `sim.trace.records` documents
-them, with its `kind`; the last record is `run_ended`, so that a truncated file is noticed. Parquet:
-the same records in four columns, at_ns, kind, node ("" where there is none) and record (the JSON).
+In JSON lines, a header with format and version is followed by one record per line, with its `kind` and the
+fields of `sim.trace.records`. The last record is `run_ended`, which reveals truncation. Parquet holds the
+same records in four columns: at_ns, kind, node ("" if there is none) and record (the JSON).
 """
 
 from __future__ import annotations
@@ -55,15 +55,15 @@ def write_parquet(path: Path, records: Iterable[Record]) -> None:
     import pyarrow.parquet as pq
 
     word = pa.dictionary(pa.int32(), pa.string())
-    layout = pa.schema(
+    schema = pa.schema(
         [("at_ns", pa.int64()), ("kind", word), ("node", word), ("record", pa.string())],
         metadata={"format": FORMAT, "version": str(VERSION)},
     )
 
     def write(temporary: Path) -> None:
         ordered = in_order(records)
-        with pq.ParquetWriter(temporary, layout, compression="zstd") as file:
-            for start in range(0, len(ordered), _ROWS):  # all at once would take twice the memory of the run
+        with pq.ParquetWriter(temporary, schema, compression="zstd") as file:
+            for start in range(0, len(ordered), _ROWS):  # batches avoid doubling the memory
                 rows = [as_dict(record) for record in ordered[start : start + _ROWS]]
                 columns = [
                     pa.array([row["at_ns"] for row in rows], pa.int64()),
@@ -71,17 +71,20 @@ def write_parquet(path: Path, records: Iterable[Record]) -> None:
                     pa.array([row.get("node", "") for row in rows], pa.string()).dictionary_encode(),
                     pa.array([_text(row) for row in rows], pa.string()),
                 ]
-                file.write_table(pa.table(columns, schema=layout))
+                file.write_table(pa.table(columns, schema=schema))
 
     write_atomically(path, write)
 
 
 def read(path: Path, leave_out: Collection[str] = ()) -> list[Record]:
-    """Return the records of a trace file, JSON lines or Parquet (by its ending).
+    """Return the records of a trace file. The suffix `.parquet` selects Parquet.
 
-    `leave_out` names kinds that are not wanted ("noted"): they are not even parsed.
+    Args:
+        path: The file.
+        leave_out: Kinds of record to skip without parsing them, such as "noted".
 
-    Raises TraceError, naming file and line, if it is not a trace, damaged, truncated or newer.
+    Raises:
+        TraceError: The file is not a trace, is corrupt or truncated, or has another version.
     """
     rows_of = _parquet_rows if path.suffix == ".parquet" else _json_rows
     try:
@@ -97,7 +100,7 @@ def read(path: Path, leave_out: Collection[str] = ()) -> list[Record]:
 
 @contextmanager
 def without_collector() -> Iterator[None]:
-    """Nothing that is read is garbage: to look for it again and again takes half of the time."""
+    """Disable the garbage collector. Reading creates no garbage, yet collections double its time."""
     was_on = gc.isenabled()
     gc.disable()
     try:
@@ -109,7 +112,7 @@ def without_collector() -> Iterator[None]:
 
 def _json_rows(path: Path, leave_out: Collection[str]) -> Iterator[tuple[int, Any]]:
     begins = tuple(f'{{"kind":"{kind}",'.encode() for kind in leave_out)
-    # As bytes: a damaged byte shall be an error of its line, and not of the file or, replaced, of nobody.
+    # Read bytes, so that invalid UTF-8 is reported with its line number.
     with path.open("rb") as lines:
         _check_header(path, _parse(path, 1, lines.readline()))
         batch: list[tuple[int, bytes]] = []
@@ -123,7 +126,7 @@ def _json_rows(path: Path, leave_out: Collection[str]) -> Iterator[tuple[int, An
 
 
 def _parsed(path: Path, batch: list[tuple[int, bytes]]) -> Iterator[tuple[int, Any]]:
-    """Parse many lines at once; one by one if something is wrong, so that the line is named."""
+    """Parse a batch of lines at once. On an error, parse them one by one to report the line."""
     together = b"[" + b",".join(line for _, line in batch) + b"]"
     try:
         rows = [] if b"\\u00" in together else json.loads(together)
@@ -159,7 +162,7 @@ def _parquet_rows(path: Path, leave_out: Collection[str]) -> Iterator[tuple[int,
 
 
 def _parse(path: Path, number: int, text: str | bytes) -> Any:
-    """Return one record; control characters, which a trace never has, would reach terminals and pictures."""
+    """Parse one record. Control characters are refused, because they could reach a terminal or plot."""
     try:
         if _CONTROL.search(text if isinstance(text, bytes) else text.encode()):
             raise ValueError("found a control character")
@@ -196,12 +199,12 @@ def _record(path: Path, number: int, row: Any) -> Record:
 
 @lru_cache(maxsize=4096)  # a trace has few combinations, and millions of records
 def _check_types(cls: type, names: tuple[str, ...], types: tuple[type, ...]) -> None:
-    """Refuse with TypeError a field of another type than the record has."""
+    """Raise TypeError if a field's type differs from the one that the record class declares."""
     hints = get_type_hints(cls)
-    for name, found in zip(names, types, strict=True):
-        allowed = {get_origin(each) or each for each in _alternatives(hints[name])}
-        if not allowed & {found, Any} and not (found is int and float in allowed):
-            raise TypeError(f"{name} is {found.__name__}")
+    for name, actual in zip(names, types, strict=True):
+        allowed = {get_origin(hint) or hint for hint in _alternatives(hints[name])}
+        if not allowed & {actual, Any} and not (actual is int and float in allowed):
+            raise TypeError(f"{name} is {actual.__name__}")
 
 
 def _alternatives(hint: Any) -> tuple[Any, ...]:
@@ -212,7 +215,7 @@ def _alternatives(hint: Any) -> tuple[Any, ...]:
 
 @lru_cache(maxsize=256)
 def _shape(kind: str) -> tuple[type, frozenset[str], frozenset[str], dict[str, Any]]:
-    """Return a kind's class, the fields it must have and may have, and the types of those with tuples."""
+    """Return a kind's class, its required fields, all its fields, and the types of its tuple fields."""
     cls = BY_KIND[kind]
     hints = get_type_hints(cls)
     return (
@@ -224,7 +227,7 @@ def _shape(kind: str) -> tuple[type, frozenset[str], frozenset[str], dict[str, A
 
 
 def _tuples(hint: Any, value: Any) -> Any:
-    """JSON has lists only: where the record has a tuple, make one."""
+    """Convert JSON lists to tuples where the type hint requires it."""
     if get_origin(hint) is tuple and isinstance(value, list):
         inner: Sequence[Any] = get_args(hint)
         return tuple(_tuples(inner[0], item) for item in value)

@@ -1,8 +1,8 @@
-"""The vocabulary of a trace: what can happen in a run, one class per kind.
+"""The records of a trace, one class for each kind of event.
 
-Times are true (not local) nanoseconds since the start of the run. *Milestones* are rare and kept in
-memory at every trace level, so that analysis and verdict never depend on the level; the other kinds
-exist only at the levels named in their docstrings.
+Times are true (not local) nanoseconds since the start of the run. *Milestones* are rare, and are kept at
+every trace level, so the analysis and the verdict never depend on the level. *Details* exist only at the
+levels that their docstrings name.
 """
 
 from __future__ import annotations
@@ -16,10 +16,10 @@ from protocols.api import record
 
 @record
 class RunStarted:
-    """First record of every trace: who takes part.
+    """The first record of every trace, which lists the nodes by role.
 
-    `bound_ns`: a command must commit within it. `independent_servers`: they form no ensemble, and a
-    contender needs a majority of them itself.
+    `bound_ns` is the client timeout. With `independent_servers`, the servers form no ensemble, and a
+    contender must reach a majority of them itself.
     """
 
     at_ns: int
@@ -37,7 +37,7 @@ class RunStarted:
 
 @record
 class RunEnded:
-    """Last record: when the run ended, and why (`duration`, `stopped`)."""
+    """The last record. `reason` is "duration", "no leader", "stop_when", "violation" or "exception"."""
 
     at_ns: int
     reason: str
@@ -45,7 +45,7 @@ class RunEnded:
 
 @record
 class Led:
-    """The node thinks from here on that it leads, under that term."""
+    """The node considers itself leader in `term` from now on."""
 
     at_ns: int
     node: str
@@ -54,7 +54,7 @@ class Led:
 
 @record
 class Followed:
-    """The node no longer thinks that it leads (also written when a leader crashes)."""
+    """The node stopped considering itself leader. This is also written when a leader crashes."""
 
     at_ns: int
     node: str
@@ -64,7 +64,7 @@ class Followed:
 
 @record
 class ServiceLed:
-    """A server that is no contender leads the members of its service from here on, under that term."""
+    """A server that is not a contender became the leader of its service in `term`."""
 
     at_ns: int
     node: str
@@ -73,7 +73,7 @@ class ServiceLed:
 
 @record
 class ServiceFollowed:
-    """It no longer does (also written when it crashes)."""
+    """That server stopped leading its service. This is also written when it crashes."""
 
     at_ns: int
     node: str
@@ -102,10 +102,10 @@ class LeaderKnown:
 
 @record
 class Served:
-    """The node's first service as the leader of that term.
+    """The node served as the leader of `term` for the first time.
 
-    Where it keeps a replicated log, the first command that it committed (a no-op counts); elsewhere its
-    first effect that a resource accepted, or the belief itself in a world without resources.
+    With a replicated log, this is its first commit, including a no-op. Otherwise it is the first write that a
+    resource accepted or, if there are no resources, the start of its leadership.
     """
 
     at_ns: int
@@ -125,7 +125,7 @@ class Answered:
 
 @record
 class MembersChanged:
-    """Who decides from here on, as the newest leader has it; `outgoing`: a majority of them too."""
+    """The newest leader's configuration changed. `outgoing` are the old voters in joint consensus."""
 
     at_ns: int
     node: str
@@ -136,7 +136,10 @@ class MembersChanged:
 
 @record
 class Stalled:
-    """The leader's command took longer than the bound to commit; written when it did, or at the end."""
+    """A leader's command exceeded the client timeout, or was left uncommitted when it stepped down.
+
+    The record is written when the command commits, when the leader steps down, or at the end of the run.
+    """
 
     at_ns: int
     node: str
@@ -146,7 +149,7 @@ class Stalled:
 
 @record
 class Crashed:
-    """The process is gone, with everything that was not durable. `host_up`: peers are refused."""
+    """The process ended and lost all that was not durable. With `host_up`, peers receive `Refused`."""
 
     at_ns: int
     node: str
@@ -165,7 +168,7 @@ class Started:
 
 @record
 class StartRefused:
-    """A process would not start, since its disk is damaged (or full)."""
+    """A process could not start, because its disk is corrupt or full."""
 
     at_ns: int
     node: str
@@ -174,7 +177,7 @@ class StartRefused:
 
 @record
 class Paused:
-    """The process runs nothing from here on; its clock goes on."""
+    """The process was paused. Its clock keeps running."""
 
     at_ns: int
     node: str
@@ -182,7 +185,7 @@ class Paused:
 
 @record
 class Resumed:
-    """The process runs again."""
+    """The process resumed."""
 
     at_ns: int
     node: str
@@ -190,7 +193,7 @@ class Resumed:
 
 @record
 class LinksCut:
-    """Directed links that carry nothing from here on, as (source, target) pairs."""
+    """These directed links, as (source, target) pairs, deliver no messages from now on."""
 
     at_ns: int
     links: tuple[tuple[str, str], ...]
@@ -251,10 +254,10 @@ class ClockChanged:
 
 @record
 class BoundMeasured:
-    """At the end of a run: the worst of a bound that the protocol assumes, or the scenario grants.
+    """The worst value in the run of a bound from the protocol's assumptions or `must_tolerate`.
 
-    clock_rate in parts per billion; clock_error, pause and delay in nanoseconds; None: not said.
-    `worst_of` is the node, or the link ("n1>n2"), that it was measured on; "" if it was 0.
+    clock_rate is in parts per billion; clock_error, pause and delay are in nanoseconds. `assumed` and
+    `granted` are None if not stated. `worst_of` is the node or link ("n1>n2"), or "" if the value is 0.
     """
 
     at_ns: int
@@ -267,7 +270,7 @@ class BoundMeasured:
 
 @record
 class Violated:
-    """An invariant does not hold. `evidence` names the values; `nodes` those involved."""
+    """An invariant was violated. `evidence` gives the values, and `nodes` the nodes involved."""
 
     at_ns: int
     property: str
@@ -281,10 +284,10 @@ class Violated:
 
 @record
 class Operation:
-    """One client command, from the first attempt to its end (level `summary` and up).
+    """One client command, from its first attempt to its completion (level `summary` and up).
 
-    outcome: "ok"; "fail" certainly not done; "info" unknown (Jepsen's terms). `completed_at_ns` is
-    -1 while open at the end of the run.
+    `outcome` uses Jepsen's terms: "ok", "fail" (certainly not executed) or "info" (unknown).
+    `completed_at_ns` is -1 if the command was pending at the end of the run.
     """
 
     at_ns: int  # invoked
@@ -303,8 +306,8 @@ class Operation:
 class Message:
     """One message (level `full`), written when it arrives or is lost.
 
-    outcome: "delivered", "lost" (by the link), "cut" (by a partition), "down" (nobody at the
-    target), "ignored" (no handler). `at_ns` is the arrival, or the sending of one that was lost.
+    `outcome` is "delivered", "lost" (packet loss), "cut" (partition), "down" (no process at the target) or
+    "ignored" (no handler). `at_ns` is the time of arrival, or of sending if the message was lost.
     """
 
     at_ns: int
@@ -328,7 +331,7 @@ class Saved:
 
 @record
 class Synced:
-    """So many records became durable (level `full`)."""
+    """An fsync made this number of records durable (level `full`)."""
 
     at_ns: int
     node: str
@@ -354,15 +357,15 @@ class Noted:
     values: dict[str, Any]
 
 
-# What leaders do to resources, and the damage ---------------------------------------------------
+# Writes to external resources, and anomalies ----------------------------------------------------
 
 
 @record
 class EffectJudged:
-    """A resource accepted or rejected an effect issued under `term`; `highest` is of the leaders before.
+    """A resource accepted or rejected a write from `term`. `highest` is the highest earlier term.
 
-    A milestone when the effect was stale (`term` < `highest`) or rejected; the others at level `summary`
-    and up.
+    This is a milestone if the write was stale (`term` < `highest`) or rejected, and otherwise a detail (level
+    `summary` and up).
     """
 
     at_ns: int
@@ -374,15 +377,15 @@ class EffectJudged:
 
 
 MADE_AT = ", at "
-"""Between a harm and the line of code that did it."""
+"""Separates the description of an anomaly from the line of code that caused it."""
 
 
 @record
 class Damaged:
-    """A resource suffered a harm, a key of `sim.metrics.DAMAGE`, `amount` times.
+    """The anomaly `harm` occurred `amount` times at a resource; see `sim.workloads.registry.BUILT_IN`.
 
-    `node` did it under `term`; both are empty ("" and -1) where it is nobody's in particular. `detail` ends
-    with `MADE_AT` and a line of code, if one is known that did it.
+    `node` caused it in `term`. They are "" and -1 if no single node did. If the responsible line of code is
+    known, `detail` ends with `MADE_AT` and that line.
     """
 
     at_ns: int
@@ -396,14 +399,14 @@ class Damaged:
 
 @record
 class DamageTotal:
-    """At the end of a run: one of `sim.metrics.DAMAGE`, as a number or in nanoseconds."""
+    """The final value of one of a workload's anomaly metrics, as a count or in nanoseconds."""
 
     at_ns: int
     metric: str
     value: int
 
 
-# All of them ------------------------------------------------------------------------------------
+# Tables of all record classes -------------------------------------------------------------------
 
 MILESTONES: tuple[type, ...] = (
     RunStarted, RunEnded, Led, Followed, ServiceLed, ServiceFollowed, Campaigned, LeaderKnown,

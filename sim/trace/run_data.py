@@ -1,4 +1,4 @@
-"""What is left of one run: its records, and sums over what was not recorded. Nothing of the engine."""
+"""The data of a finished run: its records and totals."""
 
 from __future__ import annotations
 
@@ -10,10 +10,17 @@ from sim.trace.records import Record
 
 @dataclass(eq=False)
 class Run:
-    """One run that is over.
+    """A finished run.
 
-    `records` are the milestones, kept at every trace level: `RunStarted` first, `RunEnded` last. `details`
-    are the rest, at levels `summary` and `full`.
+    Attributes:
+        records: The milestones, which are kept at every trace level, from `RunStarted` to `RunEnded`.
+        details: The other records, at the levels "summary" and "full".
+        tally: The counts and latencies of client operations.
+        costs: The numbers of messages, bytes and fsyncs.
+        effects_accepted: The number of writes that external resources accepted.
+        digest: The hash of the run's events. It is empty if none was computed, as at the level "off".
+        level: The trace level.
+        drawn: Initial conditions that were drawn at random, such as clock drifts, as text by name.
     """
 
     records: list[Record]
@@ -21,6 +28,6 @@ class Run:
     tally: OperationTally
     costs: Costs
     effects_accepted: int
-    digest: str = ""  # "" at trace level `off`
+    digest: str = ""
     level: str = "digest"
     drawn: dict[str, str] = field(default_factory=dict)

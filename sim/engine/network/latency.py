@@ -1,7 +1,7 @@
-"""Latency and loss of one link, drawn a block at a time.
+"""The latency and loss of a link, drawn in blocks.
 
-Each purpose has its own stream ("link n1>n2 latency", "... loss"), so that switching loss on moves
-no latency. A lost message is a latency of -1: one draw on the hot path decides both.
+Latency and loss have separate streams ("link n1>n2 latency", "link n1>n2 loss"), so enabling loss changes no
+latency. A lost message is encoded as a latency of -1, so the hot path needs only one draw.
 """
 
 from __future__ import annotations
@@ -18,16 +18,16 @@ from sim.rng.streams import FIRST_BLOCK, Seed, Words, first_words, name_keys, wo
 
 Rows = npt.NDArray[np.int64]
 Block = list[int]
-"""Draws, the next one last."""
+"""Draws in reverse order, so that `pop()` returns the next one."""
 
 LOST = -1
 _TWO_64 = 2.0**64
 
 
 class LatencyDraws:
-    """The latencies of the messages of one link, in order of sending; LOST for lost ones.
+    """The latencies of a link's messages in order of sending, with LOST for lost ones.
 
-    `first` is the first block if somebody computed it already (see `sim.engine.network.latency`).
+    `first` is the first block, if `FirstDraws` has computed it already.
     """
 
     __slots__ = ("_name", "_seed", "_source", "_spec", "block", "fetched")
@@ -50,7 +50,7 @@ class LatencyDraws:
         return self.block.pop()
 
     def draw(self) -> int:
-        """Return the next draw; the hot path takes it from `block` by itself."""
+        """Return the next draw. The hot path inlines this."""
         return self.block.pop() if self.block else self.refill()
 
     @property
@@ -60,7 +60,7 @@ class LatencyDraws:
 
 
 class _Source:
-    """Where the draws of one link come from: its streams, begun after `drawn` draws."""
+    """The random streams of one link, positioned after `drawn` draws."""
 
     __slots__ = ("_extra", "_latency", "_loss")
 
@@ -74,7 +74,7 @@ class _Source:
             self._loss = _LossChain(spec.loss, seed.key(f"link {link} loss"), drawn)
 
     def array(self) -> Rows:
-        """Return the next block, last first."""
+        """Return the next block, in reverse order."""
         latencies = self._latency.array()
         if self._extra is not None:
             latencies = latencies + self._extra.array()
@@ -84,7 +84,7 @@ class _Source:
 
 
 class _LossChain:
-    """Which messages are lost, as arrays ordered last first like all blocks."""
+    """Decides which messages are lost. Its arrays are in reverse order, like all blocks."""
 
     __slots__ = ("_bad", "_drawn", "_enter", "_key", "_leave", "_share")
 
@@ -111,12 +111,12 @@ class _LossChain:
 
 
 # The first draws of all links -------------------------------------------------------------------
-# A short run takes a few draws from each of many links. One matrix for all of them costs as much as the
-# first block of one. The draws are those that each link would have fetched: same streams, same order.
+# A short run takes a few draws from each of many links. One matrix for all links costs about as much as the
+# first block of one link, and holds the same values that each link would have drawn.
 
 
 NODES_MAX = 16
-"""Beyond so many nodes most links are never used; then each fetches its own."""
+"""In larger clusters most links are never used, so each link draws its own first block."""
 
 Pair = tuple[str, str]
 
@@ -134,15 +134,15 @@ class FirstDraws:
         self._groups = [_Group(spec, pairs) for spec, pairs in groups.items()]
 
     def draw(self, seed: Seed) -> dict[Pair, Block]:
-        """Return, for each link, its first FIRST_BLOCK draws, last first."""
-        found: dict[Pair, Block] = {}
+        """Return the first FIRST_BLOCK draws of each link, in reverse order."""
+        blocks: dict[Pair, Block] = {}
         for group in self._groups:
-            found.update(zip(group.pairs, group.draw(seed).tolist(), strict=True))
-        return found
+            blocks.update(zip(group.pairs, group.draw(seed).tolist(), strict=True))
+        return blocks
 
 
 class _Group:
-    """The links that are alike."""
+    """The links that share one `LinkSpec`."""
 
     def __init__(self, spec: LinkSpec, pairs: list[Pair]) -> None:
         self.pairs = pairs

@@ -1,8 +1,8 @@
-"""One directed link: how a message gets from one node to another, or does not.
+"""Sending and delivering messages over one directed link.
 
-The functions that move messages are closures chosen when the link is built, so that what a run does
-not use (tracing, bandwidth, faults) costs nothing. A cut swaps the route; nothing asks "is there a
-partition?" per message.
+The functions that move messages are closures chosen when the link is built, so features that a run does not
+use (tracing, bandwidth, faults) cost nothing. A partition swaps the route, so there is no check for each
+message.
 """
 
 from __future__ import annotations
@@ -25,22 +25,22 @@ if TYPE_CHECKING:
 
 
 class Machine(Protocol):
-    """What the network needs of a node."""
+    """The interface of a node that the network uses."""
 
     name: str
     incarnation: int  # of its process
     host_up: bool
-    handlers: dict[type, Handler]  # for each class of message, what the node does with it now
+    handlers: dict[type, Handler]  # the current handler of each message class
 
     @property
     def process(self) -> Process | None:
-        """The process that runs there."""
+        """The node's process, or None while it is down."""
 
     def receive(self, source: str, message: Any) -> None:
         """Handle a message."""
 
     def reception(self, cls: type) -> str:
-        """Return the outcome, for traces, of a message of that class that arrives now."""
+        """Return the trace outcome of a message of class `cls` that arrives now."""
 
 
 # The receiving end ------------------------------------------------------------------------------
@@ -50,11 +50,11 @@ Deliver = Callable[[Any], None]
 
 
 class Arrival:
-    """What a link does with a message in the end: `deliver` it or `lose` it, and record that.
+    """The receiving end of a link, which delivers or loses a message and records the outcome.
 
-    `stamped`: what travels is (message, time of sending), since a full trace wants to know it, or `took`,
-    which is called with the delay of each message that arrives. `flush`
-    is to be called now and then: it hashes what has gathered for the digest.
+    If `stamped` is true, the queue carries pairs of a message and its send time. A full trace needs these,
+    and so does `took`, which is called with the delay of each delivered message. Senders must call `flush`
+    regularly to hash the digest's buffer.
     """
 
     __slots__ = ("deliver", "flush", "kernel", "lose", "stamp", "stamped")
@@ -90,7 +90,7 @@ class Arrival:
 
 
 def _timed(deliver: Deliver, took: Callable[[int], None], kernel: Kernel, stamped: bool) -> Deliver:
-    """Return what also tells how long each message took; `stamped`: `deliver` wants the stamp too."""
+    """Wrap `deliver` to report each delay to `took`. `stamped` is whether `deliver` needs the stamp."""
 
     def timed(parcel: tuple[Any, int]) -> None:
         took(kernel._now - parcel[1])
@@ -100,7 +100,7 @@ def _timed(deliver: Deliver, took: Callable[[int], None], kernel: Kernel, stampe
 
 
 def _announced(deliver: Deliver, trace: Trace, target: Machine, stamped: bool) -> Deliver:
-    """Return what also tells listeners of each message that reaches a process."""
+    """Wrap `deliver` to emit a "received" event for each message that reaches a process."""
 
     def announced(parcel: Any) -> None:
         if target.process is not None:
@@ -111,7 +111,7 @@ def _announced(deliver: Deliver, trace: Trace, target: Machine, stamped: bool) -
 
 
 def content(message: Any) -> Any:
-    """Return what a segment of a connection carries, or the message itself."""
+    """Return the payload of a TCP segment, or the message itself."""
     return getattr(message, "carried", message)
 
 
@@ -127,7 +127,7 @@ def _untraced(source: str, target: Machine) -> tuple[Deliver, Callable[[Any, str
     def deliver(message: Any) -> None:
         try:
             handler = target.handlers[type(message)]
-        except KeyError:  # it is ignored there
+        except KeyError:  # the target has no handler for it
             return
         handler(source, message)
 
@@ -154,7 +154,7 @@ def _digested(
         add(codec(kernel._now, link, message))
         try:
             handler = target.handlers[cls]
-        except KeyError:  # it is ignored there
+        except KeyError:  # the target has no handler for it
             return
         handler(source, message)
 
@@ -199,7 +199,7 @@ def _full(
 
 
 def size_of(message: Any) -> int:
-    """Return the bytes that a message weighs, by its own estimate."""
+    """Return the estimated size of a message in bytes."""
     size: int = getattr(message, "size_bytes", DEFAULT_SIZE_BYTES)
     return size
 
@@ -208,10 +208,10 @@ Send = Callable[[Any], None]
 
 
 class Lane:
-    """A way to send over a link under one `LinkSpec`; a degraded link has a second one.
+    """The sender of a link for one `LinkSpec`. Each degradation of the link adds another lane.
 
-    `discard` makes the draws of a message that a cut swallows, so that those after the cut see the same
-    network as without it.
+    `discard` consumes the random draws of a message that a partition drops, so later messages get the same
+    latencies as they would without the partition.
     """
 
     __slots__ = ("discard", "draws", "only", "send")
@@ -230,7 +230,7 @@ class Lane:
 
 
 def _plain_send(draws: LatencyDraws, arrival: Arrival) -> Send:
-    """Return the fast lane: latency and loss only."""
+    """Return the fast sender, which models only latency and loss."""
     kernel = arrival.kernel
     queue, next_key, push = kernel.queue, kernel.next_key, heappush
     pop, refill = draws.block.pop, draws.refill
@@ -253,16 +253,16 @@ def _plain_send(draws: LatencyDraws, arrival: Arrival) -> Send:
 def _full_send(
     spec: LinkSpec, seed: Seed, name: str, draws: LatencyDraws, arrival: Arrival, line: Line
 ) -> tuple[Send, Callable[[], object]]:
-    """Return the lane that knows everything; every message draws alike, lost or not."""
+    """Return the general sender and its `discard`. Lost messages consume the same draws as others."""
     kernel, bytes_per_second, fifo = arrival.kernel, spec.bytes_per_second, spec.fifo
     duplicates = Chances(spec.duplicate, seed.key(f"link {name} duplicate"))
-    alike = LinkSpec(latency=spec.latency, extra_latency=spec.extra_latency)
-    second = LatencyDraws(alike, seed, f"{name} copy")
+    copy_spec = LinkSpec(latency=spec.latency, extra_latency=spec.extra_latency)
+    second = LatencyDraws(copy_spec, seed, f"{name} copy")
     held_back = Chances(spec.reorder, seed.key(f"link {name} reorder"))
     hold = Draws(Sampler(spec.reorder_by, seed.key(f"link {name} reorder by")))
 
     def draw() -> tuple[int, int, int]:
-        """Return the latency, what is added to hold the message back, and the latency of a copy."""
+        """Return the latency, the extra delay for reordering, and the latency of a duplicate."""
         delay = draws.draw()
         extra = hold.draw() if spec.reorder and held_back.draw() else 0
         return delay, extra, second.draw() if spec.duplicate and duplicates.draw() else LOST
@@ -287,7 +287,7 @@ def _full_send(
 
 
 class Line:
-    """The sending end of a link: bandwidth and FIFO order, the same for all its lanes."""
+    """The bandwidth and FIFO state of a link, shared by all its lanes."""
 
     __slots__ = ("_free_at", "_last_arrival")
 
@@ -296,13 +296,13 @@ class Line:
         self._last_arrival = 0
 
     def queueing(self, now: int, message: Any, bytes_per_second: int) -> int:
-        """Return how long the message takes to leave: what is before it, and its own bytes."""
+        """Return the queueing delay plus the transmission time of a message, in nanoseconds."""
         start = max(now, self._free_at)
         self._free_at = start + size_of(message) * 1_000_000_000 // bytes_per_second
         return self._free_at - now
 
     def in_order(self, arrive: int, fifo: bool) -> int:
-        """Return when it arrives if, for `fifo`, it must not overtake what was sent before."""
+        """Return the arrival time, delayed if `fifo` forbids overtaking an earlier message."""
         if arrive > self._last_arrival:
             self._last_arrival = arrive
         elif fifo:
@@ -311,4 +311,4 @@ class Line:
 
 
 DEFAULT_SIZE_BYTES = 100
-"""What a message without a `size_bytes` of its own is taken to weigh."""
+"""The size of a message that has no `size_bytes` attribute."""

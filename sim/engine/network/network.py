@@ -1,4 +1,4 @@
-"""All links of a cluster, and the cuts and degradations that faults put on them."""
+"""All links of a cluster, and the partitions and degradations that faults apply to them."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ Pair = tuple[str, str]
 
 
 class Link:
-    """A directed link between two nodes; `route` is what sending over it does just now."""
+    """A directed link between two nodes."""
 
     __slots__ = ("_arrival", "_cuts", "_held", "_lanes", "_line", "_normal", "_seed", "name", "refusals")
 
@@ -30,20 +30,20 @@ class Link:
         self._arrival = arrival
         self._line = Line()
         self._normal = Lane(spec, seed, name, arrival, self._line, first)
-        self._lanes: dict[object, Lane] = {}  # degradations by who asked for them, the newest last
+        self._lanes: dict[object, Lane] = {}  # degradations by token, the newest last
         self._cuts: dict[object, Mode] = {}
         self._held: list[Any] = []
         self.refusals: Lane | None = None
 
     @property
     def route(self) -> Send:
-        """The function that sends a message over this link as things are."""
+        """The function that sends a message over the link in its current state."""
         if self._cuts:
             return self._lose if "drop" in self._cuts.values() else self._held.append
         return self._send if self._lanes else self._normal.send
 
     def _lane_of(self, message: Any) -> Lane:
-        """Return the lane of the newest degradation that is about such messages, or else the usual one."""
+        """Return the lane of the newest degradation that applies to the message, or the normal lane."""
         for lane in reversed(self._lanes.values()):
             if lane.only is None or lane.only == kind_of(type(content(message))):
                 return lane
@@ -68,7 +68,7 @@ class Link:
         return was_open
 
     def heal(self, token: object) -> bool:
-        """Remove the cut of `token`; return whether that opened the link. What was held is sent."""
+        """Remove the cut of `token`, and return whether the link opened. If so, send the held messages."""
         if self._cuts.pop(token, None) is None or self._cuts:
             return False
         held, self._held = self._held, []
@@ -77,7 +77,7 @@ class Link:
         return True
 
     def degrade(self, token: object, spec: LinkSpec, stream: str) -> None:
-        """Send under `spec` from now on, with draws of its own."""
+        """Send according to `spec` from now on, with separate random streams."""
         self._lanes[token] = Lane(spec, self._seed, f"{self.name} {stream}", self._arrival, self._line)
 
     def restore(self, token: object) -> int:
@@ -92,7 +92,7 @@ class Link:
 
 
 class Network:
-    """The links of one run, made when first used."""
+    """The links of one run, each created on first use."""
 
     def __init__(
         self,
@@ -109,17 +109,18 @@ class Network:
         self._seed = seed
         self._costs = costs
         self._first = first
-        self._retired = 0  # messages over lanes that are gone
-        # Per process: who is connected to it, with its incarnation.
+        self._retired = 0  # messages sent over lanes that were removed
+        # For each node, the nodes connected to its process, with their incarnations.
         self._connected: dict[str, dict[str, int]] = {}
-        # What to call with the delay of each message over a link, if anything; links are made after this.
+        # Returns a link's callback for message delays, if any. Set it before links are created.
         self.timed: Callable[[str, str], Callable[[int], None] | None] = lambda source, target: None
         self.links: dict[Pair, Link] = {}
-        # How to send from each node to others. Plain tables: a look-up in a subclass takes twice as long.
+        # The send function for each source and target. These are plain dicts, because lookups in a subclass
+        # take twice as long.
         self.routes: dict[str, dict[str, Send]] = {source: {} for source in nodes}
 
     def route(self, source: str, target: str) -> Send:
-        """Return how to send, also if `routes` lacks it: most links of a large cluster are never used."""
+        """Return the send function, creating it on demand: a large cluster uses few of its links."""
         routes = self.routes[source]
         if target not in routes:
             routes[target] = self.link(source, target).route
@@ -128,17 +129,17 @@ class Network:
     def link(self, source: str, target: str) -> Link:
         """Return the link from `source` to `target`."""
         pair = source, target
-        found = self.links.get(pair)
-        if found is None:
+        link = self.links.get(pair)
+        if link is None:
             took = self.timed(source, target)
             arrival = Arrival(self._trace, source, self._nodes[target], self._costs, took)
             spec, first = self._spec(source, target), self._first.get(pair)
-            found = Link(f"{source}>{target}", spec, self._seed, arrival, first)
-            self.links[pair] = found
-        return found
+            link = Link(f"{source}>{target}", spec, self._seed, arrival, first)
+            self.links[pair] = link
+        return link
 
     def cut(self, token: object, pairs: Iterable[Pair], mode: Mode) -> None:
-        """Let the links carry nothing until `heal(token)`; messages on their way still arrive."""
+        """Cut the links until `heal(token)`. Messages already in flight still arrive."""
         touched = tuple(pairs)
         closed = tuple(pair for pair in touched if self.link(*pair).cut(token, mode))
         self._reroute(touched)
@@ -148,12 +149,12 @@ class Network:
     def heal(self, token: object) -> None:
         """Undo the cuts of `token`."""
         opened = tuple(pair for pair, link in self.links.items() if link.heal(token))
-        self._reroute(self.links)  # those too that another cut keeps closed: it may hold, not drop
+        self._reroute(self.links)  # all links: a remaining cut may have another mode
         if opened:
             self._trace.milestone(LinksHealed(self.now, opened))
 
     def degrade(self, token: object, specs: dict[Pair, LinkSpec], stream: str) -> None:
-        """Let the links behave as in `specs` until `restore(token)`."""
+        """Apply `specs` to the links until `restore(token)`."""
         for pair, spec in specs.items():
             link = self.link(*pair)
             self._retired += link.restore(token)
@@ -171,41 +172,41 @@ class Network:
 
     def is_cut(self, source: str, target: str) -> bool:
         """Return whether a fault cuts the link now."""
-        found = self.links.get((source, target))
-        return found is not None and found.is_cut
+        link = self.links.get((source, target))
+        return link is not None and link.is_cut
 
     def spec(self, source: str, target: str) -> LinkSpec:
-        """Return what the link is like when nothing is wrong with it."""
+        """Return the configuration of the link without faults."""
         return self._spec(source, target)
 
     def refuse(self, source: str, target: str) -> None:
-        """Tell `source` that nobody listens at `target`, as TCP does, if it wants to know."""
+        """Send `Refused` from `target` to `source`, if the process at `source` handles it."""
         sender = self._nodes[source]
-        # Not `sender.handlers`: that of a node which is paused or busy only queues things up.
+        # `sender.handlers` would not do, because it is replaced while the node is paused or busy.
         if sender.process is None or Refused not in sender.process.handlers or self.is_cut(target, source):
             return
         link = self.link(target, source)
         if link.refusals is None:
-            # Streams of their own: a refusal must not move the draws of ordinary messages.
+            # Refusals use separate streams, so that they do not shift the draws of other messages.
             arrival = Arrival(self._trace, target, sender, self._costs)
             spec = LinkSpec(latency=self._spec(target, source).latency)
             link.refusals = Lane(spec, self._seed, f"{link.name} refusals", arrival, Line())
         link.refusals.send(Refused(target))
 
     def connect(self, source: Machine, target: str) -> None:
-        """Let the process at `source` be refused when the one that runs at `target` ends."""
+        """Arrange for `source` to receive `Refused` when the process at `target` ends."""
         if self._nodes[target].process is not None:
             self._connected.setdefault(target, {})[source.name] = source.incarnation
 
     def disconnect(self, target: Machine) -> None:
-        """Tell those who are connected to a process that it has ended, unless its machine is down too."""
+        """Notify the peers of a process that has ended, unless its machine is down too."""
         for source, incarnation in self._connected.pop(target.name, {}).items():
             if target.host_up and self._nodes[source].incarnation == incarnation:
                 self.refuse(source, target.name)
 
     @property
     def now(self) -> int:
-        """True time."""
+        """The true simulated time, in nanoseconds."""
         return self._trace.kernel._now
 
     @property
@@ -215,7 +216,7 @@ class Network:
 
 
 def loopback(node: Machine, kernel: Any) -> Send:
-    """Return how a process sends to itself: at this very instant, in order, but not re-entrantly."""
+    """Return a node's route to itself, which delivers in order, without delay and not re-entrantly."""
     waiting: list[Any] = []
     name = node.name
     incarnation = node.incarnation

@@ -1,4 +1,4 @@
-"""What a link is like: plain data, one `LinkSpec` per directed pair of nodes."""
+"""The configuration of a directed link, as plain data."""
 
 from __future__ import annotations
 
@@ -9,10 +9,11 @@ from sim.rng.distributions import Constant, Distribution
 
 @dataclass(frozen=True, slots=True)
 class Loss:
-    """Share of messages lost; in bursts of mean length `burst` (1: independently).
+    """Packet loss: the fraction `share` of messages, in bursts of mean length `burst` (1: independent).
 
-    Bursts follow Gilbert's two-state model (Bell System Technical Journal 39, 1960) with all lost in
-    the bad state: P(bad -> good) = 1 / burst, P(good -> bad) such that the average loss is `share`.
+    Bursts follow Gilbert's two-state model (Bell System Technical Journal 39, 1960), in which the bad state
+    loses every message. P(bad -> good) is 1 / `burst`, and P(good -> bad) is chosen so that the mean loss is
+    `share`.
     """
 
     share: float = 0.0
@@ -25,15 +26,15 @@ class LinkSpec:
 
     latency: Distribution = Constant(1_000_000)
     loss: Loss = Loss()
-    duplicate: float = 0.0  # share of messages that arrive twice
-    reorder: float = 0.0  # share of messages that are held back ...
-    reorder_by: Distribution = Constant(0)  # ... by this much more
-    fifo: bool = False  # nothing overtakes
+    duplicate: float = 0.0  # fraction of messages that arrive twice
+    reorder: float = 0.0  # fraction of messages that get an extra delay
+    reorder_by: Distribution = Constant(0)  # that extra delay
+    fifo: bool = False  # whether messages arrive in the order of sending
     bytes_per_second: int | None = None  # None: without limit
     extra_latency: Distribution | None = None  # added to `latency`: jitter on a measured base
-    only: str | None = None  # of a degradation: the one class of message that it treats so
+    only: str | None = None  # restricts a degradation to one class of message
 
     @property
     def plain(self) -> bool:
-        """True if only latency and loss matter: the fast lane."""
+        """Whether the link has only latency and loss, and so can use the fast path."""
         return not (self.duplicate or self.reorder or self.fifo or self.bytes_per_second)
