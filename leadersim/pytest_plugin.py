@@ -23,7 +23,17 @@ from leadersim.runner import replay_command
 
 SNIFFED = 1 << 20
 """How many characters of a file are searched for the keys of a scenario: the most that one may have."""
-_KEY = re.compile(r"^(schema|protocol|duration|faults):", re.MULTILINE)
+SCENARIO_KEYS = frozenset((
+    "schema", "name", "description", "duration", "seed", "protocol", "workload", "network", "clocks", "disk",
+    "initial", "nodes", "liveness", "faults", "stop_when", "client_timeout", "tie_break", "must_tolerate",
+    "preconditions", "expect",
+))  # fmt: skip
+"""The top-level keys of a scenario. They are repeated here so that collection need not import pydantic."""
+_REQUIRED_KEYS = {"protocol", "duration"}
+_TYPICAL_KEYS = {"schema", "faults", *_REQUIRED_KEYS}
+_KEY = re.compile(r"^([^\s#-][^:\n]*):", re.MULTILINE)
+# `faults:` with an empty list, or with a list whose first item is a mapping, in flow or block style.
+_FAULT_LIST = re.compile(r"""^faults:\s*(\[\s*\]|[\[-]\s*(\{|["']?\w+["']?:\s))""", re.MULTILINE)
 _VERSION = re.compile(r"^schema: +[0-9]+ *(#.*)?$", re.MULTILINE)
 _PROTOCOL_BLOCK = re.compile(r"^protocol:(.*(?:\n(?:[ \t#}].*)?$)*)", re.MULTILINE)
 _NAME = re.compile(r"""\bname["']?:\s+["']?([\w.:/-]+)|\A\s*["']?([\w.:/-]+)["']?\s*\Z""")
@@ -101,7 +111,7 @@ class _Collector:
         return ScenarioFile.from_parent(parent, path=file_path) if is_scenario else None
 
     def _recognises(self, path: Path) -> bool:
-        """Return whether a file has a version in `schema`, and a known protocol or all other keys of `_KEY`.
+        """Return whether a file is a scenario, by the rules in docs/ci.md ("Which files pytest collects").
 
         The text is searched and not parsed, so that a scenario with a syntax error is reported too.
         """
@@ -111,11 +121,17 @@ class _Collector:
         except OSError:
             return False
         keys = set(_KEY.findall(text))
-        if _VERSION.search(text) and (len(keys) == 4 or _names_protocol(text)):
-            return True
-        if len(keys) >= 2:
+        if "schema" in keys:
+            is_scenario = bool(_VERSION.search(text)) and (keys >= _TYPICAL_KEYS or _names_protocol(text))
+        else:
+            is_scenario = (
+                _REQUIRED_KEYS < keys <= SCENARIO_KEYS  # the two required keys alone could be any tool's
+                and ("faults" not in keys or bool(_FAULT_LIST.search(re.sub("#.*", "", text))))
+                and _names_protocol(text)
+            )
+        if not is_scenario and len(keys & _TYPICAL_KEYS) >= 2:
             self._doubtful.append(path)
-        return False
+        return is_scenario
 
     def pytest_report_collectionfinish(self, config: pytest.Config) -> list[str]:
         """Name the files that may be misspelt scenarios, but only in a suite that uses leadersim."""

@@ -11,6 +11,8 @@ from pathlib import Path
 
 import pytest
 
+from leadersim.pytest_plugin import SCENARIO_KEYS
+from sim.scenario import Scenario
 from tests.support.paths import ROOT
 
 ALONE = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
@@ -105,6 +107,12 @@ FOREIGN = (
     "protocol: [\n\t:",
     "protocol: https\nduration: 30s\ntarget: example.org\n",
     "protocol: raft\nduration: 30s\nfaults: [kill]\n",
+    "protocol: raft\nduration: 30s\n",
+    "name: store\nprotocol: raft\n",
+    "name: probe\nprotocol: ping\nduration: 30s\n",
+    "name: load\nprotocol: raft\nduration: 30s\ntarget: example.org\n",
+    "protocol: raft\nduration: 30s\nfaults:\n  - kill\n",
+    "protocol: raft\nduration: 30s\nfaults:\n  kill: true\n",
     "schema: public\nprotocol: etcd\nduration: 30s\n",
     "schema: 1\nname: probe\nprotocol: ping\nduration: 30s\n",
     "schema: 2\nprotocol: tcp://localhost:80\nduration: 30s\n",
@@ -125,6 +133,29 @@ def test_other_yaml_files_are_left_alone(folder: Path) -> None:
 
     assert (done.returncode, "1 passed in" in done.stdout) == (0, True), done.stdout
     assert "foreign" not in done.stdout
+
+
+def test_scenarios_without_a_version_and_of_version_1_are_collected(folder: Path) -> None:
+    """The upgrade of schema 1 raises no warning. Without a version, a misspelt key makes a file doubtful."""
+    head = "duration: 2s\nprotocol: raft\n"
+    texts = {
+        "flow": head + "faults: [{at: 1s, crash: leader}]\n",
+        "block": "---\n" + head + "faults:  # one\n  # crash: it\n- at: 1s\n  crash: leader\n",
+        "no-faults": head + "expect: {same_term: 0}\n",
+        "old": GOOD.replace("schema: 2", "schema: 1").replace("description", "about"),
+        "doubtful": head + "expcet: {same_term: 0}\n",
+    }
+    for name, text in texts.items():
+        (folder / f"{name}.yaml").write_text(text)
+    done = pytest_in(folder, "-W", "error")
+
+    assert (done.returncode, "4 passed in" in done.stdout) == (0, True), done.stdout
+    assert "leadersim: doubtful.yaml: not recognised as a scenario" in done.stdout
+
+
+def test_the_plugin_knows_every_key_of_a_scenario() -> None:
+    """It has a copy of the list, because it must not import pydantic into other people's suites."""
+    assert {field.alias or name for name, field in Scenario.model_fields.items()} == SCENARIO_KEYS
 
 
 def test_scenarios_are_recognised_in_every_style_and_with_mistakes(folder: Path) -> None:
