@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import fields
 from pathlib import Path as FilePath
 from typing import Any
@@ -14,10 +14,12 @@ from protocols import registry as protocols
 from sim.errors import Problem, ScenarioError
 from sim.files import read_file
 from sim.scenario.components import known_keys, specification
+from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
 from sim.scenario.upgrade import upgrade
 from sim.schema import yaml_document as documents
-from sim.schema.base import Context, nearest, together
+from sim.schema.base import Context, keys_of, nearest, synonyms, together
+from sim.schema.links import Network
 from sim.schema.quantities import found
 from sim.schema.trust import Trust, Trusted
 from sim.schema.yaml_document import Document, Path, Place, parse_value
@@ -134,22 +136,29 @@ def _problems(error: ValidationError, document: Document) -> list[Problem]:
         if there not in document.refused:
             place, text = document.place(path), each["msg"]
             at_key = path != there or text.startswith(_ABOUT_THE_KEY)
-            if len(path) == 1 and text.startswith("unknown key"):
-                text = _in_a_block(str(path[0]), document.values) or text
+            # `nodes` is a top-level block too, but a number there is meant as the size of the cluster.
+            is_node_count = path == ("nodes",) and type(document.values["nodes"]) is int
+            is_misplaced = is_node_count or (len(path) == 1 and text.startswith("unknown key"))
+            if is_misplaced and (nested := _nested_key(str(path[0]), document.values)):
+                text = f"{text.partition(';')[0]}; did you mean '{nested}'?"
             line, column = place[:2] if at_key else place[2:4]
             dotted = ".".join(map(str, path))
             problems[Problem(place.source or document.name, line, column, dotted, text)] = None
     return list(problems)
 
 
-def _in_a_block(key: str, values: Any) -> str:
-    """Return what to say of a key that belongs into another block; "" if there is none."""
+def _nested_key(key: str, values: Mapping[str, Any]) -> str:
+    """Return the path that a misplaced top-level key probably means, such as `network.loss`; "" if none."""
+    blocks: dict[str, Collection[str]] = {}
     registries: dict[str, Any] = {"protocol": protocols, "workload": workloads}
     for block, registry in registries.items():
-        name = values.get(block, {}).get("name") if isinstance(values.get(block), Mapping) else None
-        if name in registry.names() and key in {each.name for each in fields(registry.get(name).parameters)}:
-            return f"unknown key '{key}'; did you mean '{block}.{key}'?"
-    return ""
+        name = values[block].get("name") if isinstance(values.get(block), Mapping) else None
+        if name in registry.names():
+            blocks[block] = [field.name for field in fields(registry.get(name).parameters)]
+    for block, model in (("network", Network), ("clocks", Clocks), ("disk", Disk)):
+        blocks[block] = keys_of(model)
+    paths = (f"{block}.{name}" for name in (key, *synonyms(key)) for block in blocks if name in blocks[block])
+    return next(paths, "")
 
 
 def _in_document(location: Sequence[str | int], value: Any) -> tuple[Path, Path]:

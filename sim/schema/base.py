@@ -21,6 +21,7 @@ from pydantic import (
     ValidationError,
     model_validator,
 )
+from pydantic.fields import FieldInfo
 from pydantic.functional_validators import ModelWrapValidatorHandler
 from pydantic_core import CoreSchema, InitErrorDetails, PydanticCustomError, core_schema
 
@@ -133,12 +134,48 @@ class _At:
         return isinstance(error, ValueError)
 
 
+# A name of the format -> what people write for it who know other tools. Earlier entries take precedence.
+_SYNONYMS = {
+    "crash": ("kill", "sigkill", "die", "fail"),
+    "stop": ("shutdown", "terminate", "sigterm"),
+    "pause": ("freeze", "suspend", "hang", "sigstop", "gc"),
+    "restart": ("reboot", "recover"),
+    "partition": ("split", "netsplit"),
+    "isolate": ("disconnect", "blackhole"),
+    "degrade": ("latency", "loss"),
+    "clock": ("skew", "drift"),
+    "at": ("time", "after"),
+    "for": ("duration", "length"),
+    "duration": ("time", "time_limit", "length"),
+    "faults": ("nemesis", "failures", "events"),
+    "expect": ("assert", "assertions", "checks"),
+    "protocol": ("algorithm",),
+    "leader": ("primary", "master"),
+    "servers": ("members", "cluster_size"),
+    "nodes": ("members", "cluster_size", "servers", "replicas", "size", "node_count"),
+    "latency": ("delay",),
+    "loss": ("packet_loss", "drop"),
+}
+
+
+def synonyms(word: str) -> list[str]:
+    """Return the names of the format that `word` is a common guess for, the likeliest first."""
+    return [name for name, guesses in _SYNONYMS.items() if word in guesses]
+
+
 def nearest(name: str, known: Iterable[str]) -> str:
-    """Return `; did you mean 'x'?`, or the list of what there is when nothing is near."""
+    """Return the end of an error message that suggests one of `known` in place of `name`.
+
+    A synonym is preferred to a similar spelling. If there is neither, a short `known` is listed in full.
+
+    >>> nearest("kill", ["crash", "pause"]), nearest("puase", ["crash", "pause"])
+    ("; did you mean 'crash'?", "; did you mean 'pause'?")
+    """
     names = list(known)
-    near = difflib.get_close_matches(name, names, n=1, cutoff=0.6)
-    if near:
-        return f"; did you mean '{near[0]}'?"
+    matches = [synonym for synonym in synonyms(name) if synonym in names]
+    matches = matches or difflib.get_close_matches(name, names, n=1, cutoff=0.6)
+    if matches:
+        return f"; did you mean '{matches[0]}'?"
     return f"; there is {', '.join(names)}" if 0 < len(names) <= 24 else ""
 
 
@@ -168,6 +205,11 @@ class Model(BaseModel):
         return valid
 
 
+def keys_of(model: type[Model]) -> dict[str, FieldInfo]:
+    """Return the fields of a model by the keys that they have in a scenario file."""
+    return {info.alias or name: info for name, info in model.model_fields.items()}
+
+
 def _translated(shape: type[Model], error: ValidationError) -> list[tuple[Path, str]]:
     listed = error.errors(include_url=False)
     # Items that were refused do not count for pydantic: their list is not too short for that.
@@ -181,7 +223,7 @@ def _translated(shape: type[Model], error: ValidationError) -> list[tuple[Path, 
 
 def _message(shape: type[Model], each: Mapping[str, Any]) -> str:
     kind, where = each["type"], each["loc"]
-    fields_by_key = {info.alias or name: info for name, info in shape.model_fields.items()}
+    fields_by_key = keys_of(shape)
     if kind == _LISTED:
         return str(each["msg"])
     if kind == "value_error":

@@ -141,7 +141,10 @@ def test_damage_is_named_with_its_file(folder: Path, swept: Path, tmp_path: Path
 
     assert problem("".join(lines[:-1])) == f"{damaged}: truncated: the last record is not run_ended"
     assert problem("".join([*lines[:5], lines[5][:-9]])).startswith(f"{damaged}:6: not a record: ")
-    assert problem(lines[0].replace("1", "2")) == f"{damaged}:1: trace version 2; this reader knows 1"
+    assert problem(lines[0].replace("2", "1")) == (
+        f"{damaged}:1: trace version 1; this leadersim reads version 2. "
+        "Run the scenario again with --out to renew it"
+    )
     assert problem("".join([lines[0], *lines[2:]])) == f"{damaged}: the first record is not run_started"
     assert problem("{}").endswith(":1: not a leadersim trace")
     assert "neither a trace file nor a directory" in _problem(tmp_path / "nothing")

@@ -32,7 +32,7 @@ from tests.sim.scenario.test_loading import SMALL, problems, wrong
         ),
         (
             "expect: {availability: '> 0.9'}",
-            "expect.availability: found '0.9', expected a share",
+            "expect.availability: found '0.9', expected a percentage",
         ),
         ("expect: {leader_changes: 1.5}", "expect.leader_changes: found 1.5, expected an integer"),
         ("expect: {leader_changes: 3..1}", "expect.leader_changes: found 3 above 1"),
@@ -45,7 +45,7 @@ from tests.sim.scenario.test_loading import SMALL, problems, wrong
         ("expect: [leader_changes]", "x.yaml:6:9: expect: found a list of 1, expected a mapping"),
         (
             "preconditions: [leader_changes]",
-            "x.yaml:6:9: preconditions.0: found 'leader_changes', expected `metric operator value`",
+            "x.yaml:6:17: preconditions.0: found 'leader_changes', expected `metric operator value`",
         ),
         (
             "preconditions: {leader_changes: 1}",

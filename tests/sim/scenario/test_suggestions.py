@@ -1,0 +1,37 @@
+"""A key that is a reasonable guess, and not a typo, gets the right suggestion."""
+
+from __future__ import annotations
+
+import pytest
+
+from sim.scenario import ScenarioError, loads
+
+
+@pytest.mark.parametrize(
+    ("text", "override", "suggestion"),
+    [
+        ("faults: [{at: 1s, kill: leader}]", "", "crash"),
+        ("faults: [{at: 1s, freeze: leader, for: 1s}]", "", "pause"),
+        ("faults: [{time: 1s, crash: leader}]", "", "at"),
+        ("faults: [{at: 1s, isolate: leader, duration: 1s}]", "", "for"),
+        ("faults: [{at: 1s, crash: primary}]", "", "leader"),
+        ("nemesis: []", "", "faults"),
+        ("members: 5", "", "protocol.nodes"),
+        ("nodes: 5", "", "protocol.nodes"),
+        ("", "nodes=5", "protocol.nodes"),
+        ("", "protocol.members=5", "nodes"),
+        ("", "protocol={name: etcd-election, members: 5}", "servers"),
+        ("", "heartbeat_interval=10ms", "protocol.heartbeat_interval"),
+        ("", "latency=5ms", "network.latency"),
+        ("", "packet_loss=5%", "network.loss"),
+        ("", "fsync=5ms", "disk.fsync"),
+        ("network: {delay: 5ms}", "", "latency"),
+    ],
+)
+def test_a_guess_gets_the_right_suggestion(text: str, override: str, suggestion: str) -> None:
+    """Spelling alone would suggest nothing, or something else: `membership` for `members`."""
+    with pytest.raises(ScenarioError) as caught:
+        loads(f"duration: 5s\nprotocol: raft\n{text}\n", overrides=[override] if override else [])
+    (problem,) = caught.value.problems
+
+    assert problem.message.endswith(f"did you mean '{suggestion}'?")
