@@ -65,7 +65,7 @@ class Result(Run):
 
     @cached_property
     def metrics(self) -> Metrics:
-        """Every metric of `sim.metrics.METRICS` by name; None where nothing was measured."""
+        """Every metric of `leadersim show metrics` by name; None where nothing was measured."""
         return Metrics(self)
 
     @cached_property

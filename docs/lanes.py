@@ -22,7 +22,8 @@ from sphinx.util.docutils import SphinxDirective
 
 import leadersim
 from analysis.summary.notebook_card import framed
-from sim.scenario import find, loads
+from leadersim.loading import loads
+from sim.scenario import find
 
 FILE = re.compile(r"^`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 """How a page shows a file: its name, a colon, a block."""

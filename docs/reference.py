@@ -17,7 +17,7 @@ from sphinx.application import Sphinx
 import leadersim
 from leadersim.cli import COMMANDS, cli
 from leadersim.cli.commands.show import TOPICS
-from sim.scenario import json_schema
+from leadersim.loading import json_schema
 from sim.scenario.loading import names
 
 HERE = Path(__file__).parent

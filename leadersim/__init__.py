@@ -63,6 +63,7 @@ if TYPE_CHECKING:
     from leadersim.annual.estimator import Yearly as Yearly
     from leadersim.fuzzing import FuzzResult as FuzzResult
     from leadersim.fuzzing import fuzz as fuzz
+    from leadersim.loading import load as load
     from leadersim.runner.single import Divergence as Divergence
     from leadersim.runner.single import run as run
     from leadersim.runner.single import verify_determinism as verify_determinism
@@ -74,7 +75,6 @@ if TYPE_CHECKING:
     from sim.hosted import synchronous as synchronous
     from sim.scenario import Scenario as Scenario
     from sim.scenario import find as find
-    from sim.scenario import load as load
 
     __version__: str
 
@@ -86,7 +86,8 @@ _EXPORTS = {
     "leadersim.annual.estimator": ("Yearly",),
     "leadersim.fuzzing": ("fuzz", "FuzzResult"),
     "leadersim.analysis.report": ("report",),
-    "leadersim.sim.scenario": ("load", "find", "Scenario"),
+    "leadersim.loading": ("load",),
+    "leadersim.sim.scenario": ("find", "Scenario"),
     "leadersim.analysis.result": ("read", "Result"),
     "leadersim.analysis.measures.verdict": ("Verdict",),
     "leadersim.analysis.measures.metrics": ("Metrics",),

@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from analysis.linearizability import Budget, check_run
-from sim.metrics import VIOLATION_PREFIX
-from sim.trace.expectation import Condition
+from sim.trace.expectation import VIOLATION_PREFIX, Condition
 from sim.trace.records import Operation, RunEnded, Violated
 from sim.trace.run_data import Run
 

@@ -24,6 +24,12 @@ from sim.trace.cluster_state import State
 from sim.trace.records import FaultStarted, Led, Record, Served, Stalled
 
 Interval = tuple[int, int]
+VIEWS = {
+    "system": "there was no working leader (the start of the run is one)",
+    "leadership": "no running node considered itself leader",
+    "client": "client commands were not answered within client_timeout",
+}
+"""The three views of an outage, and what an outage is in each."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +39,7 @@ class Timeline:
     `quorum`: some contender ran and reached a majority, and so could have led (see `World.has_quorum`).
     `leaders`: (instant, node) for each change of the leader that serves; "" for none, and of several the one
     with the highest term.
-    `two_leaders`: two leaders of different terms ran and could both write to what is outside of the protocol.
+    `split_brain`: two leaders of different terms ran and could both write to what is outside of the protocol.
     A replicated log is not: an old leader commits nothing there.
     """
 
@@ -43,7 +49,7 @@ class Timeline:
     leadership_gaps: tuple[Interval, ...]
     quorum: tuple[Interval, ...]
     leaders: tuple[tuple[int, str], ...]
-    two_leaders: tuple[Interval, ...]
+    split_brain: tuple[Interval, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,7 +163,7 @@ class _Sweep:
             leadership_gaps=self._leaderless.closed(to_ns),
             quorum=self._quorate.closed(to_ns),
             leaders=tuple(self.leaders),
-            two_leaders=self._double.closed(to_ns),
+            split_brain=self._double.closed(to_ns),
         )
 
 

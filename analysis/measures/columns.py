@@ -10,10 +10,10 @@ from collections.abc import Callable, Iterable
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
-from analysis.measures.metrics import Facts
+from analysis.measures.facts import Facts
+from analysis.measures.metrics import METRICS
 from analysis.measures.verdict import bounds
 from sim.errors import UserError
-from sim.metrics import METRICS
 from sim.trace.records import Damaged, Message, Operation, as_dict, kind_of
 
 if TYPE_CHECKING:

@@ -28,6 +28,20 @@ from analysis.measures.state_history import FaultsOn, instants, started
 from sim.trace.cluster_state import State
 from sim.trace.records import Answered, Campaigned, Crashed, LeaderKnown, Led, Record, Served
 
+ELECTED = {
+    "elected": "until a running node considered itself leader in a higher term",
+    "announced": "until a majority of the contenders knew the new leader",
+    "served": "until the new leader committed its first command",
+    "answered": "until a client saw the first success from the new leader",
+}
+"""The four points at which an election can be considered over. `Election` has `<name>_ns` for each."""
+PHASES = {
+    "detection": "from the fault to the first candidacy",
+    "candidacy": "from the first candidacy to the winning one, including failed rounds",
+    "votes": "from the winning candidacy until the winner considered itself leader",
+    "first_service": "from the win to the first commit",
+}
+"""The phases of an election, in order. `Election` has `<name>_ns` for each."""
 _AT = attrgetter("at_ns")
 
 

@@ -1,400 +1,546 @@
-"""The metrics of one run. `sim.metrics` lists them with unit and meaning; here is how each is computed."""
+"""The metrics of a run: the name, unit, description and computation of each.
+
+To add a metric, write one function in this module and decorate it with `metric`. It then appears in
+`leadersim show metrics`, `expect:`, sweeps, tables and reports, in the order of declaration.
+
+Headline metrics have short names. All other names start with `detail.` and are shown with `--verbose`. A
+metric is None if the run had nothing to measure, such as `failover_time` in a run without a failover.
+
+The descriptions use the term *working leader*, which `analysis.measures.availability` defines.
+"""
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import replace
-from functools import cached_property
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
 from itertools import pairwise
+from typing import TypeVar
 
 from analysis.formatting import format_value
-from analysis.measures.availability import Outage, Timeline, outages, overlaps_ns, timeline, total_ns
-from analysis.measures.election_phases import Election, elections
-from analysis.measures.failovers import Failover, failovers
-from analysis.measures.split_brain import (
-    Incident,
-    Leadership,
-    incidents,
-    leaderships,
-    lost_writes,
-    overlaps,
-    same_terms,
-    stale_writes,
-)
+from analysis.measures.availability import VIEWS, Interval, overlaps_ns, total_ns
+from analysis.measures.election_phases import ELECTED, PHASES
+from analysis.measures.facts import Facts
+from analysis.measures.failovers import Failover
+from analysis.measures.split_brain import Leadership
 from analysis.measures.state_history import started
 from protocols.api import SECOND
-from sim.metrics import DAMAGE, DETAIL, METRICS, VIOLATION_PREFIX
-from sim.renames import rename_hint
-from sim.trace.records import (
-    Campaigned,
-    Damaged,
-    DamageTotal,
-    EffectJudged,
-    FaultStarted,
-    Led,
-    Record,
-    Violated,
-)
+from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, MetricInfo, MetricUnit
+from sim.trace.records import Campaigned, Damaged, DamageTotal, EffectJudged, FaultStarted, Led, Violated
 from sim.trace.run_data import Run
+from sim.workloads.registry import BUILT_IN
 
 Value = float | int | None
 LIVENESS = frozenset({"convergence", "stability"})
-"""Properties whose violation is no violation of safety."""
-ELECTION = DETAIL + "election."
+"""The liveness properties. `detail.violations` does not count their violations."""
 
 
-class Facts:
-    """The analyses of one run, each made when it is first asked for, and only once."""
+@dataclass(frozen=True, slots=True)
+class AtLeast:
+    """A right-censored duration: the run ended before the measured interval did."""
 
-    def __init__(self, run: Run) -> None:
-        self.run = run
+    seconds: float
 
-    def of(self, kind: type) -> list[Record]:
-        """Return the records of that kind."""
-        return self._by_kind.get(kind, [])
 
-    @cached_property
-    def _by_kind(self) -> dict[type, list[Record]]:
-        found: dict[type, list[Record]] = {}
-        for record in self.run.records:
-            found.setdefault(type(record), []).append(record)
-        return found
+Measurement = Value | AtLeast
+_Compute = TypeVar("_Compute", bound=Callable[[Facts], Measurement])
 
-    @property
-    def duration_ns(self) -> int:
-        """The length of the run."""
-        return int(self.run.records[-1].at_ns - self.run.records[0].at_ns)
 
-    @cached_property
-    def elections(self) -> list[Election]:
-        """See `analysis.measures.election_phases`."""
-        led_on = {loss.fault.at_ns: loss.led_on_ns for loss in self.failovers if loss.fault is not None}
-        found = elections(self.run.records)
-        return [replace(one, led_on_ns=led_on.get(one.fault_at_ns, 0)) for one in found]
+@dataclass(frozen=True, slots=True)
+class Metric(MetricInfo):
+    """The unit and description of a metric, and the function that computes it."""
 
-    @cached_property
-    def leaderships(self) -> list[Leadership]:
-        """See `analysis.measures.split_brain`."""
-        return leaderships(self.run.records)
+    compute: Callable[[Facts], Measurement]
 
-    @cached_property
-    def incidents(self) -> list[Incident]:
-        """Every incident with its cause; see `analysis.measures.split_brain`."""
-        return incidents(self.run.records, self.leaderships)
 
-    def incidents_of(self, kind: str) -> list[Incident]:
-        """Return the incidents of one kind without their causes, which take time to find."""
-        if kind in ("overlap", "same_term"):
-            return {"overlap": overlaps, "same_term": same_terms}[kind](self.leaderships)
-        return {"stale_write": stale_writes, "lost_write": lost_writes}[kind](self.run.records)
+METRICS: dict[str, Metric] = {}
+"""All metrics by name, as registered by `metric`."""
 
-    @cached_property
-    def timeline(self) -> Timeline:
-        """See `analysis.measures.availability`."""
-        return timeline(self.run.records)
 
-    @cached_property
-    def failovers(self) -> list[Failover]:
-        """See `analysis.measures.failovers`."""
-        return failovers(self.run.records, self.timeline)
+def metric(name: str, *, unit: MetricUnit, doc: str = "") -> Callable[[_Compute], _Compute]:
+    """Return a decorator that registers a function of `Facts` as a metric.
 
-    @property
-    def unplanned_failovers(self) -> list[Failover]:
-        """The losses that nobody had planned."""
-        return [loss for loss in self.failovers if not loss.planned]
+    Args:
+        name: The name in `expect:` and in tables.
+        unit: The unit of the value that the function returns.
+        doc: The description for users. The default is the first line of the function's docstring.
 
-    @property
-    def first_worked_ns(self) -> int | None:
-        """When the first leader worked; None if none ever did."""
-        return next((at_ns for at_ns, leader in self.timeline.leaders if leader), None)
+    Raises:
+        ValueError: A metric of that name already exists.
+    """
 
-    @cached_property
-    def outages(self) -> list[Outage]:
-        """See `analysis.measures.availability`."""
-        return outages(self.run.records, self.run.tally, self.timeline)
+    def register(compute: _Compute) -> _Compute:
+        if name in METRICS:
+            raise ValueError(f"the metric {name} is declared twice")
+        summary = (compute.__doc__ or "").partition("\n")[0].removesuffix(".")
+        METRICS[name] = Metric(unit, doc or summary[:1].lower() + summary[1:], compute)
+        return compute
+
+    return register
+
+
+def headlines() -> list[str]:
+    """Return the names of the metrics that are not details."""
+    return [name for name in METRICS if not name.startswith(DETAIL)]
+
+
+def format_metric(name: str, value: float | None) -> str:
+    """Format the value of a metric in its unit. Names outside the catalogue are counts of violations."""
+    return format_value(value, METRICS[name].unit if name in METRICS else "count")
 
 
 class Metrics(Mapping[str, Value]):
-    """The metrics of one run by name, in the order of `METRICS`, then `violations.<property>` as found.
+    """A read-only mapping from metric names to their values in one run. `Result.metrics` returns it.
 
-    Times are seconds, shares from 0 to 1, counts integers; None where there was nothing to measure. Each is
-    computed when it is first read. `violations.<property>` is 0 for a property that was not violated.
+    `leadersim show metrics` lists the names, units and definitions. Durations are in seconds, fractions lie
+    between 0 and 1, and counts are integers. A value is None if the run had nothing to measure, or if it
+    ended before the measured interval did (see `at_least`). Values are computed on first access.
 
-    Raises:
-        KeyError: there is no metric of that name.
+    `detail.violations.<property>` counts the violations of one property. It can be read for any property,
+    but iteration includes it only for those that were violated. Any other unknown name raises KeyError.
+
+    Args:
+        run: The result to measure.
+
+    Example:
+        >>> from leadersim import examples
+        >>> metrics = examples.three_elections().metrics
+        >>> metrics["startup_time"], metrics["leader_changes"]
+        (0.18, 1)
     """
 
     def __init__(self, run: Run) -> None:
         self.facts = Facts(run)
-        self._values: dict[str, Value] = {}
+        self._measurements: dict[str, Measurement] = {}
 
     def __getitem__(self, name: str) -> Value:
-        if name not in self._values:
-            self._values[name] = self._compute(name)
-        return self._values[name]
-
-    def _compute(self, name: str) -> Value:
-        if name in _LONGEST:
-            length_ns, is_open = max(_LONGEST[name](self.facts), default=(None, False))
-            return None if is_open else _seconds(length_ns)
-        if name in _HEADLINES:
-            return _HEADLINES[name](self.facts)
-        if name in METRICS:
-            group, _, rest = name.removeprefix(DETAIL).partition(".")
-            return _GROUPS[group](self.facts, rest)
-        if not name.startswith(VIOLATION_PREFIX):
-            raise KeyError(f"unknown metric '{name}'{rename_hint('metric', name)}")
-        violated = name.removeprefix(VIOLATION_PREFIX)
-        return len([found for found in self.facts.of(Violated) if found.property == violated])
+        measurement = self._measure(name)
+        return None if isinstance(measurement, AtLeast) else measurement
 
     def __iter__(self) -> Iterator[str]:
         yield from METRICS
-        yield from sorted({VIOLATION_PREFIX + found.property for found in self.facts.of(Violated)})
+        yield from sorted({VIOLATION_PREFIX + violation.property for violation in self.facts.of(Violated)})
 
     def __len__(self) -> int:
         return sum(1 for _ in self)
 
     def at_least(self, name: str) -> float | None:
-        """Return a lower limit of a time that is None since there was no new leader when the run ended."""
-        if name in _LONGEST:
-            parts = _LONGEST[name](self.facts)
-        elif name.startswith(ELECTION) and name.endswith(".longest"):
-            parts = _until(self.facts, name.split(".")[2])
-        else:
-            return None
-        length_ns, is_open = max(parts, default=(None, False))
-        return _seconds(length_ns) if is_open else None
+        """Return a lower bound for a duration that is None because the run ended without a new leader.
+
+        Args:
+            name: The name of a metric.
+
+        Returns:
+            The seconds that had passed when the run ended, or None if the metric was not cut short.
+
+        Example:
+            >>> from leadersim import examples
+            >>> metrics = examples.three_elections().metrics
+            >>> metrics["failover_time"], metrics.at_least("failover_time")
+            (None, 5.0)
+        """
+        measurement = self._measure(name) if name in METRICS else None
+        return measurement.seconds if isinstance(measurement, AtLeast) else None
+
+    def _measure(self, name: str) -> Measurement:
+        if name in METRICS:
+            if name not in self._measurements:
+                self._measurements[name] = METRICS[name].compute(self.facts)
+            return self._measurements[name]
+        if not name.startswith(VIOLATION_PREFIX):
+            raise KeyError(name)
+        return sum(VIOLATION_PREFIX + violation.property == name for violation in self.facts.of(Violated))
 
 
-def _seconds(length_ns: float | int | None) -> float | None:
-    return None if length_ns is None else length_ns / SECOND
+Observation = tuple[int, bool]
+"""A duration in nanoseconds, and whether it is right-censored."""
 
 
-# What people ask first ----------------------------------------------------------------------------
-
-Part = tuple[int, bool]
-"""A length in ns, and whether the run ended before it was over."""
-
-
-def _startup(facts: Facts) -> list[Part]:
-    first_ns = facts.first_worked_ns
-    return [(facts.duration_ns, True)] if first_ns is None else [(first_ns - facts.timeline.from_ns, False)]
+def _longest(observations: Iterable[Observation]) -> Measurement:
+    duration_ns, censored = max(observations, default=(None, False))
+    if duration_ns is None:
+        return None
+    return AtLeast(duration_ns / SECOND) if censored else duration_ns / SECOND
 
 
-def _elections_won(facts: Facts) -> list[Part]:
-    won = [(loss.election_ns, False) for loss in facts.unplanned_failovers if loss.election_ns is not None]
-    lost = (
-        loss for loss in facts.unplanned_failovers if loss.new_leader is None and loss.election_ns is None
+def _longest_failover(failovers: Iterable[Failover]) -> Measurement:
+    return _longest((failover.duration_ns, failover.new_leader is None) for failover in failovers)
+
+
+# Headline metrics --------------------------------------------------------------------------------
+
+
+@metric("failover_time", unit="seconds")
+def failover_time(facts: Facts) -> Measurement:
+    """Longest unplanned time from one working leader to the next."""
+    return _longest_failover(facts.unplanned_failovers)
+
+
+@metric("election_time", unit="seconds")
+def election_time(facts: Facts) -> Measurement:
+    """Longest time from the start of an unplanned failover until the next leader was elected."""
+    return _longest(
+        (failover.duration_ns, True) if failover.election_ns is None else (failover.election_ns, False)
+        for failover in facts.unplanned_failovers
+        if failover.election_ns is not None or failover.new_leader is None
     )
-    return won + [(loss.duration_ns, True) for loss in lost]
 
 
-_LONGEST: dict[str, Callable[[Facts], list[Part]]] = {
-    "failover_time": lambda facts: [
-        (loss.duration_ns, loss.new_leader is None) for loss in facts.unplanned_failovers
-    ],
-    "election_time": _elections_won,
-    "recovery_time": lambda facts: [
-        (loss.recovery_ns, loss.new_leader is None) for loss in facts.unplanned_failovers
-    ],
-    "handover_time": lambda facts: [
-        (loss.duration_ns, loss.new_leader is None) for loss in facts.failovers if loss.planned
-    ],
-    "startup_time": _startup,
-}
-"""Times of which a run may have several: its metric is the longest."""
+@metric("recovery_time", unit="seconds")
+def recovery_time(facts: Facts) -> Measurement:
+    """Longest unplanned failover, counting only the time in which a majority was up and connected."""
+    failovers = facts.unplanned_failovers
+    return _longest((failover.recovery_ns, failover.new_leader is None) for failover in failovers)
+
+
+@metric("handover_time", unit="seconds")
+def handover_time(facts: Facts) -> Measurement:
+    """Longest planned time from one working leader to the next."""
+    return _longest_failover(failover for failover in facts.failovers if failover.planned)
+
+
+@metric("startup_time", unit="seconds")
+def startup_time(facts: Facts) -> Measurement:
+    """Time from the start of the run to the first working leader."""
+    return _longest([_startup(facts)])
+
+
+def _startup(facts: Facts) -> Observation:
+    first_ns = facts.first_worked_ns
+    return (facts.duration_ns, True) if first_ns is None else (first_ns - facts.timeline.from_ns, False)
+
+
+@metric("downtime", unit="seconds")
+def downtime(facts: Facts) -> Value:
+    """Total time without a working leader, after the first one (the whole run if there never was one)."""
+    return _downtime_ns(facts) / SECOND
 
 
 def _downtime_ns(facts: Facts) -> int:
-    """Return the time without a working leader after the first one; all of the run if there was none."""
-    startup_ns, is_open = _startup(facts)[0]
-    return startup_ns if is_open else total_ns(facts.timeline.system_gaps) - startup_ns
+    startup_ns, censored = _startup(facts)
+    return startup_ns if censored else total_ns(facts.timeline.system_gaps) - startup_ns
 
 
-def _availability_after_start(facts: Facts) -> Value:
-    startup_ns, is_open = _startup(facts)[0]
-    length_ns = facts.duration_ns - (0 if is_open else startup_ns)
-    return 1 - _downtime_ns(facts) / length_ns if length_ns else None
+@metric("availability", unit="fraction")
+def availability(facts: Facts) -> Value:
+    """Fraction of the time with a working leader, counted from the first one."""
+    startup_ns, censored = _startup(facts)
+    period_ns = facts.duration_ns - (0 if censored else startup_ns)
+    return 1 - _downtime_ns(facts) / period_ns if period_ns else None
 
 
-def _stale_writes(facts: Facts) -> Value:
+@metric("leader_changes", unit="count")
+def leader_changes(facts: Facts) -> Value:
+    """Terms whose leader differs from the previous leader (the first leader is not a change)."""
+    return len(_leader_changes(facts))
+
+
+def _leader_changes(facts: Facts) -> list[Leadership]:
+    first_in_term: dict[int, Leadership] = {}
+    for leadership in facts.leaderships:
+        first_in_term.setdefault(leadership.term, leadership)
+    ordered = [first_in_term[term] for term in sorted(first_in_term)]
+    return [new for old, new in pairwise(ordered) if new.node != old.node]
+
+
+@metric("split_brain_time", unit="seconds")
+def split_brain_time(facts: Facts) -> Value:
+    """Time in which two leaders were running and could both write; a replicated log does not count."""
+    return total_ns(facts.timeline.split_brain) / SECOND
+
+
+@metric("split_brain_incidents", unit="count")
+def split_brain_incidents(facts: Facts) -> Value:
+    """Intervals that make up split_brain_time."""
+    return len(facts.timeline.split_brain)
+
+
+@metric("stale_writes", unit="count")
+def stale_writes(facts: Facts) -> Value:
+    """Writes that a store accepted from a replaced leader after its successor had written or read there."""
     return len(facts.incidents_of("stale_write")) if started(facts.run.records).resources else None
 
 
-def _lost_writes(facts: Facts) -> Value:
-    """Return how many were lost; None if nobody was there who could miss one."""
+@metric("lost_writes", unit="count")
+def lost_writes(facts: Facts) -> Value:
+    """Acknowledged writes that were lost, and logs that diverged.
+
+    The value is None if the run had no client or workload that could have lost a write.
+    """
     totals = [total.value for total in facts.of(DamageTotal) if total.metric == "updates_lost"]
     count = len(facts.incidents_of("lost_write")) + sum(totals)
     return count if count or totals or facts.run.tally.ended else None
 
 
-def _failed_writes(facts: Facts) -> Value:
+@metric("same_term", unit="count")
+def same_term(facts: Facts) -> Value:
+    """Terms with two leaders, simultaneous or not; always a bug."""
+    return len(facts.incidents_of("same_term"))
+
+
+@metric("failed_writes", unit="fraction")
+def failed_writes(facts: Facts) -> Value:
+    """Fraction of client commands that were not acknowledged within client_timeout."""
     tally = facts.run.tally
     return 1 - tally.good / tally.ended if tally.ended else None
 
 
-_HEADLINES: dict[str, Callable[[Facts], Value]] = {
-    "downtime": lambda facts: _downtime_ns(facts) / SECOND,
-    "availability": _availability_after_start,
-    "leader_changes": lambda facts: len(_leader_changes(facts)),
-    "split_brain_time": lambda facts: total_ns(facts.timeline.two_leaders) / SECOND,
-    "split_brain_incidents": lambda facts: len(facts.timeline.two_leaders),
-    "stale_writes": _stale_writes,
-    "lost_writes": _lost_writes,
-    "same_term": lambda facts: len(facts.incidents_of("same_term")),
-    "failed_writes": _failed_writes,
-    "messages_per_second": lambda facts: _messages_per_second(facts),
-}
-
-
-# One function for each group of metrics. It gets what comes after the first dot of the name. ------
-
-
-def _until(facts: Facts, end: str) -> list[Part]:
-    """Return the lengths of all elections, until one of `sim.metrics.ELECTED`."""
-    lengths = [(getattr(row, f"{end}_ns"), row.end_ns) for row in facts.elections]
-    return [(end_ns, True) if length_ns is None else (length_ns, False) for length_ns, end_ns in lengths]
-
-
-def _election(facts: Facts, rest: str) -> Value:
-    """Return the shortest or longest election, or the mean of a phase over those that completed it."""
-    name, _, extreme = rest.partition(".")
-    if extreme == "shortest":
-        return _seconds(min((length for length, is_open in _until(facts, name) if not is_open), default=None))
-    if extreme:
-        length_ns, is_open = max(_until(facts, name), default=(None, False))
-        return None if is_open else _seconds(length_ns)
-    lengths = [getattr(row, f"{name}_ns") for row in facts.elections]
-    complete = [length for length in lengths if length is not None]
-    return _seconds(sum(complete) / len(complete)) if complete else None
-
-
-def _split_votes(facts: Facts, rest: str) -> Value:
-    return len({each.term for each in facts.of(Campaigned)} - {led.term for led in facts.of(Led)})
-
-
-def _leader_changes(facts: Facts) -> list[Leadership]:
-    """Return the first leadership of each term that another node led than the term before."""
-    first_in_term: dict[int, Leadership] = {}
-    for one in facts.leaderships:
-        first_in_term.setdefault(one.term, one)
-    ordered = [first_in_term[term] for term in sorted(first_in_term)]
-    return [new for old, new in pairwise(ordered) if new.node != old.node]
-
-
-def _early_faults(facts: Facts, rest: str) -> Value:
-    """Return how many faults found no working leader that they could take, but for the state at the start."""
-    first_ns = facts.first_worked_ns
-    begun = [fault.at_ns for fault in facts.of(FaultStarted) if fault.at_ns > 0]
-    return len(begun) if first_ns is None else sum(at_ns < first_ns for at_ns in begun)
-
-
-def _unforced_changes(facts: Facts, rest: str) -> Value:
-    """Return how many changes belong to an election without a fault on the old leader."""
-    won = [(row.new_term, row.cause) for row in facts.elections if row.new_term is not None]
-    terms = [term for term, _ in won]  # increasing, since each election is for a higher term
-    last_upto = [bisect_right(terms, change.term) - 1 for change in _leader_changes(facts)]
-    return sum(i >= 0 and won[i][1] == "unforced" for i in last_upto)
-
-
-def _highest_term(facts: Facts, rest: str) -> Value:
-    return max((record.term for record in facts.of(Led) + facts.of(Campaigned)), default=0)
-
-
-def _of_lengths(lengths: Sequence[int], statistic: str) -> Value:
-    """Return their number, or "total" or "longest" in seconds: 0 if there are none."""
-    if not statistic:
-        return len(lengths)
-    return (sum(lengths) if statistic == "total" else max(lengths, default=0)) / SECOND
-
-
-def _writes(facts: Facts, rest: str) -> Value:
-    if rest == "accepted":
-        return facts.run.effects_accepted
-    return sum(not effect.accepted for effect in facts.of(EffectJudged))
-
-
-def _damage(facts: Facts, rest: str) -> Value:
-    """Return what the workload measured; None if it measures nothing of the kind."""
-    totals = {total.metric: total.value for total in facts.of(DamageTotal)}
-    if not rest:
-        return sum(harm.amount for harm in facts.of(Damaged)) if totals else None
-    value = totals.get(rest)
-    return _seconds(value) if DAMAGE[rest].unit == "seconds" else value
-
-
-def _outages(facts: Facts, rest: str) -> Value:
-    if rest in ("with_majority", "no_majority"):
-        gaps = facts.timeline.system_gaps
-        with_majority = sum(overlaps_ns(gaps, facts.timeline.quorum))
-        return (with_majority if rest == "with_majority" else total_ns(gaps) - with_majority) / SECOND
-    view, _, statistic = rest.partition(".")
-    if view != "client":
-        found: Sequence[tuple[int, int]] = getattr(facts.timeline, f"{view}_gaps")
-    elif statistic and not facts.run.tally.ended:
-        return None
-    else:
-        found = facts.run.tally.outages
-    return _of_lengths([to - since for since, to in found], statistic)
-
-
-def _operations(facts: Facts, rest: str) -> Value:
-    return int(getattr(facts.run.tally, rest or "ended"))
-
-
-def _latency(facts: Facts, rest: str) -> Value:
-    """Return a percentile of the latencies, which are counted by length: the smallest that covers it."""
-    latencies = facts.run.tally.latencies
-    share = 100 if rest == "longest" else int(rest.removeprefix("p"))
-    wanted, upto = share * sum(latencies.values()), 0
-    for length_ns in sorted(latencies):
-        upto += 100 * latencies[length_ns]
-        if upto >= wanted:
-            return _seconds(length_ns)
-    return None
-
-
-def _bytes(facts: Facts, rest: str) -> Value:
-    return facts.run.costs.bytes if facts.run.costs.weigh else None
-
-
-def _messages_per_second(facts: Facts) -> Value:
+@metric("messages_per_second", unit="per_second")
+def messages_per_second(facts: Facts) -> Value:
+    """Messages sent per simulated second."""
     return facts.run.costs.messages * SECOND / facts.duration_ns if facts.duration_ns else None
 
 
-def _violations(facts: Facts, rest: str) -> Value:
-    found = facts.of(Violated)
-    if rest == "assumptions_broken":
-        return sum(bool(each.broken_assumption) for each in found)
-    return sum(not each.broken_assumption and each.property not in LIVENESS for each in found)
+# Elections ---------------------------------------------------------------------------------------
 
 
-_GROUPS: dict[str, Callable[[Facts, str], Value]] = {
-    "election": _election,
-    "elections": lambda facts, rest: (
-        sum(row.not_recovered for row in facts.elections) if rest else len(facts.elections)
-    ),
-    "early_faults": _early_faults,
-    "split_votes": _split_votes,
-    "unforced_changes": _unforced_changes,
-    "leaderships": lambda facts, rest: len(facts.leaderships),
-    "highest_term": _highest_term,
-    "overlaps": lambda facts, rest: _of_lengths(
-        [each.duration_ns for each in facts.incidents_of("overlap")], rest
-    ),
-    "writes": _writes,
-    "anomalies": _damage,
-    "outages": _outages,
-    "operations": _operations,
-    "latency": _latency,
-    "messages": lambda facts, rest: facts.run.costs.messages,
-    "bytes": _bytes,
-    "disk_syncs": lambda facts, rest: facts.run.costs.fsyncs,
-    "violations": _violations,
+def _completed_ns(facts: Facts, stage: str) -> list[int]:
+    """Return the duration of a stage (a key of `ELECTED` or `PHASES`) in each election that completed it."""
+    durations = (getattr(election, f"{stage}_ns") for election in facts.elections)
+    return [duration_ns for duration_ns in durations if duration_ns is not None]
+
+
+def _shortest_election(stage: str, facts: Facts) -> Value:
+    durations = _completed_ns(facts, stage)
+    return min(durations) / SECOND if durations else None
+
+
+def _longest_election(stage: str, facts: Facts) -> Measurement:
+    durations = ((getattr(election, f"{stage}_ns"), election.end_ns) for election in facts.elections)
+    return _longest((end_ns, True) if ns is None else (ns, False) for ns, end_ns in durations)
+
+
+def _mean_phase(phase: str, facts: Facts) -> Value:
+    durations = _completed_ns(facts, phase)
+    return sum(durations) / len(durations) / SECOND if durations else None
+
+
+for _stage, _doc in ELECTED.items():
+    for _extreme, _compute in (("shortest", _shortest_election), ("longest", _longest_election)):
+        metric(
+            f"detail.election.{_stage}.{_extreme}", unit="seconds", doc=f"{_extreme} time from a fault {_doc}"
+        )(partial(_compute, _stage))
+for _phase, _doc in PHASES.items():
+    metric(f"detail.election.{_phase}", unit="seconds", doc=f"mean time {_doc}")(partial(_mean_phase, _phase))
+
+
+@metric("detail.elections", unit="count")
+def elections(facts: Facts) -> Value:
+    """Times that a new leader was needed, including at the start of the run."""
+    return len(facts.elections)
+
+
+@metric("detail.elections.not_recovered", unit="count")
+def elections_not_recovered(facts: Facts) -> Value:
+    """Elections without a new leader by the end of the run."""
+    return sum(election.not_recovered for election in facts.elections)
+
+
+@metric("detail.early_faults", unit="count")
+def early_faults(facts: Facts) -> Value:
+    """Faults that started before the first working leader, except those at 0s."""
+    first_ns = facts.first_worked_ns
+    starts = [fault.at_ns for fault in facts.of(FaultStarted) if fault.at_ns > 0]
+    return len(starts) if first_ns is None else sum(at_ns < first_ns for at_ns in starts)
+
+
+@metric("detail.split_votes", unit="count")
+def split_votes(facts: Facts) -> Value:
+    """Terms with a candidate but no winner."""
+    return len({campaign.term for campaign in facts.of(Campaigned)} - {led.term for led in facts.of(Led)})
+
+
+@metric("detail.unforced_changes", unit="count")
+def unforced_changes(facts: Facts) -> Value:
+    """Leader changes without a fault on the old leader."""
+    won = [(row.new_term, row.cause) for row in facts.elections if row.new_term is not None]
+    terms = [term for term, _ in won]  # sorted, since each election is for a higher term
+    latest_elections = [bisect_right(terms, change.term) - 1 for change in _leader_changes(facts)]
+    return sum(i >= 0 and won[i][1] == "unforced" for i in latest_elections)
+
+
+@metric("detail.leaderships", unit="count")
+def leaderships(facts: Facts) -> Value:
+    """Intervals in which one node was leader in one term."""
+    return len(facts.leaderships)
+
+
+@metric("detail.highest_term", unit="count")
+def highest_term(facts: Facts) -> Value:
+    """Highest term with a leader or a candidate."""
+    return max((record.term for record in facts.of(Led) + facts.of(Campaigned)), default=0)
+
+
+# Split brain and anomalies -----------------------------------------------------------------------
+
+
+def _interval_metrics(
+    name: str, doc: str, intervals_of: Callable[[Facts], Sequence[Interval] | None]
+) -> None:
+    """Declare `name`, `name.longest` and `name.total`. `intervals_of` returns None if it cannot measure."""
+
+    @metric(name, unit="count", doc=f"intervals in which {doc}")
+    def count(facts: Facts) -> Value:
+        return len(intervals_of(facts) or ())
+
+    @metric(f"{name}.longest", unit="seconds", doc="duration of the longest of these intervals")
+    def longest(facts: Facts) -> Value:
+        intervals = intervals_of(facts)
+        return None if intervals is None else max((to - since for since, to in intervals), default=0) / SECOND
+
+    @metric(f"{name}.total", unit="seconds", doc="total duration of these intervals")
+    def total(facts: Facts) -> Value:
+        intervals = intervals_of(facts)
+        return None if intervals is None else total_ns(intervals) / SECOND
+
+
+_interval_metrics(
+    "detail.overlaps",
+    "two nodes, paused or not, considered themselves leader in different terms",
+    lambda facts: [(overlap.from_ns, overlap.to_ns) for overlap in facts.incidents_of("overlap")],
+)
+
+
+@metric("detail.writes.accepted", unit="count")
+def writes_accepted(facts: Facts) -> Value:
+    """Writes that stores accepted from leaders."""
+    return facts.run.effects_accepted
+
+
+@metric("detail.writes.refused", unit="count")
+def writes_refused(facts: Facts) -> Value:
+    """Writes that stores refused because of an old fencing token."""
+    return sum(not write.accepted for write in facts.of(EffectJudged))
+
+
+@metric("detail.anomalies", unit="count")
+def anomalies(facts: Facts) -> Value:
+    """Anomalies of all kinds that the workload counted at its resource."""
+    return sum(anomaly.amount for anomaly in facts.of(Damaged)) if facts.of(DamageTotal) else None
+
+
+ANOMALIES: dict[str, MetricInfo] = {
+    name: MetricInfo("seconds" if "." in name else "count", doc)
+    for declared in BUILT_IN.values()
+    for name, doc in declared.items()
 }
+"""The anomalies that the built-in workloads measure. The metrics of other workloads' anomalies are None."""
+HEADLINE_ANOMALIES = {"stale_writes": "stale_writes", "updates_lost": "lost_writes"}
+"""The anomalies that a headline metric counts, and the name of that metric."""
 
 
-def format_metric(name: str, value: float | None) -> str:
-    """Format the value of a metric in its unit."""
-    return format_value(value, METRICS[name].unit if name in METRICS else "count")
+def anomaly_metric(anomaly: str) -> str:
+    """Return the name of the metric that measures an anomaly."""
+    return HEADLINE_ANOMALIES.get(anomaly, f"detail.anomalies.{anomaly}")
+
+
+def _anomaly_total(anomaly: str, facts: Facts) -> Value:
+    value: Value = {total.metric: total.value for total in facts.of(DamageTotal)}.get(anomaly)
+    return value / SECOND if value is not None and ANOMALIES[anomaly].unit == "seconds" else value
+
+
+for _name, _info in ANOMALIES.items():
+    if _name not in HEADLINE_ANOMALIES:
+        metric(anomaly_metric(_name), unit=_info.unit, doc=_info.doc)(partial(_anomaly_total, _name))
+
+
+# Outages -----------------------------------------------------------------------------------------
+
+
+def _client_gaps(facts: Facts) -> Sequence[Interval] | None:
+    return facts.run.tally.outages if facts.run.tally.ended else None
+
+
+_interval_metrics("detail.outages.system", VIEWS["system"], lambda facts: facts.timeline.system_gaps)
+_interval_metrics(
+    "detail.outages.leadership", VIEWS["leadership"], lambda facts: facts.timeline.leadership_gaps
+)
+_interval_metrics("detail.outages.client", VIEWS["client"], _client_gaps)
+
+
+@metric("detail.outages.with_majority", unit="seconds")
+def outages_with_majority(facts: Facts) -> Value:
+    """Time without a working leader while a majority was up and connected."""
+    return sum(overlaps_ns(facts.timeline.system_gaps, facts.timeline.quorum)) / SECOND
+
+
+@metric("detail.outages.no_majority", unit="seconds")
+def outages_without_majority(facts: Facts) -> Value:
+    """Time without a working leader while no majority was up and connected."""
+    gaps = facts.timeline.system_gaps
+    return (total_ns(gaps) - sum(overlaps_ns(gaps, facts.timeline.quorum))) / SECOND
+
+
+# Clients -----------------------------------------------------------------------------------------
+
+
+def _tally(counter: str, facts: Facts) -> Value:
+    return int(getattr(facts.run.tally, counter))
+
+
+for _name, _counter, _doc in (
+    ("detail.operations", "ended", "client commands that ended"),
+    ("detail.operations.ok", "ok", "client commands that succeeded"),
+    ("detail.operations.fail", "fail", "client commands that certainly had no effect"),
+    ("detail.operations.info", "info", "client commands with an unknown outcome, or still open at the end"),
+    ("detail.operations.attempts", "attempts", "client requests sent, including retries"),
+):
+    metric(_name, unit="count", doc=_doc)(partial(_tally, _counter))
+
+
+def _latency(percent: int, facts: Facts) -> Value:
+    """Return a nearest-rank percentile from the histogram of latencies."""
+    histogram = facts.run.tally.latencies
+    rank, covered = percent * sum(histogram.values()), 0
+    for latency_ns in sorted(histogram):
+        covered += 100 * histogram[latency_ns]
+        if covered >= rank:
+            return latency_ns / SECOND
+    return None
+
+
+for _name, _percent, _doc in (
+    ("p50", 50, "median"),
+    ("p99", 99, "99th percentile"),
+    ("longest", 100, "maximum"),
+):
+    metric(f"detail.latency.{_name}", unit="seconds", doc=f"{_doc} latency of successful client commands")(
+        partial(_latency, _percent)
+    )
+
+
+# Cost and violations -----------------------------------------------------------------------------
+
+
+@metric("detail.messages", unit="count")
+def messages(facts: Facts) -> Value:
+    """Messages sent."""
+    return facts.run.costs.messages
+
+
+@metric("detail.bytes", unit="bytes")
+def bytes_sent(facts: Facts) -> Value:
+    """Bytes sent, as estimated by the protocol (at trace level digest, only if the scenario needs them)."""
+    return facts.run.costs.bytes if facts.run.costs.weigh else None
+
+
+@metric("detail.disk_syncs", unit="count")
+def disk_syncs(facts: Facts) -> Value:
+    """Calls of fsync."""
+    return facts.run.costs.fsyncs
+
+
+@metric("detail.violations", unit="count")
+def violations(facts: Facts) -> Value:
+    """Violations of safety properties while the protocol's assumptions held."""
+    return sum(
+        not violation.broken_assumption and violation.property not in LIVENESS
+        for violation in facts.of(Violated)
+    )
+
+
+@metric("detail.violations.assumptions_broken", unit="count")
+def violations_beyond_assumptions(facts: Facts) -> Value:
+    """Violations after one of the protocol's assumptions was broken."""
+    return sum(bool(violation.broken_assumption) for violation in facts.of(Violated))

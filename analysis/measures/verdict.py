@@ -12,8 +12,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from analysis.measures.metrics import Metrics
-from sim.metrics import VIOLATION_PREFIX
-from sim.trace.expectation import Condition
+from sim.trace.expectation import VIOLATION_PREFIX, Condition
 from sim.trace.records import LOST_STATE, BoundMeasured, Record, Violated
 from sim.trace.run_data import Run
 

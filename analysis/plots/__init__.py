@@ -18,6 +18,8 @@ from matplotlib.axes import Axes
 from analysis import tables
 from analysis.confidence import quantile
 from analysis.formatting import format_value
+from analysis.measures.availability import VIEWS
+from analysis.measures.metrics import METRICS
 from analysis.measures.state_history import nodes_of
 from analysis.plots.style import (
     DAMAGE,
@@ -50,7 +52,6 @@ from analysis.tables.across_runs import grouped
 from analysis.tables.per_run import Source, run_columns
 from analysis.tables.phase_breakdown import PHASES
 from sim.errors import UserError
-from sim.metrics import METRICS, VIEWS
 from sim.trace.records import Violated
 
 # Which node led when -----------------------------------------------------------------------------

@@ -10,14 +10,14 @@ from typing import Any
 
 from analysis import plots, tables
 from analysis.formatting import format_duration, format_value
-from analysis.measures.metrics import format_metric
+from analysis.measures.metrics import METRICS, format_metric
 from analysis.measures.state_history import bands
 from analysis.report.timeline import packed, timeline
 from analysis.result import Result
 from analysis.summary.lanes.element import asset, element
 from analysis.summary.narrative import answer, events
 from analysis.summary.notebook_card import template
-from sim.metrics import DETAIL, METRICS
+from sim.trace.expectation import DETAIL
 from sim.trace.records import Message
 
 MOST_RUNS = 12

@@ -8,9 +8,8 @@ from math import inf
 
 from analysis.formatting import format_duration
 from analysis.measures.failovers import Failover
-from analysis.measures.metrics import Metrics
+from analysis.measures.metrics import ANOMALIES, HEADLINE_ANOMALIES, Metrics
 from analysis.measures.state_history import started
-from sim.metrics import COUNTED, DAMAGE
 from sim.trace.records import MADE_AT, Crashed, Damaged, EffectJudged, Led, Record, Resumed
 
 
@@ -67,7 +66,7 @@ def _damage(metrics: Metrics) -> Iterator[str]:
         yield f"Lost: {_count(lost, 'confirmed write')}."
     elif changed:
         yield "Confirmed writes were lost or changed."
-    others = (name for name in DAMAGE if "." not in name and name not in COUNTED)
+    others = (name for name in ANOMALIES if "." not in name and name not in HEADLINE_ANOMALIES)
     found = [
         f"{name.replace('_', ' ')}: {number:,}"
         for name in others

@@ -8,12 +8,11 @@ from html import escape
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.measures.metrics import Metrics, format_metric
+from analysis.measures.metrics import Metrics, format_metric, headlines
 from analysis.measures.state_history import nodes_of, started
 from analysis.measures.verdict import Verdict
 from analysis.summary.lanes.element import asset, element
 from analysis.summary.narrative import answer
-from sim.metrics import HEADLINES
 
 if TYPE_CHECKING:
     from jinja2 import Template
@@ -33,7 +32,7 @@ if (frameElement) {
 
 def card(metrics: Metrics, verdict: Verdict, looks: Sequence[Any]) -> str:
     """Return HTML with what happened, the verdict, the lanes, and the headline metrics."""
-    measured = ((name, metrics[name]) for name in HEADLINES)
+    measured = ((name, metrics[name]) for name in headlines())
     return template(Path(__file__).with_name("notebook_card.html")).render(
         begun=started(metrics.facts.run.records),
         verdict=verdict,

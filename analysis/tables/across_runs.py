@@ -11,9 +11,9 @@ import pandas as pd
 from analysis.confidence import Estimate, difference, mean
 from analysis.measures.columns import OUTCOME
 from analysis.measures.failovers import FailoverGroup, by_fault
+from analysis.measures.metrics import METRICS
 from analysis.tables.per_run import Source, run_columns, runs, table
 from sim.errors import UserError
-from sim.metrics import METRICS
 
 
 def grouped(found: pd.DataFrame, by: Sequence[str]) -> Iterator[tuple[tuple[Any, ...], pd.DataFrame]]:

@@ -166,7 +166,7 @@ def events(source: Source) -> pd.DataFrame:
 
 
 def runs(source: Source) -> pd.DataFrame:
-    """Return one row per run: its verdict and every metric of `sim.metrics.METRICS` in its unit.
+    """Return one row per run: its verdict and every metric of `leadersim show metrics` in its unit.
 
     Columns scenario, protocol, (`vary.*`,) seed, digest, verdict ("pass", "fail", "inconclusive", or
     "crashed" in a sweep), reason, violated, error, and the metrics: seconds, shares from 0 to 1, counts.

@@ -7,16 +7,18 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from analysis.measures.metrics import Facts, Metrics
+from analysis.measures.facts import Facts
+from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import started
 from leadersim.annual.arrivals import YEAR_S, Arrivals, Band, Strike, causes_of
+from leadersim.loading import from_dict
 from leadersim.sweeps.store import Row, Rows
 from protocols.api import MS, SECOND
 from sim.engine.recorder import Level
 from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.run import simulate, topology_of
-from sim.scenario import Scenario, from_dict
+from sim.scenario import Scenario
 from sim.schema.quantities import written_duration
 from sim.trace.records import Damaged
 from sim.trace.run_data import Run
@@ -115,7 +117,7 @@ class Incidents:
             kinds.append(Kind(SEVERAL, arrivals.several_per_year))
         if is_restless or not causes:
             kinds.append(Kind(QUIET, arrivals.idle * YEAR_S * SECOND / QUIET_NS, is_quiet=True))
-        damage = scenario.workload.spec.damage if scenario.workload else {}
+        damage = scenario.workload.spec.anomalies if scenario.workload else {}
         anomalies = tuple(
             name for name in damage if "." not in name and name not in ("stale_writes", "updates_lost")
         )
@@ -205,7 +207,7 @@ def measure(incidents: Incidents, number: int) -> Rows:
 
 def _is_over(facts: Facts) -> bool:
     line = facts.timeline
-    two = line.two_leaders
+    two = line.split_brain
     return line.leaders[-1][1] != "" and not (two and two[-1][1] == line.to_ns)
 
 
@@ -217,7 +219,7 @@ def figures_of(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = (
     line = facts.timeline
     since_ns -= started(run.records).bound_ns
     gaps = [to - since for since, to in line.system_gaps if since >= since_ns]
-    two = [to - since for since, to in line.two_leaders if since >= since_ns]
+    two = [to - since for since, to in line.split_brain if since >= since_ns]
     stale = [each for each in facts.incidents_of("stale_write") if each.from_ns >= since_ns]
     damaged = [each for each in facts.of(Damaged) if each.at_ns >= since_ns]
     return {

@@ -18,10 +18,10 @@ from leadersim.diagnosis.failure import Symptom
 from leadersim.diagnosis.fault_classes import HARDSHIPS, Hardship
 from leadersim.diagnosis.mitigations import Mitigation, mitigations
 from leadersim.fuzzing.shrink import put, shrink, without_faults
+from leadersim.loading import from_dict
 from leadersim.runner.single import simulate
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
-from sim.scenario import from_dict
 from sim.trace.records import Violated
 
 World = dict[str, Any]

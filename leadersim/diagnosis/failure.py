@@ -9,9 +9,10 @@ from typing import Any
 from analysis.measures.metrics import Metrics
 from analysis.measures.verdict import judge
 from leadersim.fuzzing.oracle import EXCEPTION, check_case
+from leadersim.loading import from_dict
 from leadersim.runner.single import simulate
 from sim.errors import BusyLoop, UserError
-from sim.scenario import Scenario, from_dict
+from sim.scenario import Scenario
 from sim.trace.expectation import Condition
 from sim.trace.records import Violated
 

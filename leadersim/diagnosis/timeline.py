@@ -9,8 +9,8 @@ from analysis.formatting import format_duration
 from analysis.measures.state_history import started
 from leadersim.diagnosis.failure import Symptom
 from leadersim.fuzzing.oracle import EXCEPTION, run_case
+from leadersim.loading import from_dict
 from leadersim.runner.single import simulate
-from sim.scenario import from_dict
 from sim.trace.records import (
     Crashed,
     EffectJudged,

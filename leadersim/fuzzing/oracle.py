@@ -8,11 +8,11 @@ from typing import Any
 
 from analysis.linearizability import Budget
 from analysis.linearizability.of_run import PROPERTY, unordered
+from leadersim.loading import from_dict
 from sim.cluster.end_of_run import longest_timer
 from sim.engine.kernel import TimeStandsStill
 from sim.engine.run_limits import EVENTS_MAX
 from sim.run import Attempt, attempt
-from sim.scenario import from_dict
 from sim.schema.quantities import duration, written_duration
 from sim.trace.records import Violated
 from sim.trace.run_data import Run

@@ -11,12 +11,12 @@ from typing import Any
 
 from leadersim.fuzzing.oracle import run_case
 from leadersim.fuzzing.random_faults import us
+from leadersim.loading import from_dict
 from protocols.api import ChangeMembers, TransferLeadership
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.faults.triggers import EVENTS
 from sim.run import build, quiet_collector
-from sim.scenario import from_dict
 from sim.trace.records import Led
 
 STEPS = 3000

@@ -9,10 +9,10 @@ from dataclasses import dataclass, field
 from itertools import combinations, islice
 from typing import Any
 
+from leadersim.loading import from_dict
 from protocols.registry import get as protocol_named
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
-from sim.scenario import from_dict
 from sim.schema.quantities import duration, written_duration
 
 Case = dict[str, Any]

@@ -18,17 +18,18 @@ from urllib.parse import parse_qs, urldefrag
 
 import yaml
 
-from analysis.measures.metrics import Facts
+from analysis.measures.facts import Facts
 from analysis.measures.split_brain import stale_writes
 from analysis.summary.lanes import drawing
 from analysis.summary.lanes.messages import messages
 from analysis.summary.narrative import answer
+from leadersim.loading import load
 from leadersim.runner.single import run
 from protocols.api import MS, SECOND
 from sim.cluster.topology import Topology
 from sim.errors import BusyLoop, ScenarioError, UserError
 from sim.run import excerpt, simulate
-from sim.scenario import Fault, Scenario, load
+from sim.scenario import Fault, Scenario
 from sim.scenario.loading import names
 from sim.schema.quantities import written_duration
 from sim.schema.trust import Trusted
@@ -172,7 +173,7 @@ class Playground:
         facts = Facts(found)
         return [
             len(stale_writes(found.records)),
-            sum(to - since for since, to in facts.timeline.two_leaders) // 1000,
+            sum(to - since for since, to in facts.timeline.split_brain) // 1000,
             sum(loss.down_ns for loss in facts.failovers) // 1000,
         ]
 

@@ -10,12 +10,13 @@ from typing import Any
 
 from analysis.linearizability import of_run
 from analysis.result import Result
+from leadersim.loading import from_dict, load
 from leadersim.runner import replay_command
 from leadersim.runner.notebook_progress import progress
 from sim import run as simulation
 from sim.engine.recorder import LEVELS, Level
 from sim.errors import UserError
-from sim.scenario import Scenario, find, from_dict, load
+from sim.scenario import Scenario, find
 from sim.trace.records import as_dict
 from sim.trace.run_data import Run
 

@@ -49,7 +49,7 @@ def sweep(
 
     Columns: scenario, protocol, `vary.<path>` for each varied path, seed, digest, verdict ("pass",
     "fail", "inconclusive", or "crashed" by a bug of leadersim), reason, violated, error, and every
-    metric of `sim.metrics.METRICS` in its unit (seconds, shares, counts).
+    metric of `leadersim show metrics` in its unit (seconds, shares, counts).
 
     `out` also leaves Parquet files there; with `resume`, only what is missing in it is run. `jobs` is
     the number of processes, `scheduler` the address or file of a Dask scheduler to use instead.

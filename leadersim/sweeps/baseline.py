@@ -18,12 +18,12 @@ from pathlib import Path
 from typing import Literal
 
 from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate, mean
+from analysis.measures.metrics import METRICS
 from leadersim.sweeps.grid import Configuration
 from leadersim.sweeps.store import Rows
 from leadersim.sweeps.worker import CODE
 from sim.errors import UserError
 from sim.files import read_file, write_text
-from sim.metrics import METRICS
 
 FORMAT = "leadersim-baseline"
 VERSION = 3

@@ -164,7 +164,7 @@ def settings(varied: Varied) -> list[str]:
 def _configuration(
     source: Source, protocol: str | None, varied: Varied, overrides: Sequence[str], trusted: Trusted
 ) -> Configuration:
-    from sim.scenario import from_dict, load
+    from leadersim.loading import from_dict, load
 
     changes = [*overrides, *settings(varied)]
     if isinstance(source, Mapping):

@@ -21,10 +21,10 @@ from typing import TYPE_CHECKING, Any
 import analysis.measures.columns
 from analysis import sweep_files
 from analysis.measures.columns import Columns, readers
+from analysis.measures.metrics import METRICS
 from leadersim.sweeps.grid import Configuration, Span
 from sim.errors import TraceError, UserError
 from sim.files import lock, write_atomically, write_text
-from sim.metrics import METRICS
 
 if TYPE_CHECKING:
     import pyarrow as pa

@@ -17,13 +17,12 @@ from typing import Any
 import analysis
 import protocols
 import sim
-from analysis.measures.metrics import Metrics
+from analysis.measures.metrics import METRICS, Metrics
 from analysis.measures.verdict import judge
 from leadersim.runner.single import simulate
 from leadersim.runner.user_traceback import user_traceback
 from leadersim.sweeps.store import Rows, crashed, rows_of
 from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError
-from sim.metrics import METRICS
 from sim.scenario import Scenario
 
 EVERYTHING = ("digest", *METRICS)

@@ -7,12 +7,11 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Annotated, Any
 
 from protocols.api import SECOND
-from sim.metrics import DETAIL, METRICS, VIOLATION_PREFIX
 from sim.renames import rename_hint
 from sim.schema import quantities
 from sim.schema.base import Context, nearest, together
 from sim.schema.quantities import Written, found
-from sim.trace.expectation import Condition
+from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, Condition, MetricInfo
 
 _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>)\s*(.*?)\s*")
 _LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*((?:==|!=|<=|>=|<|>).*)")
@@ -69,22 +68,24 @@ def _wanted(written: Any, unit: str) -> list[tuple[str, float, str]]:
     return [(">=", least, f">= {low}"), ("<=", most, f"<= {high}")]
 
 
-def _conditions(metric: str, written: Any, line: int) -> Iterator[Condition]:
+def _conditions(
+    metric: str, written: Any, line: int, metrics: Mapping[str, MetricInfo]
+) -> Iterator[Condition]:
     """Yield what a metric must be. A property that a violation names may be any."""
-    if metric in METRICS:
-        unit: str = METRICS[metric].unit
+    if metric in metrics:
+        unit: str = metrics[metric].unit
     elif re.fullmatch(_VIOLATION, metric):
         unit = "count"
     else:
         ahead = metric if metric.startswith(DETAIL) else DETAIL + metric
-        inner = sorted(name for name in METRICS if name == ahead or name.startswith(f"{ahead}."))
-        hint = f"; there is {', '.join(inner)}" if 0 < len(inner) <= 12 else nearest(metric, METRICS)
+        inner = sorted(name for name in metrics if name == ahead or name.startswith(f"{ahead}."))
+        hint = f"; there is {', '.join(inner)}" if 0 < len(inner) <= 12 else nearest(metric, metrics)
         raise ValueError(f"unknown metric '{metric}'{rename_hint('metric', metric) or hint}")
     for operator, value, text in _wanted(written, unit):
         yield Condition(metric, operator, value, text, line)
 
 
-def conditions(text: Any, line: int = 0) -> tuple[Condition, ...]:
+def conditions(text: Any, metrics: Mapping[str, MetricInfo], line: int = 0) -> tuple[Condition, ...]:
     """Return the conditions in a line such as `availability >= 99%`, as `preconditions:` has them.
 
     Raises:
@@ -93,7 +94,7 @@ def conditions(text: Any, line: int = 0) -> tuple[Condition, ...]:
     match = _LINE.fullmatch(text) if isinstance(text, str) else None
     if match is None:
         raise ValueError(f"found {found(text)}, expected `metric operator value`")
-    return tuple(_conditions(match[1], match[2].strip(), line))
+    return tuple(_conditions(match[1], match[2].strip(), line, metrics))
 
 
 def _preconditions(written: Any, context: Context) -> tuple[Condition, ...]:
@@ -103,7 +104,7 @@ def _preconditions(written: Any, context: Context) -> tuple[Condition, ...]:
     with together() as at:
         for index, text in enumerate(written):
             with at(index):
-                read += conditions(text, context.document.line(("preconditions", index)))
+                read += conditions(text, context.metrics, context.document.line(("preconditions", index)))
     return tuple(read)
 
 
@@ -124,20 +125,23 @@ def _expect(written: Any, context: Context) -> tuple[Condition, ...]:
     with together() as at:
         for metric, wanted in written.items():
             with at(metric):
-                read += _conditions(metric, wanted, context.document.line(("expect", metric)))
+                read += _conditions(
+                    metric, wanted, context.document.line(("expect", metric)), context.metrics
+                )
     return tuple(read)
 
 
-def _expect_schema() -> dict[str, Any]:
+def expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
+    """Return the JSON Schema of `expect:`."""
     one = {"type": ["string", "integer"]}
     condition = {"anyOf": [one, {"type": "array", "items": one, "minItems": 1}]}
-    metrics = {
+    properties = {
         name: {**condition, "description": f"{metric.doc} ({metric.unit}); {_UNITS[metric.unit][1]}"}
-        for name, metric in METRICS.items()
+        for name, metric in metrics.items()
     }
     by_metric = {
         "type": "object",
-        "properties": metrics,
+        "properties": properties,
         "patternProperties": {f"^{_VIOLATION}$": condition},
         "additionalProperties": False,
     }
@@ -145,5 +149,5 @@ def _expect_schema() -> dict[str, Any]:
 
 
 _PRECONDITIONS_SCHEMA = {"type": "array", "items": {"type": "string", "pattern": _LINE.pattern}}
-Expect = Annotated[tuple[Condition, ...], Written(_expect, _expect_schema)]
+Expect = Annotated[tuple[Condition, ...], Written(_expect, dict)]  # `json_schema` adds `expect_schema`
 Preconditions = Annotated[tuple[Condition, ...], Written(_preconditions, lambda: _PRECONDITIONS_SCHEMA)]

@@ -21,71 +21,36 @@ from sim.schema import yaml_document as documents
 from sim.schema.base import Context, keys_of, nearest, synonyms, together
 from sim.schema.links import Network
 from sim.schema.quantities import found
-from sim.schema.trust import Trust, Trusted
+from sim.schema.trust import Trust
 from sim.schema.yaml_document import Document, Path, Place, parse_value
+from sim.trace.expectation import MetricInfo
 from sim.workloads import registry as workloads
 
 
-def load(
-    path: str | FilePath,
-    overrides: Sequence[str] = (),
-    protocol: str | None = None,
-    *,
-    trusted: Trusted = True,
-) -> Scenario:
-    """Return the scenario in a file; files that it names are relative to it.
-
-    `overrides` are `path=value` as with `--set`; `protocol` replaces `protocol.name`, and what the
-    new protocol has no parameter for is left out and listed in `Scenario.dropped`.
-
-    Say `trusted=False` for a file of a stranger. It then imports no module and reads no file outside its own
-    folder. What it may all the same can be listed instead: `trusted=["mine:SPEC"]`.
-
-    Raises:
-        ScenarioError: with one `Problem` for every mistake, in the order of the file.
-    """
+def read_document(path: str | FilePath, trust: Trust) -> Document:
+    """Read and parse a scenario file, or raise ScenarioError."""
     name = str(path)
     if not name.isprintable():  # it stands in every message
         raise ScenarioError([Problem(ascii(name), 1, 1, "", "cannot be read: its name is not printable")])
-    trust = Trust(FilePath(path).parent, trusted)
     try:
         data = read_file(trust.file(FilePath(path).name), documents.SIZE_MAX)
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else str(error)
         raise ScenarioError([Problem(name, 1, 1, "", f"cannot be read: {reason}")]) from None
-    document = documents.parse(documents.decode(data, name), name)
-    return _build(document, trust, overrides, protocol)
+    return documents.parse(documents.decode(data, name), name)
 
 
-def loads(
-    text: str,
-    name: str = "<string>",
-    overrides: Sequence[str] = (),
-    protocol: str | None = None,
-    *,
-    trusted: Trusted = True,
+def build(
+    document: Document,
+    trust: Trust,
+    overrides: Sequence[str],
+    protocol: str | None,
+    metrics: Mapping[str, MetricInfo],
 ) -> Scenario:
-    """Return the scenario in a text, as `load` does; `name` stands for the file in messages.
+    """Validate a document, or raise ScenarioError. `leadersim.load` describes the arguments.
 
-    Files that it names are relative to the working directory. With `trusted=False` it may name none.
+    `metrics` are the metrics that `expect:` and `preconditions:` may name.
     """
-    return _build(documents.parse(text, name), Trust(None, trusted), overrides, protocol)
-
-
-def from_dict(
-    values: Mapping[str, Any],
-    name: str = "<mapping>",
-    overrides: Sequence[str] = (),
-    protocol: str | None = None,
-    *,
-    trusted: Trusted = True,
-) -> Scenario:
-    """Return the scenario in a mapping of the shape of a file, as `loads` does."""
-    trust = Trust(None, trusted)
-    return _build(documents.of_mapping(values, name), trust, overrides, protocol)
-
-
-def _build(document: Document, trust: Trust, overrides: Sequence[str], protocol: str | None) -> Scenario:
     upgraded = upgrade(document)
     if "name" not in document.values:
         document.values = {"name": _default_name(document.name), **document.values}
@@ -98,7 +63,7 @@ def _build(document: Document, trust: Trust, overrides: Sequence[str], protocol:
             document.problems += error.problems
     _spell_out(document)
     try:
-        scenario = Scenario.model_validate(document.values, context=Context(document, trust))
+        scenario = Scenario.model_validate(document.values, context=Context(document, trust, metrics))
     except ValidationError as error:
         raise ScenarioError(_problems(error, document)) from None
     if document.problems:

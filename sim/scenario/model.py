@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Annotated, Any, Literal
 
 from pydantic import ConfigDict, Field, PrivateAttr, ValidationInfo, field_validator
@@ -12,13 +13,14 @@ from sim.faults import Fault, FaultField, check_occurrences, conflicts
 from sim.faults.triggers import Trigger
 from sim.scenario import validation
 from sim.scenario.components import Protocol, Workload
-from sim.scenario.expectations import Expect, Preconditions
+from sim.scenario.expectations import Expect, Preconditions, expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.upgrade import VERSION
 from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
 from sim.schema.links import Network
 from sim.schema.quantities import written_duration
 from sim.schema.selectors import Someone
+from sim.trace.expectation import MetricInfo
 
 DEFAULT_NAME = "scenario"
 NAME_MAX = 100
@@ -222,7 +224,7 @@ class Scenario(Model):
 # The JSON Schema --------------------------------------------------------------------------------
 
 
-def json_schema() -> dict[str, Any]:
+def json_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
     """Return the JSON Schema (draft 2020-12) of a scenario file, for editors.
 
     It says less than the loader: names of nodes, overlaps and other things that depend on the rest
@@ -230,6 +232,7 @@ def json_schema() -> dict[str, Any]:
     """
     shared: dict[str, Any] = {}
     schema = _simple(Scenario.model_json_schema(schema_generator=_WithoutNull), shared)
+    schema["properties"]["expect"] |= expect_schema(metrics)
     schema["$defs"] |= dict(sorted(shared.items()))
     return {"$schema": "https://json-schema.org/draft/2020-12/schema", **schema}
 

@@ -31,6 +31,7 @@ from sim.schema.quantities import SHARED as SHARED
 from sim.schema.quantities import found
 from sim.schema.trust import Trust
 from sim.schema.yaml_document import Document, Path
+from sim.trace.expectation import MetricInfo
 
 Duration = Annotated[int, quantities.duration]
 PositiveDuration = Annotated[int, quantities.positive_duration]
@@ -64,6 +65,7 @@ class Context:
 
     document: Document
     trust: Trust
+    metrics: Mapping[str, MetricInfo]
     names: Names | None = None
     protocol: Any = None  # the protocol's ProtocolSpec
     duration_ns: int | None = None

@@ -5,6 +5,13 @@ from __future__ import annotations
 import operator
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import Literal
+
+DETAIL = "detail."
+"""The prefix of all metric names except the headline metrics."""
+VIOLATION_PREFIX = "detail.violations."
+"""The metric `detail.violations.<property>` counts the violations of any one property."""
+MetricUnit = Literal["seconds", "fraction", "count", "per_second", "bytes"]
 
 OPERATORS: dict[str, Callable[[float, float], bool]] = {
     "==": operator.eq,
@@ -14,6 +21,14 @@ OPERATORS: dict[str, Callable[[float, float], bool]] = {
     ">": operator.gt,
     ">=": operator.ge,
 }
+
+
+@dataclass(frozen=True, slots=True)
+class MetricInfo:
+    """The unit and description of a metric, which is all that the scenario loader needs of it."""
+
+    unit: MetricUnit
+    doc: str
 
 
 @dataclass(frozen=True, slots=True)

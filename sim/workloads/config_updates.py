@@ -158,7 +158,7 @@ class Configurations(Truth):
     """The truth about the configurations: who made which number, and what subscribers have."""
 
     def __init__(self, world: World, parameters: Parameters) -> None:
-        super().__init__(world, SPEC.damage)
+        super().__init__(world, SPEC.anomalies)
         self._makers: dict[int, tuple[NodeId, int]] = {}
         self._newest_at = dict.fromkeys(subscribers(parameters), (0, 0))  # number and when it came
 
@@ -210,5 +210,5 @@ SPEC = WorkloadSpec(
     check=check,
     clients=subscribers,
     attach=_attach,
-    damage=BUILT_IN["config-updates"],
+    anomalies=BUILT_IN["config-updates"],
 )

@@ -169,7 +169,7 @@ class Updates(Truth):
     """The truth about the updates: which made each version, and which the clients were told are done."""
 
     def __init__(self, world: World) -> None:
-        super().__init__(world, SPEC.damage)
+        super().__init__(world, SPEC.anomalies)
         self._made: defaultdict[Any, list[Update]] = defaultdict(list)
         self._gone: dict[Update, tuple[NodeId, int]] = {}  # overwritten, by which leader
         self._told: dict[Update, None] = {}
@@ -238,5 +238,5 @@ SPEC = WorkloadSpec(
     clients=client_names,
     resources=_resources,
     attach=_attach,
-    damage=BUILT_IN["database-primary"],
+    anomalies=BUILT_IN["database-primary"],
 )

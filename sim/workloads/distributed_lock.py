@@ -134,7 +134,7 @@ class Visits(Truth):
     """The truth about the section: who is in it, what was overwritten, and how long nobody was."""
 
     def __init__(self, world: World, parameters: Parameters) -> None:
-        super().__init__(world, SPEC.damage)
+        super().__init__(world, SPEC.anomalies)
         self._parameters = parameters
         self._inside: dict[NodeId, tuple[int, int]] = {}  # term and visit
         self._over: dict[NodeId, int] = {}  # the last visit that each node ended
@@ -215,5 +215,5 @@ SPEC = WorkloadSpec(
     parameters=Parameters,
     check=check,
     attach=_attach,
-    damage=BUILT_IN["distributed-lock"],
+    anomalies=BUILT_IN["distributed-lock"],
 )

@@ -61,7 +61,7 @@ class Writer(Application):
 
 
 def _attach(parameters: Parameters, world: World) -> dict[str, Added]:
-    truth = Truth(world, SPEC.damage)
+    truth = Truth(world, SPEC.anomalies)
     Applications(world, lambda node: Writer(node, world, parameters))
     return {
         RESOURCE: Added(lambda host, image: Resource(host, image, parameters.fenced, truth), ResourceImage())
@@ -74,5 +74,5 @@ SPEC = WorkloadSpec(
     parameters=Parameters,
     check=check,
     attach=_attach,
-    damage=BUILT_IN["external-store"],
+    anomalies=BUILT_IN["external-store"],
 )

@@ -128,7 +128,7 @@ class Schedule(Truth):
     """The truth about the jobs: which ran when, and how often."""
 
     def __init__(self, world: World, parameters: Parameters) -> None:
-        super().__init__(world, SPEC.damage)
+        super().__init__(world, SPEC.anomalies)
         self._parameters = parameters
         self._ran: dict[int, tuple[NodeId, int]] = {}
 
@@ -172,5 +172,5 @@ SPEC = WorkloadSpec(
     parameters=Parameters,
     check=check,
     attach=_attach,
-    damage=BUILT_IN["job-scheduler"],
+    anomalies=BUILT_IN["job-scheduler"],
 )

@@ -137,7 +137,7 @@ class Windows(Truth):
     """The truth about the windows: what was served and what was refused in each."""
 
     def __init__(self, world: World, limit: int) -> None:
-        super().__init__(world, SPEC.damage)
+        super().__init__(world, SPEC.anomalies)
         self._limit = limit
         self._served: Counter[int] = Counter()
         self.refused: Counter[int] = Counter()  # by leaders
@@ -175,5 +175,5 @@ SPEC = WorkloadSpec(
     check=check,
     clients=client_names,
     attach=_attach,
-    damage=BUILT_IN["rate-limiter"],
+    anomalies=BUILT_IN["rate-limiter"],
 )

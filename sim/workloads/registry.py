@@ -91,7 +91,7 @@ class WorkloadSpec:
     check: Callable[[Any], Iterable[str]] = lambda parameters: ()  # returns the rules that they break
     clients: Callable[[Any], tuple[str, ...]] = lambda parameters: ()
     resources: Callable[[Any, ProtocolSpec], tuple[str, ...]] = lambda parameters, protocol: (RESOURCE,)
-    damage: Mapping[str, str] = field(default_factory=dict)  # as in `BUILT_IN`
+    anomalies: Mapping[str, str] = field(default_factory=dict)  # as in `BUILT_IN`
 
 
 def keeps_log(protocol: ProtocolSpec) -> bool:

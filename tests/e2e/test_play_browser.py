@@ -10,9 +10,10 @@ from typing import Any
 import pytest
 
 from leadersim import run
+from leadersim.loading import loads
 from leadersim.play.playground import DEFAULT, Playground
 from leadersim.play.server import Server
-from sim.scenario import find, loads
+from sim.scenario import find
 from tests.e2e.browsing import Page
 
 pytestmark = [pytest.mark.slow, pytest.mark.browser]

@@ -18,7 +18,7 @@ from pathlib import Path
 import pytest
 
 from leadersim.cli import status
-from sim.scenario import load
+from leadersim.loading import load
 from tests.support.paths import ROOT
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]

@@ -12,6 +12,7 @@ import pytest
 
 from analysis.result import Result
 from leadersim import run
+from leadersim.loading import load
 from protocols.api import MS
 from protocols.etcd import election
 from protocols.etcd.client import Changed, Deleted, Do, Script
@@ -19,7 +20,7 @@ from protocols.etcd.election import Election, Mutex, ask, wait_deletes
 from protocols.etcd.leases import NOT_FOUND, Answer, Lessor, Renewals
 from protocols.etcd.messages import Compact, Delete, Get, LeaseId, LeaseRevoke, Put
 from protocols.etcd.parameters import EtcdParameters
-from sim.scenario import find, load
+from sim.scenario import find
 from tests.mutants.mistake import mistake
 from tests.support.etcd import EtcdBench, Played, S, campaign, store
 

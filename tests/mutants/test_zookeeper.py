@@ -15,6 +15,7 @@ from unittest.mock import patch
 
 import pytest
 
+from leadersim.loading import from_dict
 from protocols.api import MS, Entry, Host
 from protocols.zookeeper import election, history, recipes, server, service
 from protocols.zookeeper.election import FOLLOWING, FastLeaderElection, Vote, supporters
@@ -35,7 +36,6 @@ from protocols.zookeeper.server import Follower, Leader, Learner
 from protocols.zookeeper.tree import DataTree, Outcome, SessionTracker
 from sim.cluster.topology import Topology
 from sim.run import build
-from sim.scenario import from_dict
 from sim.trace.records import Led, Violated
 from tests.support.zookeeper import Desk, Looking
 

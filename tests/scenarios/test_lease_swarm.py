@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 
+from leadersim.loading import from_dict
 from sim.run import simulate
-from sim.scenario import from_dict
 from sim.trace.records import EffectJudged, Led, Violated
 from sim.workloads import resource
 from sim.workloads.fencing import ByOwner, Claim

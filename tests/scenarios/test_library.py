@@ -12,8 +12,9 @@ from pathlib import Path
 import pytest
 
 from leadersim import run
+from leadersim.loading import load
 from protocols.registry import BUILT_IN
-from sim.scenario import find, load
+from sim.scenario import find
 from tests.support.paths import ROOT
 from tests.support.scenarios import TEST_SCENARIOS, all_scenarios
 

@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 
+from analysis.measures.metrics import anomaly_metric
 from analysis.result import Result
 from leadersim import run
 from protocols import registry
-from sim.metrics import of_damage
 from sim.rng.streams import Seed, Stream
 from tests.scenarios.test_workloads import QUICK, WORK
 
@@ -81,7 +81,7 @@ def harms(seed: int, fenced: bool) -> tuple[int, Result]:
     scenario = swarm(seed, fenced)
     result = run(scenario, seed=seed)
     names = HARMS[scenario["workload"]["name"]]
-    return sum(int(result.metrics[of_damage(name)] or 0) for name in names), result
+    return sum(int(result.metrics[anomaly_metric(name)] or 0) for name in names), result
 
 
 def harmed(seeds: range) -> list[int]:

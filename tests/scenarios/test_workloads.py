@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
+from analysis.measures.metrics import ANOMALIES, anomaly_metric
 from leadersim import run
 from protocols import registry
-from sim.metrics import DAMAGE, of_damage
 from sim.workloads import registry as workloads
 
 QUICK: dict[str, dict[str, Any]] = {
@@ -70,12 +70,12 @@ def test_every_workload_runs_on_every_protocol(protocol: str, fenced: bool) -> N
     for workload in WORK:
         result = run(scenario(protocol, workload, fenced, duration="6s"), seed=3)
         spec = workloads.get(workload)
-        harms = [of_damage(name) for name in spec.damage if DAMAGE[name].unit == "count"]
+        harms = [anomaly_metric(name) for name in spec.anomalies if ANOMALIES[name].unit == "count"]
 
         assert (result.metrics["detail.writes.accepted"] or 0) > 5, (protocol, workload)
         assert not result.metrics["detail.writes.refused"], (protocol, workload)
         assert all(result.metrics[name] is not None for name in harms), (protocol, workload)
-        assert result.metrics[of_damage(HARMS[workload])] == 0, (protocol, workload)
+        assert result.metrics[anomaly_metric(HARMS[workload])] == 0, (protocol, workload)
         assert (result.metrics["availability"] or 0) > 0, (protocol, workload)
 
 
@@ -90,7 +90,7 @@ def test_paused_leader_does_harm_unless_it_is_fenced(protocol: str, workload: st
     def done(fenced: bool) -> tuple[Any, Any]:
         described = scenario(protocol, workload, fenced, PAUSES, duration="30s")
         metrics = run(described, seed=5).metrics
-        return metrics[of_damage(HARMS[workload])], metrics["detail.writes.accepted"]
+        return metrics[anomaly_metric(HARMS[workload])], metrics["detail.writes.accepted"]
 
     (harms, accepted), (fenced_harms, fenced_accepted) = done(False), done(True)
     assert (harms >= 1, fenced_harms) == (True, 0)
@@ -120,6 +120,6 @@ def test_holder_that_resigns_hands_the_lock_over(protocol: str) -> None:
 
 def test_all_harms_are_documented_and_belong_to_a_workload() -> None:
     """What is in the catalogue is measured by somebody, and the other way round."""
-    measured = {name for workload in workloads.names() for name in workloads.get(workload).damage}
+    measured = {name for workload in workloads.names() for name in workloads.get(workload).anomalies}
 
-    assert measured == set(DAMAGE)
+    assert measured == set(ANOMALIES)

@@ -148,7 +148,9 @@ def install(
     """Let the commands find these scenarios, whatever they look for, and run them so."""
     files = {Path(f"{number}-{each.name}.yaml"): each for number, each in enumerate(scenarios)}
     patch.setattr("sim.scenario.find", lambda arguments: list(files))
-    patch.setattr("sim.scenario.load", lambda path, overrides=(), protocol=None, trusted=True: files[path])
+    patch.setattr(
+        "leadersim.loading.load", lambda path, overrides=(), protocol=None, trusted=True: files[path]
+    )
     patch.setattr("leadersim.runner.single.run", lambda scenario, seed, trace: execute(scenario, seed))
 
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from leadersim.loading import from_dict
 from protocols.api import MS
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.run import build
-from sim.scenario import from_dict
 
 
 def scenario(faults: Sequence[dict[str, Any]] = (), **parts: Any) -> dict[str, Any]:

@@ -6,11 +6,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from leadersim.loading import from_dict
 from protocols.api import SECOND, ProtocolSpec
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.run import build
-from sim.scenario import from_dict
 from sim.trace.records import EffectJudged, Followed, Led, Violated
 
 GOLDEN = 0.6180339887498949

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+from leadersim.loading import from_dict
 from protocols.api import MS, Handler, Host, ProtocolSpec, Role, message, record
 from protocols.api import Refused as Refused
 from sim.cluster.cluster import Cluster
@@ -19,7 +20,6 @@ from sim.engine.network.spec import LinkSpec
 from sim.engine.node import Node
 from sim.engine.recorder import Level
 from sim.rng.distributions import Constant, Distribution
-from sim.scenario import from_dict
 
 US = 1_000
 S = 1_000_000_000

@@ -13,10 +13,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from analysis.measures.metrics import Metrics
+from analysis.measures.metrics import ANOMALIES, Metrics
 from analysis.measures.split_brain import Leadership, leaderships
 from analysis.measures.state_history import bands, end_ns, nodes_of, started, stays
-from sim.metrics import DAMAGE
 from sim.trace.records import (
     Campaigned,
     Crashed,
@@ -175,7 +174,7 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
             for one in strikes(records)
         ],
         "losses": [_times(loss) for loss in facts.failovers],
-        "two_leaders": [[_us(since), _us(to)] for since, to in facts.timeline.two_leaders],
+        "two_leaders": [[_us(since), _us(to)] for since, to in facts.timeline.split_brain],
         "stale": [[lane[r.node], _us(r.at_ns)] for r in judged if r.accepted and r.term < r.highest],
         "refused": [[lane[r.node], _us(r.at_ns)] for r in judged if not r.accepted],
         "harms": [[_us(at_ns), text] for at_ns, text in _harms(records)],
@@ -208,7 +207,7 @@ def _harms(records: Sequence[Record]) -> Iterator[tuple[int, str]]:
     for record in records:
         if type(record) is Violated and record.property not in _SHOWN:
             name = record.property
-        elif type(record) is Damaged and record.harm in DAMAGE and record.harm != "stale_writes":
+        elif type(record) is Damaged and record.harm in ANOMALIES and record.harm != "stale_writes":
             name = record.harm
         else:
             continue

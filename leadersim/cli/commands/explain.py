@@ -62,7 +62,8 @@ def explain(
     from leadersim.diagnosis.ablation import explain as explained
     from leadersim.diagnosis.failure import symptom_of
     from leadersim.diagnosis.timeline import moment
-    from sim.scenario import find, load
+    from leadersim.loading import load
+    from sim.scenario import find
 
     protocols = () if protocol is None else (protocol,)
     asked = Request.of(

@@ -158,8 +158,9 @@ def _how(request: Request, scenarios: Sequence[leadersim.Scenario]) -> Show:
 def _check_only(request: Request) -> Exit:
     """Validate scenarios without running them: `FILE: ok` for each, or what is wrong with it, and where."""
     from leadersim.cli.commands.compare import planned
+    from leadersim.loading import load
     from sim.run import build, topology_of
-    from sim.scenario import find, load
+    from sim.scenario import find
     from sim.schema.trust import modules
 
     if request.trusted is True or modules(request.trusted or ()):
@@ -216,7 +217,7 @@ def _load_all(
     Of several, one that is valid with its own protocol only is skipped: it may name a node that the other
     protocol does not have.
     """
-    from sim.scenario import load
+    from leadersim.loading import load
 
     def is_valid(file: Path) -> bool:
         try:

@@ -11,10 +11,11 @@ from typing import Any
 
 import click
 
+from analysis.measures.metrics import METRICS, anomaly_metric
 from leadersim.cli.output.console import Exit, color_option, current_look, json_of
 from protocols.api import SECOND
 from sim.errors import UserError
-from sim.metrics import METRICS, VIOLATION_PREFIX, of_damage
+from sim.trace.expectation import VIOLATION_PREFIX
 
 NAME_MAX = 34
 FOUND_MAX = 20
@@ -64,7 +65,7 @@ def show(words: tuple[str, ...], as_json: bool) -> Exit:
         counts = {topic: len(listed()) for topic, (listed, _) in TOPICS.items()}
         sys.stdout.write(json_of(counts) if as_json else OVERVIEW.format(**counts))
     elif asked == "schema":
-        from sim.scenario import json_schema
+        from leadersim.loading import json_schema
 
         sys.stdout.write(json_of(json_schema()))
     elif asked in TOPICS:
@@ -267,7 +268,7 @@ def _workloads() -> list[dict[str, Any]]:
     from sim.workloads import registry
 
     return [
-        _described(spec) | {"metrics": [*map(of_damage, spec.damage)]}
+        _described(spec) | {"metrics": [*map(anomaly_metric, spec.anomalies)]}
         for spec in map(registry.get, registry.names())
     ]
 

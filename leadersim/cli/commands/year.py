@@ -93,7 +93,8 @@ def year(
     simulated, until the figures are sure. Faults are taken to be independent of each other.
     """
     from leadersim.annual import Year
-    from sim.scenario import find, load
+    from leadersim.loading import load
+    from sim.scenario import find
 
     if not 0 < relative_error <= 1:
         raise click.BadParameter("expected a share such as 10%", param_hint="--relative-error")

@@ -20,7 +20,6 @@ from typing import Any, TextIO
 
 import click
 
-from sim.metrics import METRICS
 from sim.renames import rename_hint
 
 
@@ -119,6 +118,8 @@ def import_matplotlib() -> None:
 
 def known_metric(name: str) -> str:
     """Return the name of a metric, or refuse one that there is not."""
+    from analysis.measures.metrics import METRICS
+
     if name not in METRICS:
         near = get_close_matches(name, METRICS, 1)
         hint = f"did you mean {near[0]}?" if near else "see leadersim show metrics"

@@ -16,7 +16,9 @@ from rich.table import Table
 from rich.text import Text
 
 from analysis.formatting import format_duration, format_value
-from analysis.measures.metrics import format_metric
+from analysis.measures.availability import VIEWS
+from analysis.measures.election_phases import ELECTED, PHASES
+from analysis.measures.metrics import ANOMALIES, METRICS, format_metric, headlines
 from analysis.measures.state_history import nodes_of, started
 from analysis.measures.verdict import ALWAYS, BoundHeld, bounds
 from analysis.summary.narrative import answer, events
@@ -34,7 +36,7 @@ from leadersim.cli.output.lanes import (
 )
 from leadersim.cli.output.wording import FENCE_IT, UNTIL_WHEN
 from leadersim.runner.replay_command import explaining, shortest
-from sim.metrics import DAMAGE, DETAIL, ELECTED, HEADLINES, METRICS, PHASES, VIEWS
+from sim.trace.expectation import DETAIL
 from sim.trace.records import FaultStarted, Violated
 from sim.workloads.fencing import fence_for
 
@@ -322,7 +324,7 @@ def _exceeded(protocol: str, bound: BoundHeld) -> str:
 
 _PLANS: tuple[tuple[str, list[str], str, str], ...] = (
     # Title; rows and columns of a table, which together name a metric; single metrics under it.
-    ("Metrics", [], "", " ".join(HEADLINES)),
+    ("Metrics", [], "", " ".join(headlines())),
     (
         "Details: elections (in `expect:` they are detail.elections and so on)",
         [f"election.{name}" for name in ELECTED], "shortest longest",
@@ -330,7 +332,7 @@ _PLANS: tuple[tuple[str, list[str], str, str], ...] = (
     ),
     ("Phases of an election, means", [], "", " ".join(f"election.{phase}" for phase in PHASES)),
     ("Two leaders", ["overlaps"], " longest total", "writes.accepted writes.refused"),
-    ("Damage", [], "", " ".join(f"anomalies.{name}" for name in DAMAGE)),
+    ("Damage", [], "", " ".join(f"anomalies.{name}" for name in ANOMALIES)),
     (
         "Outages", [f"outages.{view}" for view in VIEWS], " longest total",
         "outages.with_majority outages.no_majority",
@@ -362,12 +364,28 @@ def sections(values: Metrics) -> list[Section]:
         Section(title, _rows(rows, columns.split(" "), values), _facts(facts.split(), values))
         for title, rows, columns, facts in _PLANS
     ]
+    made.append(Section("Other details", [], _facts(_unplaced(), values)))
     return [section for section in made if section.table or section.facts]
+
+
+def _unplaced() -> list[str]:
+    """Return the detail metrics that have no place in `_PLANS`, so that a new metric is shown too."""
+    placed = {
+        "early_faults",
+        "anomalies",
+        "violations",
+        "violations.assumptions_broken",
+    }  # shown in sentences
+    for _, rows, columns, singles in _PLANS:
+        placed.update(
+            singles.split(), (f"{row}.{column}".rstrip(".") for row in rows for column in columns.split(" "))
+        )
+    return [name for name in (name.removeprefix(DETAIL) for name in METRICS) if name not in placed]
 
 
 def _full(name: str) -> str:
     """Return the name of a metric as `expect:` has it."""
-    return name if name in HEADLINES else DETAIL + name
+    return name if name in headlines() else DETAIL + name
 
 
 def _rows(rows: Sequence[str], columns: Sequence[str], values: Metrics) -> list[tuple[str, ...]]:

@@ -202,7 +202,7 @@ def test_two_leaders_count_while_both_run_and_can_write() -> None:
 
     line = timeline(recorded(*a_leads, *frozen, resources=["r"]))
 
-    assert line.two_leaders == ((40, 50), (55, 60))
+    assert line.split_brain == ((40, 50), (55, 60))
 
 
 def test_two_leaders_without_a_store_count_unless_they_have_to_commit() -> None:
@@ -210,5 +210,5 @@ def test_two_leaders_without_a_store_count_unless_they_have_to_commit() -> None:
     committed = recorded(Led(5, "a", 1), Served(8, "a", 1), Led(20, "b", 2), Served(25, "b", 2))
     believed = recorded(Led(5, "a", 1), Served(5, "a", 1), Led(20, "b", 2), Served(20, "b", 2))
 
-    assert timeline(committed).two_leaders == ()
-    assert timeline(believed).two_leaders == ((20, END),)
+    assert timeline(committed).split_brain == ()
+    assert timeline(believed).split_brain == ((20, END),)

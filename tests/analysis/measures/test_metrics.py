@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from analysis.measures.metrics import Metrics
-from sim.metrics import METRICS
+from analysis.measures.metrics import METRICS, Metrics
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
     Answered,

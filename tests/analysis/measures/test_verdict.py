@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from analysis.measures.verdict import Outcome, Verdict, judge
-from sim.scenario import from_dict
+from leadersim.loading import from_dict
 from sim.trace.expectation import Condition
 from sim.trace.records import Followed, Led, Record, Served, Violated
 from tests.support.handmade_runs import recorded, run

@@ -19,11 +19,12 @@ from leadersim.annual.arrivals import YEAR_S, Arrivals, Cause, causes_of
 from leadersim.annual.estimator import Sample, change, prediction_interval, unseen, yearly
 from leadersim.annual.strata import Incidents, Kind
 from leadersim.cli.commands.year import count, often
+from leadersim.loading import from_dict, load
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential, Lognormal, Uniform
 from sim.rng.streams import Seed
 from sim.run import simulate
-from sim.scenario import Scenario, from_dict, load
+from sim.scenario import Scenario
 from sim.schema.quantities import written_duration
 
 S = 1_000_000_000

@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
+from analysis.measures.metrics import METRICS
 from leadersim import Result, find
 from leadersim.cli import status
 from leadersim.cli.commands.run import TRACE_LEVELS
 from leadersim.cli.output.console import json_of
 from leadersim.runner import replay_command
 from sim.engine.recorder import LEVELS
-from sim.metrics import METRICS
 from tests.support.cli_fakes import FakeScenario, failing, inconclusive, install, passing, toys, words
 
 Capture = pytest.CaptureFixture[str]

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from analysis.measures.metrics import METRICS
 from leadersim.cli import status
 from protocols.api import MS, Preset, ProtocolSpec, Setting, parameter
 from sim.errors import Problem, ScenarioError
-from sim.metrics import METRICS
 from tests.support.cli_fakes import FakeScenario, install, passing, words
 
 Capture = pytest.CaptureFixture[str]
@@ -146,7 +146,7 @@ def test_dry_run_names_good_and_bad_files(monkeypatch: pytest.MonkeyPatch, capsy
             raise ScenarioError([Problem(path.name, 2, 3, "faults.0", "is wrong")])
         return FakeScenario()
 
-    monkeypatch.setattr("sim.scenario.load", load)
+    monkeypatch.setattr("leadersim.loading.load", load)
     monkeypatch.setattr("sim.run.topology_of", lambda scenario: scenario)
     monkeypatch.setattr("sim.run.build", lambda layout, seed: None)
 

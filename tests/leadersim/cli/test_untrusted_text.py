@@ -14,8 +14,8 @@ import pytest
 from leadersim import run
 from leadersim.cli import status
 from leadersim.cli.output.console import harmless
+from leadersim.loading import from_dict, loads
 from sim.errors import ScenarioError
-from sim.scenario import from_dict, loads
 from tests.support.paths import ROOT
 
 TOY = {

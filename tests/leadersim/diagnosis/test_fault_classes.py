@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from leadersim.diagnosis.fault_classes import HARDSHIPS, Hardship
+from leadersim.loading import from_dict
 from protocols.api import MS
 from sim.run import simulate
-from sim.scenario import from_dict
 from sim.trace.records import ClockChanged, Crashed, Message, Paused, Saved, Synced
 
 ROUGH: dict[str, Any] = {

@@ -8,11 +8,12 @@ from typing import Any
 import pytest
 
 from leadersim.diagnosis.mitigations import Mitigation, mitigations
+from leadersim.loading import from_dict
 from protocols import registry
 from protocols.api import SECOND, parameter
 from protocols.lease.lock_server import SPEC as LOCK_SERVER
 from protocols.registry import BUILT_IN
-from sim.scenario import Scenario, from_dict
+from sim.scenario import Scenario
 
 PRESETS = [
     (name, preset)

@@ -20,13 +20,13 @@ from leadersim.fuzzing.oracle import Finding, check_case, judge, step_budget, wi
 from leadersim.fuzzing.probe import probe
 from leadersim.fuzzing.random_parameters import timeouts_of
 from leadersim.fuzzing.shrink import put, shrink, walk, without, without_faults
+from leadersim.loading import from_dict
 from protocols import registry
 from protocols.lease import lock_server
 from protocols.lease.base import contender_role
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
 from sim.errors import UserError
-from sim.scenario import from_dict
 from sim.schema.quantities import duration
 from sim.trace.records import Crashed
 from tests.support.faults import scenario

@@ -16,11 +16,12 @@ import pytest
 
 from leadersim import run
 from leadersim.cli import status
+from leadersim.loading import from_dict, load, loads
 from leadersim.play.playground import Playground
 from leadersim.play.server import Server
 from sim.errors import UserError
 from sim.run import excerpt, simulate
-from sim.scenario import find, from_dict, load, loads
+from sim.scenario import find
 
 FILE = """
 schema: 2

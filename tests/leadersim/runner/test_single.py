@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from leadersim import run, verify_determinism
+from leadersim.loading import from_dict, load
 from protocols.api import SECOND
 from sim.errors import ScenarioError
-from sim.scenario import from_dict, load
 from sim.trace.records import RunEnded, RunStarted
 from tests.support.faults import scenario
 from tests.support.paths import ROOT

@@ -12,14 +12,14 @@ import pyarrow.parquet as pq
 import pytest
 
 import leadersim
+from analysis.measures.metrics import METRICS
 from leadersim import run
+from leadersim.loading import from_dict
 from leadersim.sweeps import plan, run_sweep, sweep
 from leadersim.sweeps.grid import Span
 from leadersim.sweeps.store import COLUMNS, OUTCOME, TABLES, Row, Store, gaps, part
 from leadersim.sweeps.worker import Work, fingerprint, run_chunk, run_one
 from sim.errors import TraceError, UserError
-from sim.metrics import METRICS
-from sim.scenario import from_dict
 
 TOY: dict[str, Any] = {
     "schema": 2,

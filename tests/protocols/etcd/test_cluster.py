@@ -8,7 +8,8 @@ from dataclasses import asdict
 import pytest
 
 from leadersim import run
-from sim.scenario import ScenarioError, from_dict
+from leadersim.loading import from_dict
+from sim.scenario import ScenarioError
 
 CRASH = {"duration": "8s", "faults": [{"at": "4s", "crash": "leader"}]}
 

@@ -14,13 +14,13 @@ import pytest
 import sim.cluster.fault_model
 from analysis.result import Result
 from leadersim import run
+from leadersim.loading import from_dict
 from protocols import registry
 from protocols.api import MS, SECOND, Assumptions, ProtocolSpec
 from sim.cluster.cluster import Cluster
 from sim.cluster.fault_model import Bound
 from sim.cluster.topology import Topology
 from sim.run import build
-from sim.scenario import from_dict
 from sim.trace.records import BoundMeasured, Violated
 from tests.support.faults import at, scenario, world
 

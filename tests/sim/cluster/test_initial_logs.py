@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
+from leadersim.loading import from_dict
 from protocols.raft.log import RaftStorage
 from sim.errors import ScenarioError
-from sim.scenario import from_dict
 from sim.trace.records import Led
 from tests.support.faults import at, of, scenario, world
 

@@ -10,11 +10,11 @@ import pytest
 
 from analysis.measures.election_phases import elections
 from leadersim import run
+from leadersim.loading import from_dict
 from protocols.api import MS, Group, Handler, Host, ProtocolSpec, Role
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.engine.node import AcquisitionOrder
-from sim.scenario import from_dict
 from sim.trace.records import Campaigned, Followed, LeaderKnown, Led, Served, ServiceFollowed, ServiceLed
 from sim.workloads.registry import NoStorage
 from tests.support.faults import scenario

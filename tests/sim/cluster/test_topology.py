@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
+from leadersim.loading import from_dict
 from protocols.api import MS
 from sim.cluster.topology import Topology
 from sim.engine.network.spec import LinkSpec, Loss
 from sim.rng.distributions import Constant, Uniform
-from sim.scenario import from_dict
 from tests.support.faults import scenario
 
 REGIONS = {

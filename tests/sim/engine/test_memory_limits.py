@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 from leadersim import run, year
+from leadersim.loading import from_dict
 from sim.engine import run_limits
 from sim.errors import ScenarioError, UserError
 from sim.faults import conflicts
-from sim.scenario import from_dict
 from sim.schema import distributions
 from sim.trace.records import FaultStarted
 from tests.support.faults import at, of, scenario, world

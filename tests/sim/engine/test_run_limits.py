@@ -11,13 +11,13 @@ from leadersim import run
 from leadersim.fuzzing import minimize
 from leadersim.fuzzing.oracle import Finding, check_case
 from leadersim.fuzzing.search import Counterexample
+from leadersim.loading import from_dict
 from protocols import registry
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
 from sim.engine import run_limits
 from sim.errors import BusyLoop, ScenarioError, UserError
 from sim.run import simulate
-from sim.scenario import from_dict
 from tests.support.faults import scenario
 
 

@@ -7,9 +7,9 @@ import importlib.util
 import pytest
 
 import leadersim
+from leadersim.loading import from_dict
 from sim.errors import UserError
 from sim.run import excerpt, simulate
-from sim.scenario import from_dict
 from sim.trace.records import Crashed, Damaged
 from tests.sim.hosted.lock import paying
 from tests.sim.hosted.test_locks import CUT, scenario

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from leadersim.loading import loads
 from protocols.api import MS, NOTES, Group
 from sim.engine.network.spec import Loss
 from sim.errors import ScenarioError
@@ -14,7 +15,6 @@ from sim.faults import FAULTS, Fault
 from sim.faults.base import Between
 from sim.faults.triggers import EVENTS, TermCondition
 from sim.rng.distributions import Constant, Exponential, Uniform
-from sim.scenario import loads
 from sim.schema.quantities import Seen, rate
 from sim.schema.selectors import EACH, WORDS, Node, Region, Role, Selector, Several, Word
 

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from leadersim.loading import load
 from sim.errors import ScenarioError
-from sim.scenario import load
 from tests.sim.scenario.test_loading import SMALL, problems, wrong
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from leadersim.loading import loads
 from sim.errors import ScenarioError
-from sim.scenario import loads
 from tests.sim.scenario.test_faults import SMALL, faults, wrong
 
 

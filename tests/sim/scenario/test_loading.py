@@ -6,11 +6,12 @@ import pickle
 
 import pytest
 
+from leadersim.loading import from_dict, loads
 from protocols.api import MS
 from sim.engine.network.spec import LinkSpec, Loss
 from sim.errors import ScenarioError
 from sim.rng.distributions import Constant, Exponential, Lognormal, Normal, Pareto, Uniform
-from sim.scenario import Scenario, from_dict, loads
+from sim.scenario import Scenario
 from sim.trace.expectation import Condition
 
 SMALL = """\

@@ -7,11 +7,12 @@ from dataclasses import dataclass, replace
 
 import pytest
 
+from leadersim.loading import from_dict, loads
 from protocols import registry
 from protocols.api import MS, ProtocolSpec, parameter
 from sim.errors import ScenarioError
 from sim.rng.distributions import Constant, Uniform
-from sim.scenario import Scenario, from_dict, loads
+from sim.scenario import Scenario
 from sim.schema.selectors import Node
 from sim.trace.expectation import Condition
 

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
+from leadersim.loading import from_dict
 from protocols import registry
 from protocols.api import MS, Preset, ProtocolSpec, Role, Setting, parameter
 from sim.errors import ScenarioError
-from sim.scenario import from_dict
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from sim.scenario import ScenarioError, loads
+from leadersim.loading import loads
+from sim.scenario import ScenarioError
 
 
 @pytest.mark.parametrize(

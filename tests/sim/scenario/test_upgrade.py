@@ -9,7 +9,8 @@ import pytest
 
 import leadersim
 from leadersim.cli import status
-from sim.scenario import ScenarioError, from_dict, load, loads
+from leadersim.loading import from_dict, load, loads
+from sim.scenario import ScenarioError
 
 OLD = """\
 schema: 1

@@ -6,10 +6,11 @@ from pathlib import Path
 
 import pytest
 
+from leadersim.loading import load
 from protocols.api import MS
 from sim.errors import ScenarioError
 from sim.rng.distributions import Constant, Empirical
-from sim.scenario import Scenario, load
+from sim.scenario import Scenario
 from sim.schema.links import Regions
 
 LONG = "from,to,rtt_ms\neu,us,80.5\nus,eu,82\neu,eu,1\nus,us,0.5\nasia,eu,nonsense\n"

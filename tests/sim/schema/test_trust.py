@@ -12,8 +12,9 @@ import pytest
 
 from leadersim import run
 from leadersim.cli import status
+from leadersim.loading import from_dict, load, loads
 from sim.errors import ScenarioError
-from sim.scenario import Scenario, from_dict, load, loads
+from sim.scenario import Scenario
 from sim.schema.csv_tables import LINES_MAX
 
 HEAD = "schema: 2\nname: theirs\ndescription: x\nduration: 2s\n"

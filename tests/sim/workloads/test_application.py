@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from leadersim.loading import from_dict
 from protocols.api import MS
 from protocols.testing import RecordingHost, TimerSet
 from sim.cluster.cluster import Cluster
@@ -14,7 +15,6 @@ from sim.cluster.topology import Topology
 from sim.engine.node import Node
 from sim.rng.distributions import Uniform
 from sim.run import build
-from sim.scenario import from_dict
 from sim.trace.records import Led
 from sim.workloads.application import Alarms, Application, Applications, Calls
 from sim.workloads.resource import Effect, EffectReply, Inquiry

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
+from leadersim.loading import from_dict
 from protocols.api import MS
 from sim.cluster.cluster import Cluster
 from sim.errors import UserError
 from sim.run import simulate
-from sim.scenario import from_dict
 from sim.trace.records import EffectJudged, Followed, Led
 from sim.workloads.application import Application
 from sim.workloads.fencing import Admitted, Claim, OwnerQuery, OwnerReply

@@ -32,6 +32,7 @@ import simpy
 
 import leadersim
 from leadersim.cli import status
+from leadersim.loading import from_dict, load
 from leadersim.play.playground import Playground, example
 from leadersim.play.server import Server
 from leadersim.sweeps import plan, run_sweep
@@ -39,7 +40,7 @@ from protocols.api import MS
 from sim.cluster.topology import Topology
 from sim.engine.kernel import Kernel
 from sim.run import build, quiet_collector, simulate
-from sim.scenario import Scenario, from_dict, load
+from sim.scenario import Scenario
 from tests.e2e.conftest import CHROMIUM, FLAGS
 from tests.support.scenarios import LONG_LEADER_CRASH
 from tests.tools.benchmarks import earlier

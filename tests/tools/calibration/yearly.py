@@ -17,15 +17,15 @@ from functools import partial
 from multiprocessing import get_context
 from typing import Any
 
-from analysis.measures.metrics import Facts
+from analysis.measures.facts import Facts
 from leadersim.annual import Year, year
 from leadersim.annual.arrivals import YEAR_S
 from leadersim.annual.estimator import mean_and_error
 from leadersim.annual.strata import FIGURES, SPREAD_NS, figures_of
+from leadersim.loading import from_dict
 from leadersim.sweeps.pools import cores
 from protocols.api import SECOND
 from sim.run import simulate
-from sim.scenario import from_dict
 
 COMPARED = tuple(name for name in FIGURES if name != "lost_writes")
 WORLD_H = 5

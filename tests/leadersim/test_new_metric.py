@@ -1,0 +1,62 @@
+"""Declaring a metric takes one function, and it is then available everywhere."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from analysis.measures.metrics import METRICS, metric
+from leadersim.loading import json_schema, loads
+from sim.errors import ScenarioError
+
+SCENARIO = "duration: 2s\nprotocol: raft\nexpect: {%s: 2s}\n"
+
+# A separate process declares the metric before anything reads the catalogue, as if it were in metrics.py.
+PROGRAM = '''
+from analysis.measures.metrics import metric
+
+@metric("detail.run_duration", unit="seconds")
+def run_duration(facts):
+    """Simulated duration of the run."""
+    return facts.duration_ns / 1e9
+
+import leadersim
+from leadersim.cli import status
+
+assert status(["show", "metrics"]) == 0
+assert status(["run", "own.yaml", "--verbose"]) == 0
+assert status(["run", "own.yaml", "--set", "expect.detail.run_duration=< 2s"]) == 1
+assert status(["run", "own.yaml", "--seeds", "2", "--jobs", "1", "--out", "sweep"]) == 0
+assert leadersim.runs("sweep")["detail.run_duration"].tolist() == [2.0, 2.0]
+assert leadersim.runs(leadersim.run("own.yaml"))["detail.run_duration"].tolist() == [2.0]
+'''
+
+
+def test_one_function_is_listed_checked_and_tabulated(tmp_path: Path) -> None:
+    """The metric is in `show metrics`, `run --verbose`, `expect:`, sweeps and tables."""
+    (tmp_path / "own.yaml").write_text(SCENARIO % "detail.run_duration", encoding="utf-8")
+    program = f"import os, sys; sys.path.insert(0, os.getcwd()); os.chdir({str(tmp_path)!r})\n{PROGRAM}"
+    root = Path(__file__).parents[2]
+    done = subprocess.run(
+        [sys.executable, "-c", program], cwd=root, capture_output=True, encoding="utf-8", check=False
+    )
+    assert done.returncode == 0, done.stderr
+    words = " ".join(done.stdout.split())
+    assert "simulated duration of the run" in words
+    assert "Other details run_duration 2s" in words
+
+
+def test_a_name_cannot_be_declared_twice() -> None:
+    """A second declaration would silently replace the first."""
+    with pytest.raises(ValueError, match="downtime is declared twice"):
+        metric("downtime", unit="count")(lambda facts: 0)
+
+
+def test_the_loader_gets_the_whole_catalogue() -> None:
+    """It suggests the nearest name, and describes every metric to editors."""
+    with pytest.raises(ScenarioError, match=r"unknown metric 'failover_tim'.*'failover_time'"):
+        loads(SCENARIO % "failover_tim")
+    assert list(json_schema()["properties"]["expect"]["anyOf"][1]["properties"]) == list(METRICS)
