@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-OUT_OF_MEMORY = "out of memory; take a shorter duration, fewer nodes, or let things happen less often"
+OUT_OF_MEMORY = "out of memory; use a shorter duration, fewer nodes or lower event rates"
 """The message that the user sees for a MemoryError."""
 
 

@@ -26,7 +26,7 @@ def read_file(path: Path, limit: int) -> bytes:
         if stat.S_ISDIR(mode):
             raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR))
         if not stat.S_ISREG(mode):
-            raise OSError(errno.EINVAL, "it is no regular file")
+            raise OSError(errno.EINVAL, "it is not a regular file")
         return file.read(limit + 1)
 
 
@@ -44,7 +44,7 @@ def lock(path: Path) -> ExitStack:
             path.parent.mkdir(parents=True, exist_ok=True)
             held.enter_context(FileLock(path, timeout=0, thread_local=False))
         except Timeout:
-            message = f"{path.parent} is being written by {_owner(owner)}; wait for it, or take another"
+            message = f"{path.parent} is being written by {_owner(owner)}; wait, or use another directory"
             raise UserError(message) from None
         except NotImplementedError as error:
             raise UserError(f"cannot lock {path}: its file system has no locks") from error

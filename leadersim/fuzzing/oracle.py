@@ -10,7 +10,7 @@ from analysis.linearizability import Budget
 from analysis.linearizability.of_run import PROPERTY, unordered
 from leadersim.loading import from_dict
 from sim.cluster.end_of_run import longest_timer
-from sim.engine.kernel import TimeStandsStill
+from sim.engine.kernel import Livelock
 from sim.engine.run_limits import EVENTS_MAX
 from sim.run import Attempt, attempt
 from sim.schema.quantities import duration, written_duration
@@ -48,7 +48,7 @@ class Finding:
 
     def is_loop(self) -> bool:
         """Return whether it is a busy loop."""
-        return self.evidence.startswith(TimeStandsStill.__name__)
+        return self.evidence.startswith(Livelock.__name__)
 
 
 def run_case(case: Case, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **how: Any) -> Attempt:

@@ -13,7 +13,7 @@ from sim.cluster.leader_events import LeaderEvents, MembershipEvents
 from sim.cluster.topology import Topology
 from sim.engine.clock import Clock
 from sim.engine.disk import Disk
-from sim.engine.kernel import KEY_SPACE, Kernel, TimeStandsStill, seeded_keys
+from sim.engine.kernel import KEY_SPACE, Kernel, Livelock, seeded_keys
 from sim.engine.network.network import Network
 from sim.engine.node import AcquisitionOrder, Create, Node
 from sim.engine.recorder import Level, Trace, record_details
@@ -154,8 +154,8 @@ class Cluster:
         self.limits.limit_work(self.trace, self.scenario.duration_ns)
         try:
             self.kernel.run()
-        except TimeStandsStill as error:
-            raise BusyLoop(f"{error}: {self.protocol.name} acts again and again without waiting") from None
+        except Livelock as error:
+            raise BusyLoop(f"{error}: {self.protocol.name} is in a busy loop") from None
         self.finish()
 
     def begin(self) -> None:
@@ -222,10 +222,10 @@ class Cluster:
             return
         outside, granted = self.fault_model.broken_assumptions()
         if outside and property == NEVER_EXCUSED:
-            evidence += f" (broken before, which is no excuse: {outside})"
+            evidence += f" (not excused by the broken assumption: {outside})"
             outside = ""
         if granted and not outside:
-            evidence += f" (granted by the scenario, but more than the protocol tolerates: {granted})"
+            evidence += f" (within must_tolerate, but beyond the protocol's assumptions: {granted})"
         self.trace.milestone(Violated(self.now, property, nodes, evidence, outside))
         if self.ends_at_violation and not outside:
             self.stop("violation")

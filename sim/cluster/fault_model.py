@@ -17,7 +17,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from protocols.api import Assumptions
+from protocols.api import SECOND, Assumptions
+from sim.schema.quantities import written_duration
 from sim.trace.records import BoundMeasured
 
 if TYPE_CHECKING:
@@ -63,12 +64,12 @@ def bounds_of(world: World, scenario: Scenario) -> tuple[Bound, ...]:
     assumed, granted = world.protocol.assumed(world.parameters), scenario.must_tolerate
     rate = None if assumed.clock_rate_ppm is None else assumed.clock_rate_ppm * PPB_PER_PPM
     return (
-        Bound("clock_rate", "the clock of {} was off by", rate, granted.clock_rate_ppb),
+        Bound("clock_rate", "the clock of {} had a rate error of", rate, granted.clock_rate_ppb),
         Bound(
-            "clock_error", "the wall clock of {} was wrong by", assumed.clock_error_ns, granted.clock_error_ns
+            "clock_error", "the wall clock of {} was off by", assumed.clock_error_ns, granted.clock_error_ns
         ),
-        Bound("pause", "{} stood still for", assumed.pause_ns, granted.pause_ns),
-        Bound("delay", "a message took, over {},", assumed.delay_ns, granted.delay_ns),
+        Bound("pause", "{} was paused for", assumed.pause_ns, granted.pause_ns),
+        Bound("delay", "a message on {} took", assumed.delay_ns, granted.delay_ns),
     )
 
 
@@ -167,12 +168,12 @@ class FaultModel:
 
     def _describe(self, bound: Bound, measured: int, where: str) -> str:
         assert bound.assumed is not None
-        show = ratio if bound.name == "clock_rate" else length
+        show = ratio if bound.name == "clock_rate" else _duration
         protocol, excess = self._world.protocol.name, show(measured - bound.assumed)
         text = f"{bound.meaning.format(where)} {show(measured)}; {protocol} tolerates {show(bound.assumed)}"
         if bound.granted is not None:
-            text += f", {show(bound.granted)} are granted"
-        return f"{bound.name}: {text} ({excess} too much)"
+            text += f", must_tolerate is {show(bound.granted)}"
+        return f"{bound.name}: {text} (exceeded by {excess})"
 
     def _track_down_nodes(self, until_led: bool) -> None:
         """Track how many nodes are down. With `until_led`, a node counts until it knows a leader."""
@@ -226,13 +227,7 @@ def ratio(ppb: int) -> str:
     return f"{ppb / 1e7:g}%" if ppb >= 1_000_000 else f"{ppb / 1000:g}ppm"
 
 
-def length(ns: int) -> str:
-    """Return a length of time as people write it.
-
-    >>> length(2_500_000_000), length(1_500_000), length(0)
-    ('2.5s', '1.5ms', '0s')
-    """
-    for unit, name in ((1_000_000_000, "s"), (1_000_000, "ms"), (1_000, "us")):
-        if ns >= unit:
-            return f"{ns / unit:.4g}{name}"
-    return f"{ns}ns" if ns else "0s"
+def _duration(duration_ns: int) -> str:
+    """Format a duration with four significant digits."""
+    resolution_ns = 10 ** max(0, len(str(duration_ns)) - 4)
+    return written_duration(duration_ns, "s" if duration_ns >= SECOND else "ms", resolution_ns)

@@ -66,8 +66,10 @@ class LivenessPhase:
             return
         # Without clients, a leader commits only when it is elected, which may have been before healing.
         if not (self._served or (not world.group.clients and self._leader_has_served())):
-            but = f" but {', '.join(self._unavailable)}" if self._unavailable else ""
-            world.report("convergence", world.servers, f"no leader served after everything{but} was healed")
+            exceptions = f" except {', '.join(self._unavailable)}" if self._unavailable else ""
+            world.report(
+                "convergence", world.servers, f"no leader served after everything{exceptions} was healed"
+            )
         self._check_split_brain()
         self._check_catch_up()
         self._check_membership_change()
@@ -140,7 +142,7 @@ class LivenessPhase:
         began = {record.node: record.at_ns for record in world.trace.milestones if type(record) is Led}
         # Under packet loss, a second leader may appear briefly at any time.
         if len(leaders) > 1 and world.now - max(began[node] for node in leaders) > self._half_within_ns:
-            world.report("lasting_split", leaders, "they all lead, long after everything was healed")
+            world.report("lasting_split", leaders, "these nodes all still lead long after healing")
 
     def _check_catch_up(self) -> None:
         """Report members that lack an entry committed in the first half of `within`."""
@@ -151,7 +153,11 @@ class LivenessPhase:
         behind = {node: log.last_index for node, log in logs.items() if log and log.last_index < due}
         if behind:
             ends = ", ".join(f"the log of {node} ends at {index}" for node, index in behind.items())
-            world.report("left_behind", tuple(behind), f"index {due} was committed long ago, but {ends}")
+            world.report(
+                "left_behind",
+                tuple(behind),
+                f"index {due} was committed early in the liveness phase, but {ends}",
+            )
 
     def _stays_out(self, node: str) -> bool:
         """Return whether the node is exempt from catching up; see `MayLagBehind`."""
@@ -162,7 +168,7 @@ class LivenessPhase:
         """Report a leader that commits but does not leave joint consensus."""
         world, leader = self._world, self._leader()
         if leader == self._committer and self._joint_since.get(leader, world.now) <= self._begin_ns:
-            evidence = f"{leader} leads, and still needs both the old and the new voters"
+            evidence = f"{leader} leads, but has not left joint consensus"
             world.report("unfinished_change", (leader,), evidence)
 
     def _check_step_down(self) -> None:
@@ -172,7 +178,7 @@ class LivenessPhase:
             if world.leading_term(node) is not None and "step_down" in world.protocol.guarantees_for(
                 world.parameters
             ):
-                world.report("step_down", (node,), f"{node} still leads, long after it was cut off")
+                world.report("step_down", (node,), f"{node} still leads long after it was isolated")
 
     def _check_stability(self, until_ns: int) -> None:
         """Report any change of leader before `until_ns`."""
@@ -183,14 +189,12 @@ class LivenessPhase:
 
         def stopped(node: str, reason: str) -> None:
             if world.now < until_ns and node == leader:
-                world.report(
-                    "stability", (node,), f"{node} stopped leading though nothing happened: {reason}"
-                )
+                world.report("stability", (node,), f"{node} stopped leading without any fault: {reason}")
 
         def began(node: str, term: int) -> None:
             if world.now < until_ns and node != leader:
                 world.report(
-                    "stability", (leader, node), f"{node} leads beside {leader} though nothing happened"
+                    "stability", (leader, node), f"{node} became leader beside {leader} without any fault"
                 )
 
         world.trace.listen("followed", stopped)

@@ -33,12 +33,12 @@ KEY_SPACE = 1 << 61
 """The number of distinct tie-breaking keys."""
 
 
-class TimeStandsStill(RuntimeError):
+class Livelock(RuntimeError):
     """Events keep occurring at one instant. The argument is that instant, in nanoseconds."""
 
     def __str__(self) -> str:
         """Return the message, with the instant in seconds."""
-        return f"time stands still at {self.args[0] / 1e9:.9g} s"
+        return f"time does not advance at {self.args[0] / 1e9:.9g} s"
 
 
 # SimPy's URGENT events precede all others of their instant: their keys are this much lower.
@@ -150,16 +150,16 @@ class Kernel(Environment):
             self._process(events)
 
     def end_instant(self) -> None:
-        """Process the remaining events of this instant. Raise TimeStandsStill if they do not end."""
+        """Process the remaining events of this instant. Raise Livelock if they do not end."""
         with suppress(StopSimulation):
             for _ in range(self.instant_max):
                 if not self.queue or self.queue[0][0] > self._now:
                     return
                 self.step()
-            raise TimeStandsStill(self._now)
+            raise Livelock(self._now)
 
     def _process(self, events: int) -> None:
-        """Process up to `events` events. Raise TimeStandsStill if time does not advance."""
+        """Process up to `events` events. Raise Livelock if time does not advance."""
         queue, pop = self.queue, heappop
         for left in range(events, 0, -self.instant_max):
             before = self._now
@@ -172,7 +172,7 @@ class Kernel(Environment):
                     function(argument)
                 self.check_limits()
             if self._now == before and left > self.instant_max:
-                raise TimeStandsStill(before)
+                raise Livelock(before)
 
     def check_limits(self) -> None:
         """Call every function of `checks`. A loop that allocates much within one event calls this too."""

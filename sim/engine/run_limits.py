@@ -99,8 +99,8 @@ class RunLimits:
             first_gb = min(first_gb, now_gb)
             if now_gb - first_gb > limit_gb:
                 raise UserError(
-                    f"this run needed more than {limit_gb:g} GB of memory by {kernel.now / 1e9:g} s; take a "
-                    f"shorter duration, let things happen less often, or raise the limit: {MEMORY_VARIABLE}"
+                    f"this run needed more than {limit_gb:g} GB of memory by {kernel.now / 1e9:g} s; use a "
+                    f"shorter duration or lower event rates, or raise the limit with {MEMORY_VARIABLE}"
                 )
 
         kernel.checks.append(check)
@@ -117,12 +117,12 @@ class RunLimits:
                 expected = max(kept(), kept() * duration_ns // max(1, trace.now))
                 _refuse("keep", expected, "records", duration_ns)
             if self.events > EVENTS_MAX:
-                _refuse("do", self.events, "events", duration_ns)
+                _refuse("need", self.events, "events", duration_ns)
 
         def extrapolate(_: Any) -> None:
             now_ns, events, records = trace.now, self.events - self._reserved, kept()
             if events > _SAMPLE_EVENTS and events * duration_ns > EVENTS_MAX * now_ns:
-                _refuse("do", events * duration_ns // now_ns, "events", duration_ns)
+                _refuse("need", events * duration_ns // now_ns, "events", duration_ns)
             if records > _SAMPLE_RECORDS and records * duration_ns > RECORDS_MAX * now_ns:
                 _refuse("keep", records * duration_ns // now_ns, "records", duration_ns)
             schedule(2 * now_ns)
@@ -135,11 +135,11 @@ class RunLimits:
         schedule(_FIRST_NS)
 
 
-def _refuse(does: str, expected: int, what: str, duration_ns: int) -> None:
-    less, most = ("a smaller trace, ", RECORDS_MAX) if what == "records" else ("", EVENTS_MAX)
+def _refuse(verb: str, expected: int, what: str, duration_ns: int) -> None:
+    advice, limit = ("a lower trace level, ", RECORDS_MAX) if what == "records" else ("", EVENTS_MAX)
     raise UserError(
-        f"this run of {duration_ns / 1e9:g} s would {does} about {expected:,} {what}, "
-        f"more than the limit of {most:,}; take {less}a shorter duration, or let things happen less often"
+        f"this run of {duration_ns / 1e9:g} s would {verb} about {expected:,} {what}, "
+        f"more than the limit of {limit:,}; use {advice}a shorter duration or lower event rates"
     )
 
 

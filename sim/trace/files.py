@@ -232,5 +232,5 @@ def _tuples(hint: Any, value: Any) -> Any:
         inner: Sequence[Any] = get_args(hint)
         return tuple(_tuples(inner[0], item) for item in value)
     if hint is str and type(value) is not str:
-        raise TypeError(f"found {type(value).__name__} in a list of texts")
+        raise TypeError(f"found {type(value).__name__} in a list of strings")
     return value

@@ -229,7 +229,7 @@ class Loops(Raises):
 
 @pytest.mark.parametrize(
     ("process", "told"),
-    [(Raises, "not written yet"), (CannotRestart, "no way back"), (Loops, "time stands still")],
+    [(Raises, "not written yet"), (CannotRestart, "no way back"), (Loops, "time does not advance")],
 )
 def test_a_run_that_cannot_end_fails_and_is_explained(
     incident: str,

@@ -43,7 +43,9 @@ def judged(cluster: Cluster, time_ms: float) -> tuple[str, str]:
     return at(cluster, time_ms).fault_model.broken_assumptions()
 
 
-@pytest.mark.parametrize(("length", "excess"), [(199, ""), (201, "1ms too much"), (1500, "1.3s too much")])
+@pytest.mark.parametrize(
+    ("length", "excess"), [(199, ""), (201, "exceeded by 1ms"), (1500, "exceeded by 1.3s")]
+)
 def test_pause_of_a_node(length: int, excess: str) -> None:
     """The longest one counts, and it is not forgotten."""
     cluster = lock(
@@ -52,7 +54,7 @@ def test_pause_of_a_node(length: int, excess: str) -> None:
     outside, granted = judged(cluster, 9000)
 
     assert (excess in outside, bool(outside), granted) == (True, bool(excess), "")
-    assert not excess or "n1 stood still" in outside
+    assert not excess or "n1 was paused" in outside
 
 
 def test_two_leaders_in_one_term_are_never_excused() -> None:
@@ -62,9 +64,9 @@ def test_two_leaders_in_one_term_are_never_excused() -> None:
         cluster.report(name, ("n1", "n2"), "found")
     excused, other = (record for record in cluster.trace.milestones if type(record) is Violated)
 
-    assert "1.3s too much" in excused.broken_assumption
+    assert "exceeded by 1.3s" in excused.broken_assumption
     assert other.broken_assumption == ""
-    assert "no excuse: pause: n1 stood still" in other.evidence
+    assert "not excused by the broken assumption: pause: n1 was paused" in other.evidence
 
 
 def test_pause_counts_while_it_lasts() -> None:
@@ -72,7 +74,7 @@ def test_pause_counts_while_it_lasts() -> None:
     cluster = lock({"at": "5s", "pause": "n1", "for": "3s"})
 
     assert judged(cluster, 5150) == ("", "")
-    assert "stood still for 300ms; lock-server tolerates 200ms (100ms too much)" in judged(cluster, 5300)[0]
+    assert "was paused for 300ms; lock-server tolerates 200ms (exceeded by 100ms)" in judged(cluster, 5300)[0]
 
 
 def test_pause_ends_with_the_process() -> None:
@@ -90,7 +92,7 @@ def test_clock_that_is_too_fast_or_too_slow(rate: str, is_outside: bool) -> None
     outside, _ = judged(lock({"at": "5s", "clock": {"of": "s1", "rate": rate}, "for": "1s"}), 9000)
 
     assert bool(outside) is is_outside
-    assert not is_outside or outside.startswith("clock_rate: the clock of s1 was off by")
+    assert not is_outside or outside.startswith("clock_rate: the clock of s1 had a rate error of")
 
 
 def test_clocks_and_pauses_of_others_are_no_excuse() -> None:
@@ -111,8 +113,8 @@ def test_what_the_scenario_grants_is_no_excuse() -> None:
     beyond, _ = judged(lock(pause, must_tolerate={"pause": "900ms"}), 9000)
 
     assert outside == ""
-    assert granted.endswith("lock-server tolerates 200ms, 1s are granted (800ms too much)")
-    assert beyond.endswith("lock-server tolerates 200ms, 900ms are granted (800ms too much)")
+    assert granted.endswith("lock-server tolerates 200ms, must_tolerate is 1s (exceeded by 800ms)")
+    assert beyond.endswith("lock-server tolerates 200ms, must_tolerate is 900ms (exceeded by 800ms)")
 
 
 def test_protocol_that_assumes_nothing_has_no_excuse() -> None:
@@ -159,7 +161,7 @@ def test_delays_are_measured_where_somebody_speaks_of_them() -> None:
     outside, _ = judged(assuming(Assumptions(delay_ns=20 * MS), slow), 9000)
     quiet, _ = judged(assuming(Assumptions(delay_ns=30 * MS), slow), 9000)
 
-    assert outside == "delay: a message took, over n1>n2, 30ms; raft tolerates 20ms (10ms too much)"
+    assert outside == "delay: a message on n1>n2 took 30ms; raft tolerates 20ms (exceeded by 10ms)"
     assert quiet == ""
 
 
@@ -191,7 +193,9 @@ def test_wall_clock_that_is_wrong() -> None:
     ]
     outside, _ = judged(assuming(Assumptions(clock_error_ns=SECOND), *steps), 9000)
 
-    assert outside == "clock_error: the wall clock of n2 was wrong by 16s; raft tolerates 1s (15s too much)"
+    assert outside == (
+        "clock_error: the wall clock of n2 was off by 16s; raft tolerates 1s (exceeded by 15s)"
+    )
 
 
 def test_lying_disk_excuses_only_a_protocol_that_needs_it() -> None:
@@ -221,7 +225,7 @@ def test_verdict_tells_a_bug_from_what_is_outside() -> None:
     assert outside.verdict.status == "pass"
     assert [found.property for found in outside.violations] == ["exclusive_leadership"]
     assert inside.verdict.status == "fail"
-    assert "granted by the scenario, but more than the protocol tolerates: pause" in inside.verdict.reasons[0]
+    assert "within must_tolerate, but beyond the protocol's assumptions: pause" in inside.verdict.reasons[0]
 
 
 def test_bounds_are_in_the_result() -> None:

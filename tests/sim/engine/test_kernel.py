@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 import simpy
 
-from sim.engine.kernel import Kernel, TimeStandsStill, seeded_keys
+from sim.engine.kernel import Kernel, Livelock, seeded_keys
 from sim.rng.streams import Seed
 
 
@@ -98,7 +98,7 @@ def test_a_run_in_which_time_stands_still_ends(monkeypatch: pytest.MonkeyPatch) 
         kernel.call_at(5, again)
 
     kernel.call_at(5, again)
-    with pytest.raises(TimeStandsStill, match="time stands still at 5e-09 s"):
+    with pytest.raises(Livelock, match="time does not advance at 5e-09 s"):
         kernel.run()
     assert len(seen) == 150
 

@@ -35,7 +35,7 @@ def test_a_protocol_that_never_waits_is_stopped(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", 1000)
     restless = make_spec("restless", process=Restless)
 
-    with pytest.raises(BusyLoop, match="time stands still at 0 s: restless acts again and again"):
+    with pytest.raises(BusyLoop, match="time does not advance at 0 s: restless is in a busy loop"):
         simulate(from_dict(scenario()), 1, protocol=restless)
 
 
@@ -46,7 +46,7 @@ def test_fuzzing_finds_a_protocol_that_never_waits(monkeypatch: pytest.MonkeyPat
 
     found = check_case(scenario() | {"protocol": {"name": "restless"}, "seed": 1}, steps=100)
 
-    assert found == Finding("exception", "TimeStandsStill: time stands still at 0 s", 0)
+    assert found == Finding("exception", "Livelock: time does not advance at 0 s", 0)
 
 
 def test_a_busy_loop_is_made_small(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -99,7 +99,7 @@ def test_a_run_that_would_take_days_is_refused_early(monkeypatch: pytest.MonkeyP
     flapping = {"at": "0s", "flap": {"between": ["n1", "n2"], "down": "1ns", "up": "1ns"}, "for": "20s"}
 
     with pytest.raises(
-        UserError, match=r"this run of 30 s would do about [\d,]+ events, more than the limit"
+        UserError, match=r"this run of 30 s would need about [\d,]+ events, more than the limit"
     ):
         run(scenario([flapping], duration="30s"))
 
@@ -109,7 +109,7 @@ def test_a_trace_that_would_fill_the_memory_is_refused_early(monkeypatch: pytest
     monkeypatch.setattr(run_limits, "RECORDS_MAX", 1000)
     monkeypatch.setattr(run_limits, "_SAMPLE_RECORDS", 100)
 
-    with pytest.raises(UserError, match=r"would keep about .* records, .* take a smaller trace"):
+    with pytest.raises(UserError, match=r"would keep about .* records, .* use a lower trace level"):
         run(scenario(duration="30s"), trace="full")
 
 

@@ -179,10 +179,10 @@ def test_what_never_ends_is_refused(folder: Path) -> None:
     os.mkfifo("pipe")
     Path("long.csv").write_text("x_ms\n" + "1\n" * LINES_MAX, encoding="utf-8")
 
-    with pytest.raises(ScenarioError, match="cannot be read: it is no regular file"):
+    with pytest.raises(ScenarioError, match="cannot be read: it is not a regular file"):
         load("pipe")
     for endless in ("pipe", "/dev/zero"):
-        with pytest.raises(ScenarioError, match=f"cannot read .*{endless}: it is no regular file"):
+        with pytest.raises(ScenarioError, match=f"cannot read .*{endless}: it is not a regular file"):
             fsync(endless, trusted=True)
     with pytest.raises(ScenarioError, match="has more lines than the limit of 1000000"):
         fsync("long.csv")
