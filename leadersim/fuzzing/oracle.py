@@ -1,4 +1,16 @@
-"""Runs one world until the first promise is broken."""
+"""The test oracle: runs a test case and decides whether it violates a guarantee.
+
+Safety is judged by invariants that fail as soon as a violation becomes possible, before a client observes it.
+For example, a read lease is checked when another leader is elected, and a forgotten vote when its node
+restarts. Such invariants have found more mutants than any change to the generator. The client history is also
+checked for linearizability.
+
+A missed recovery deadline counts only if the same case recovers without its faults, and still does not
+recover with them under a much longer deadline. The generator's deadlines therefore need not be accurate.
+
+Runs are limited by engine steps, which a busy loop would use up unnoticed. For that reason a run always
+finishes its last instant, and a healed cluster without a leader gets extra steps.
+"""
 
 from __future__ import annotations
 
@@ -18,83 +30,95 @@ from sim.trace.records import Violated
 from sim.trace.run_data import Run
 
 EXCEPTION = "exception"
-"""What a find is called that is an exception in the protocol's code."""
+"""The property name under which an exception in the protocol's code is reported."""
 
 STEPS = (2_500, 7_500, 20_000)
-"""A run of fuzzing ends after so many steps of the engine: short worlds are cheap, and long ones see more."""
+"""The step budgets that test cases cycle through. Short cases are cheap; long ones reach deeper states."""
 
-STUCK = ("unfinished_change", "step_down")
-"""What no settings excuse, however hopeless they are."""
+NEVER_EXCUSED = ("unfinished_change", "step_down")
+"""Liveness properties whose violation counts even if the case also fails without its faults."""
 
-SLOW = ("convergence", "lasting_split", "left_behind", *STUCK)
-"""What may only need more time."""
+LIVENESS_PROPERTIES = ("convergence", "lasting_split", "left_behind", *NEVER_EXCUSED)
+"""Properties that may be violated only because the recovery deadline was too short."""
 
 DEADLINE_FACTOR = 16
-"""How many times as long such a world gets before it counts. Correct Raft has needed eleven."""
+"""How much the deadline is extended to confirm a liveness violation. Correct Raft has needed 11 times."""
 
-FEW = Budget(configurations=1_000)
-"""For the order of commands. What breaks it shows within 200; more would cost half as much as the runs."""
+LINEARIZABILITY_BUDGET = Budget(configurations=1_000)
+"""The search budget of the linearizability check.
+
+Violations have appeared within 200 configurations. A larger budget would cost half as much as the runs do.
+"""
 
 Case = Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """The first broken promise of a world."""
+    """The first violation in a test case.
+
+    Attributes:
+        property: The name of the violated property, or "exception".
+        evidence: A sentence that describes the violation.
+        at_ns: The simulated time of the violation, in nanoseconds.
+    """
 
     property: str
     evidence: str
     at_ns: int
 
     def is_loop(self) -> bool:
-        """Return whether it is a busy loop."""
+        """Return whether the finding is a busy loop: endless events at one simulated instant."""
         return self.evidence.startswith(Livelock.__name__)
 
 
-def run_case(case: Case, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **how: Any) -> Attempt:
-    """Run a world until something breaks, as `sim.run.attempt` does."""
-    return attempt(from_dict(case), case["seed"], steps, tuple(listen), **how)
+def run_case(case: Case, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **options: Any) -> Attempt:
+    """Run a test case until its first violation or for `steps` steps. `sim.run.attempt` has the options."""
+    return attempt(from_dict(case), case["seed"], steps, tuple(listen), **options)
 
 
-def first_finding(tried: Attempt) -> Finding | None:
-    """Return what broke first in a run."""
-    if tried.error:
-        return Finding(EXCEPTION, tried.error, tried.run.records[-1].at_ns)
-    for record in tried.run.records:
+def first_finding(outcome: Attempt) -> Finding | None:
+    """Return the exception or first violation of a run, ignoring those outside the fault model."""
+    if outcome.error:
+        return Finding(EXCEPTION, outcome.error, outcome.run.records[-1].at_ns)
+    for record in outcome.run.records:
         if type(record) is Violated and not record.broken_assumption:
             return Finding(record.property, record.evidence, record.at_ns)
-    found = None if PROPERTY in tried.lapsed else unordered(tried.run, FEW)
-    return None if found is None else Finding(PROPERTY, found.evidence, found.at_ns)
+    violation = None if PROPERTY in outcome.lapsed else unordered(outcome.run, LINEARIZABILITY_BUDGET)
+    return None if violation is None else Finding(PROPERTY, violation.evidence, violation.at_ns)
 
 
 def step_budget(case: Case) -> int:
-    """Return how long a world of a hunt runs."""
+    """Return the number of engine steps for which a generated test case runs."""
     return max(STEPS) if "liveness" in case else STEPS[case["seed"] % len(STEPS)]
 
 
 def check_case(case: Case, steps: int = EVENTS_MAX, loops: bool = False) -> Finding | None:
-    """Run a world; return what broke first."""
+    """Run a test case and return its first violation, without confirming it as `judge` does."""
     return first_finding(run_case(case, steps, loops=loops))
 
 
-def judge(case: Case, surely: bool = True) -> tuple[Finding | None, Run]:
-    """Run a world of a hunt; a cluster that only needs longer to recover is no finding.
+def judge(case: Case, confirm: bool = True) -> tuple[Finding | None, Run]:
+    """Run a generated test case and return its finding, if any, and the run.
 
-    To make sure of that takes many times as long. A guess does without.
+    A cluster that only needs more time to recover is not a finding. Ruling that out takes a much longer run,
+    which `confirm=False` skips.
     """
-    most = step_budget(case)
-    tried = run_case(case, most)
-    found = first_finding(tried)
-    if found is None or not may_need_more_time(case, found.property):
-        return found, tried.run
-    if found.property not in STUCK and any(check_case(twin, most) for twin in _without_faults(case)):
-        return None, tried.run  # its settings are hopeless
-    later = check_case(with_extended_deadline(case), DEADLINE_FACTOR * most) if surely else found
-    return found if later is not None and later.property == found.property else None, tried.run
+    steps = step_budget(case)
+    outcome = run_case(case, steps)
+    finding = first_finding(outcome)
+    if finding is None or not may_need_more_time(case, finding.property):
+        return finding, outcome.run
+    if finding.property not in NEVER_EXCUSED and any(
+        check_case(variant, steps) for variant in _fault_free_variants(case)
+    ):
+        return None, outcome.run  # these settings fail even without faults
+    later = check_case(with_extended_deadline(case), DEADLINE_FACTOR * steps) if confirm else finding
+    return finding if later is not None and later.property == finding.property else None, outcome.run
 
 
-def _without_faults(case: Case) -> Iterator[Case]:
-    """Yield the world without faults; where some servers stay dead, also with the leader among them."""
+def _fault_free_variants(case: Case) -> Iterator[Case]:
+    """Yield the case without faults and, if a minority stays dead, also with the leader in it."""
     yield {**case, "faults": []}
     if case["liveness"].get("without") == "minority":
         yield {
@@ -105,12 +129,12 @@ def _without_faults(case: Case) -> Iterator[Case]:
 
 
 def may_need_more_time(case: Case, broken_property: str) -> bool:
-    """Return whether more time could mend what broke. A calm world had plenty."""
-    return broken_property in SLOW and "steady" not in case["liveness"]
+    """Return whether a longer deadline could remove the violation. A quiescent case had a long one."""
+    return broken_property in LIVENESS_PROPERTIES and "steady" not in case["liveness"]
 
 
 def with_extended_deadline(case: Case) -> dict[str, Any]:
-    """Return the world with much longer to recover, also than the longest timer."""
+    """Return the case with a much longer recovery deadline: at least three times the longest timer."""
     within = duration(case["liveness"]["within"])
     longer = max(DEADLINE_FACTOR * within, 3 * longest_timer(from_dict(case).protocol.parameters))
     liveness = {**case["liveness"], "within": written_duration(longer)}

@@ -1,6 +1,8 @@
-"""What a protocol does with its settings when nothing but its leader dies: how fast, and at which cost.
+"""Probe runs: short runs that measure a configuration before faults are generated for it.
 
-Faults that are far shorter or longer than that change no leader, and say little.
+`probe` kills the leader and measures the failover time and the engine's cost. These set the durations of
+faults and of the run, because faults much shorter or longer than a failover exercise few elections.
+`profile_events` counts the events that can trigger a fault.
 """
 
 from __future__ import annotations
@@ -20,40 +22,46 @@ from sim.run import build, quiet_collector
 from sim.trace.records import Led
 
 STEPS = 3000
-"""Where so many steps of the engine bring no second leader, a short run will hardly see one."""
+"""The step budget of a probe run. If no failover fits into it, a short test case will hardly see one."""
 
 
 @dataclass(frozen=True, slots=True)
 class ProbeResult:
-    """What was seen; all is 0 or empty if the protocol fails at once, which is for the trial to tell.
+    """The measurements of a probe run. All are zero or empty if the protocol raised an exception.
 
-    replaced_ns: how long nobody led after the leader had died for good; 0 if nobody took over.
-    steps_per_ns: how much the engine had to do.
-    orders: what an administrator can tell the processes.
+    Attributes:
+        failover_ns: The time from the leader's crash to the next election, or 0 if no node took over.
+        steps_per_ns: Engine steps per simulated nanosecond.
+        admin_commands: The admin commands that the processes handle, such as "transfer leader".
     """
 
-    replaced_ns: int = 0
+    failover_ns: int = 0
     steps_per_ns: float = 0
-    orders: tuple[str, ...] = ()
+    admin_commands: tuple[str, ...] = ()
 
 
 @quiet_collector()
-def probe(protocol: Mapping[str, Any], latency_ns: float, lasts_ns: int, silent: bool = False) -> ProbeResult:
-    """Let a protocol elect a leader, and another one after it; `silent`: its machine dies with it."""
-    about = {"schema": 2, "name": "rehearsal", "description": "The leader dies.", "duration": us(lasts_ns)}
-    case = {**about, "protocol": protocol, "network": {"latency": us(latency_ns)}}
+def probe(
+    protocol: Mapping[str, Any], latency_ns: float, duration_ns: int, silent: bool = False
+) -> ProbeResult:
+    """Let a protocol elect a leader, crash it, and wait for the next one.
+
+    With `silent`, the leader's host goes down too, so its peers see no connection reset.
+    """
+    header = {"schema": 2, "name": "probe", "description": "The leader dies.", "duration": us(duration_ns)}
+    case = {**header, "protocol": protocol, "network": {"latency": us(latency_ns)}}
     cluster = build(Topology(from_dict(case)), 0, "off")
     try:
         cluster.start()
-        orders = _orders(cluster)
-        replaced_ns, steps = _replaced(cluster, silent)
-    except Exception:  # a bug of the protocol, which the trial will find
+        admin_commands = _admin_commands(cluster)
+        failover_ns, steps = _measure_failover(cluster, silent)
+    except Exception:  # a bug in the protocol, which the test case itself will report
         return ProbeResult()
-    return ProbeResult(replaced_ns, steps / max(1, cluster.now), orders)
+    return ProbeResult(failover_ns, steps / max(1, cluster.now), admin_commands)
 
 
-def _replaced(cluster: Cluster, silent: bool) -> tuple[int, int]:
-    """Return after how long another node leads in place of one that dies, and the steps so far."""
+def _measure_failover(cluster: Cluster, silent: bool) -> tuple[int, int]:
+    """Crash the first leader. Return the time until the next one (0 if none) and the steps taken."""
     kernel, records, seen, died_ns = cluster.kernel, cluster.trace.milestones, 0, 0
     for steps in range(STEPS):
         if not kernel.queue:
@@ -71,43 +79,45 @@ def _replaced(cluster: Cluster, silent: bool) -> tuple[int, int]:
     return 0, steps
 
 
-def _orders(cluster: Cluster) -> tuple[str, ...]:
-    found = []
+def _admin_commands(cluster: Cluster) -> tuple[str, ...]:
+    commands = []
     for role, nodes in (("leader", cluster.group.contenders), ("service leader", cluster.group.servers)):
         processes = [cluster.nodes[node].process for node in nodes]
         if all(process and TransferLeadership in process.handlers for process in processes):
-            found.append(f"transfer {role}")
+            commands.append(f"transfer {role}")
     contending = [cluster.nodes[node].process for node in cluster.group.contenders]
     if all(process and ChangeMembers in process.handlers for process in contending):
-        found.append("members")
+        commands.append("members")
     if all(hasattr(process, "campaign") for process in contending):
-        found.append("campaign")
-    return tuple(found)
+        commands.append("campaign")
+    return tuple(commands)
 
 
-# Under faults ---------------------------------------------------------------------------------------
+# Event profiles -------------------------------------------------------------------------------------
 
 Event = tuple[str, str]
-"""An event of `when:`, and its class of record or message; "" if it has none."""
+"""A `when:` event and the name of its record or message class, or "" if it has none."""
 
 
 @dataclass(frozen=True, slots=True)
 class EventProfile:
-    """How often each event happened in the first `STEPS` steps of a world, and how long these took."""
+    """How often each event occurred in the first `STEPS` steps of a case, and the simulated time taken."""
 
     events: Mapping[Event, int]
-    length_ns: int
+    duration_ns: int
 
     @property
     def step_ns(self) -> float:
-        """How much simulated time a step of the engine brings, at least."""
-        return self.length_ns / STEPS
+        """A lower bound on the mean simulated time per engine step."""
+        return self.duration_ns / STEPS
 
 
 def profile_events(case: Mapping[str, Any]) -> EventProfile:
-    """Run the beginning of a world, and count what faults could be aimed at."""
-    # "saved" has the same records as "saving".
+    """Run the beginning of a test case and count the events that could trigger a fault."""
+    # "saved" and "saving" are triggered by the same records, so count them once.
     names = {kind: event for event, kind in EVENTS.items() if event != "saved"}
-    tried = run_case(case, STEPS, names)
-    events = {(names[kind], about): count for (kind, about), count in sorted(tried.event_counts.items())}
-    return EventProfile(events, max(1, tried.run.records[-1].at_ns))
+    outcome = run_case(case, STEPS, names)
+    events = {
+        (names[kind], subject): count for (kind, subject), count in sorted(outcome.event_counts.items())
+    }
+    return EventProfile(events, max(1, outcome.run.records[-1].at_ns))

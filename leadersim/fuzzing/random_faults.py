@@ -1,4 +1,4 @@
-"""Draws faults that a protocol has to bear: as long as its own times."""
+"""Random faults within the protocol's fault model. Durations scale with its timeouts and failover time."""
 
 from __future__ import annotations
 
@@ -17,61 +17,62 @@ Entry = dict[str, Any]
 
 US = 1000
 SHORTEST_NS = 2000
-MOST = 300
-"""So often one kind of fault happens at most, so that a world has time for the protocol."""
+"""Pauses are generated only if the protocol tolerates longer ones than this."""
+MAX_OCCURRENCES = 300
+"""A cap on the expected occurrences of one recurring fault, which leaves steps for the protocol."""
 
 
 def log_uniform(rng: Stream, low: float, high: float) -> float:
-    """Return a log-uniform draw: every order of magnitude is as likely as any other."""
+    """Return a log-uniform sample between `low` and `high`: all orders of magnitude are equally likely."""
     return low * math.exp(rng.random() * math.log(high / low))
 
 
 def us(ns: float) -> str:
-    """Return a length of time in whole microseconds, at least one."""
+    """Format nanoseconds as a scenario duration in whole microseconds, at least one."""
     return written_duration(max(ns, US), "us", US)
 
 
 @dataclass(frozen=True, slots=True)
 class FaultContext:
-    """What the faults of one world are drawn around."""
+    """What fault generation needs to know about a test case."""
 
-    times: list[int]  # that the protocol is set to
+    timeouts: list[int]  # the protocol's configured durations, in ns
     latency_ns: float
-    span_ns: float  # faults begin within it
-    pace_ns: float  # how long it takes to replace a leader
-    tolerates: Assumptions  # nothing goes beyond
-    orders: tuple[str, ...]  # what its processes can be told: "transfer service leader"
-    victims: tuple[str, ...]  # the only nodes that may crash, where memory matters; else empty
-    has_service: bool  # the servers are not the contenders
+    span_ns: float  # the duration of the phase in which faults begin
+    failover_ns: float  # the time to replace a leader
+    tolerates: Assumptions  # the fault model, which no fault may exceed
+    admin_commands: tuple[str, ...]  # those that the processes handle, such as "transfer service leader"
+    victims: tuple[str, ...]  # the only nodes that may crash; empty if any may
+    has_service: bool  # whether the contenders are clients of separate servers
 
-    def length(self, rng: Stream) -> str:
-        """Return how long something lasts."""
+    def duration(self, rng: Stream) -> str:
+        """Return a random fault duration on the scale of the failover time or of one of the timeouts."""
         if rng.chance(0.5):
-            return us(self.pace_ns * log_uniform(rng, 0.7, 5))
-        return us(rng.choice(self.times) * log_uniform(rng, 0.05, 3))
+            return us(self.failover_ns * log_uniform(rng, 0.7, 5))
+        return us(rng.choice(self.timeouts) * log_uniform(rng, 0.05, 3))
 
 
-def by_chance(rng: Stream, ground: FaultContext, count: int) -> list[Entry]:
-    """Return so many faults of any kind, at any time."""
-    return [_timing(rng, ground) | any_fault(rng, ground, rng.choice(WHO)) for _ in range(count)]
+def random_faults(rng: Stream, context: FaultContext, count: int) -> list[Entry]:
+    """Return `count` faults with random kinds, targets and timing."""
+    return [_timing(rng, context) | any_fault(rng, context, rng.choice(TARGETS)) for _ in range(count)]
 
 
-def any_fault(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    """Return a fault of any kind that the protocol bears, without its timing."""
-    return rng.choice(_kinds(ground))(rng, ground, who)
+def any_fault(rng: Stream, context: FaultContext, target: str) -> Entry:
+    """Return a fault of a random kind that the protocol tolerates, without its timing."""
+    return rng.choice(_kinds(context))(rng, context, target)
 
 
-def _timing(rng: Stream, ground: FaultContext) -> Entry:
+def _timing(rng: Stream, context: FaultContext) -> Entry:
     if rng.chance(0.7):
-        gap_ns = rng.choice((ground.pace_ns, rng.choice(ground.times))) * log_uniform(rng, 0.7, 5)
-        rate = min(60_000, max(1, round(60e9 / max(gap_ns, ground.span_ns / MOST))))
-        return {"rate": f"{rate}/min", "from": us(ground.span_ns * 0.6 * rng.random())}
-    # Faults at one fixed time each may contradict each other, and would be refused.
-    start = ground.span_ns * (0.03 + 0.87 * rng.random())
-    return {"at": f"{us(start)}..{us(start + ground.latency_ns + 2000)}"}
+        gap_ns = rng.choice((context.failover_ns, rng.choice(context.timeouts))) * log_uniform(rng, 0.7, 5)
+        rate = min(60_000, max(1, round(60e9 / max(gap_ns, context.span_ns / MAX_OCCURRENCES))))
+        return {"rate": f"{rate}/min", "from": us(context.span_ns * 0.6 * rng.random())}
+    # Use a time range: the loader rejects faults at fixed times that contradict each other.
+    start = context.span_ns * (0.03 + 0.87 * rng.random())
+    return {"at": f"{us(start)}..{us(start + context.latency_ns + 2000)}"}
 
 
-WHO = (
+TARGETS = (
     *("leader",) * 6, *("service leader",) * 3, *("a follower",) * 2, *("a server",) * 3, "a contender",
     "minority", "majority without the leader", "minority with the leader",
 )  # fmt: skip
@@ -82,104 +83,106 @@ WHO = (
 Kind = Callable[[Stream, FaultContext, str], Entry]
 
 
-def _crash(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    """Crash somebody for long, or for a moment: then others have not missed it."""
-    length = us(ground.latency_ns) if rng.chance(0.4) else ground.length(rng)
+def _crash(rng: Stream, context: FaultContext, target: str) -> Entry:
+    """Crash the target, sometimes so briefly that its peers do not notice."""
+    duration = us(context.latency_ns) if rng.chance(0.4) else context.duration(rng)
     host: Entry = {"host": "down"} if rng.chance(0.2) else {}
-    return {"crash": list(ground.victims) or who, "restart_after": length, **host}
+    return {"crash": list(context.victims) or target, "restart_after": duration, **host}
 
 
-def _crash_all(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    return {"crash": rng.choice(("all", "servers", "contenders")), "restart_after": ground.length(rng)}
+def _crash_all(rng: Stream, context: FaultContext, target: str) -> Entry:
+    return {"crash": rng.choice(("all", "servers", "contenders")), "restart_after": context.duration(rng)}
 
 
-def _stop(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    return {"stop": who, "restart_after": ground.length(rng)}
+def _stop(rng: Stream, context: FaultContext, target: str) -> Entry:
+    return {"stop": target, "restart_after": context.duration(rng)}
 
 
-def _pause(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    most = ground.tolerates.pause_ns
-    return {"pause": who, "for": ground.length(rng) if most is None else us(0.95 * most)}
+def _pause(rng: Stream, context: FaultContext, target: str) -> Entry:
+    limit_ns = context.tolerates.pause_ns
+    return {"pause": target, "for": context.duration(rng) if limit_ns is None else us(0.95 * limit_ns)}
 
 
-def _mode(rng: Stream, ground: FaultContext) -> Entry:
-    held = ground.tolerates.delay_ns is None and rng.chance(0.4)
+def _mode(rng: Stream, context: FaultContext) -> Entry:
+    held = context.tolerates.delay_ns is None and rng.chance(0.4)
     return {"mode": "hold"} if held else {}
 
 
-def _isolate(rng: Stream, ground: FaultContext, who: str) -> Entry:
+def _isolate(rng: Stream, context: FaultContext, target: str) -> Entry:
     direction = rng.choice(("both", "both", "in", "out"))
-    return {"isolate": who, "for": ground.length(rng), "direction": direction, **_mode(rng, ground)}
+    return {"isolate": target, "for": context.duration(rng), "direction": direction, **_mode(rng, context)}
 
 
-def _partition(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    whom = "others" if rng.chance(0.6) else "a server"  # the rest may still elect a leader
-    return {"partition": [[who], [whom]], "for": ground.length(rng), **_mode(rng, ground)}
+def _partition(rng: Stream, context: FaultContext, target: str) -> Entry:
+    other_side = (
+        "others" if rng.chance(0.6) else "a server"
+    )  # with one server, the rest stay connected to both sides
+    return {"partition": [[target], [other_side]], "for": context.duration(rng), **_mode(rng, context)}
 
 
-def _cut(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    start, end = rng.choice(((who, "a server"), ("a server", who), (who, "all"), ("all", who)))
-    return {"cut": {"from": start, "to": end}, "for": ground.length(rng), **_mode(rng, ground)}
+def _cut(rng: Stream, context: FaultContext, target: str) -> Entry:
+    start, end = rng.choice(((target, "a server"), ("a server", target), (target, "all"), ("all", target)))
+    return {"cut": {"from": start, "to": end}, "for": context.duration(rng), **_mode(rng, context)}
 
 
-def _shape(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    """Cut some links between servers so that a leader is still possible."""
+def _shape(rng: Stream, context: FaultContext, target: str) -> Entry:
+    """Partition the servers partially, so that some can still reach a majority."""
     shape: Entry = rng.choice(({"ring": True}, {"bridge": "leader"}, {"bridge": "a follower"}))
-    return {**shape, "for": ground.length(rng)}
+    return {**shape, "for": context.duration(rng)}
 
 
-def _flap(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    times = {"up": ground.length(rng), "down": ground.length(rng)}
-    return {"flap": {"between": [who, "a server"], **times}, "for": ground.length(rng)}
+def _flap(rng: Stream, context: FaultContext, target: str) -> Entry:
+    phases = {"up": context.duration(rng), "down": context.duration(rng)}
+    return {"flap": {"between": [target, "a server"], **phases}, "for": context.duration(rng)}
 
 
-def _lossy(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    return {"degrade": {rng.choice(("from", "to")): who, "loss": "50%"}, "for": ground.length(rng)}
+def _lossy(rng: Stream, context: FaultContext, target: str) -> Entry:
+    return {"degrade": {rng.choice(("from", "to")): target, "loss": "50%"}, "for": context.duration(rng)}
 
 
-def _late(rng: Stream, ground: FaultContext, who: str) -> Entry:
+def _late(rng: Stream, context: FaultContext, target: str) -> Entry:
     kinds: tuple[Entry, ...] = (
-        {"latency": ground.length(rng)},
+        {"latency": context.duration(rng)},
         {"duplicate": "80%"},
-        {"reorder": {"share": "50%", "by": ground.length(rng)}},
+        {"reorder": {"share": "50%", "by": context.duration(rng)}},
     )
     return {
-        "degrade": {rng.choice(("from", "to")): who, **rng.choice(kinds)},
-        "for": ground.length(rng),
+        "degrade": {rng.choice(("from", "to")): target, **rng.choice(kinds)},
+        "for": context.duration(rng),
     }
 
 
-def _disk(rng: Stream, ground: FaultContext, who: str) -> Entry:
+def _disk(rng: Stream, context: FaultContext, target: str) -> Entry:
     kinds: tuple[Entry, ...] = (
-        {"fsync": ground.length(rng)}, {"fsync": ground.length(rng)}, {"stall": True}, {"torn": True},
+        {"fsync": context.duration(rng)}, {"fsync": context.duration(rng)}, {"stall": True}, {"torn": True},
     )  # fmt: skip
-    return {"disk": {"of": who, **rng.choice(kinds)}, "for": ground.length(rng)}
+    return {"disk": {"of": target, **rng.choice(kinds)}, "for": context.duration(rng)}
 
 
-def _step(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    return {"clock": {"of": who, "step": rng.choice(("", "-")) + ground.length(rng)}}
+def _step(rng: Stream, context: FaultContext, target: str) -> Entry:
+    return {"clock": {"of": target, "step": rng.choice(("", "-")) + context.duration(rng)}}
 
 
-def _rate(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    most = ground.tolerates.clock_rate_ppm
-    rate = 300_000 if most is None else min(300_000, most)
+def _rate(rng: Stream, context: FaultContext, target: str) -> Entry:
+    limit_ppm = context.tolerates.clock_rate_ppm
+    rate = 300_000 if limit_ppm is None else min(300_000, limit_ppm)
     return {
-        "clock": {"of": who, "rate": rng.choice(("", "-")) + f"{rate}ppm"},
-        "for": ground.length(rng),
+        "clock": {"of": target, "rate": rng.choice(("", "-")) + f"{rate}ppm"},
+        "for": context.duration(rng),
     }
 
 
-def _slow(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    return {"slow": who, "factor": f"{round(log_uniform(rng, 2, 200))}x", "for": ground.length(rng)}
+def _slow(rng: Stream, context: FaultContext, target: str) -> Entry:
+    return {"slow": target, "factor": f"{round(log_uniform(rng, 2, 200))}x", "for": context.duration(rng)}
 
 
-def _transfer(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    told = rng.choice([each for each in ground.orders if each.startswith("transfer ")])
-    target: Entry = {"to": "a follower"} if told == "transfer leader" and rng.chance(0.3) else {}
-    return {"transfer": told.removeprefix("transfer "), **target}
+def _transfer(rng: Stream, context: FaultContext, target: str) -> Entry:
+    command = rng.choice([name for name in context.admin_commands if name.startswith("transfer ")])
+    target: Entry = {"to": "a follower"} if command == "transfer leader" and rng.chance(0.3) else {}
+    return {"transfer": command.removeprefix("transfer "), **target}
 
 
-def _members(rng: Stream, ground: FaultContext, who: str) -> Entry:
+def _members(rng: Stream, context: FaultContext, target: str) -> Entry:
     changes: tuple[Entry, ...] = (
         {"voters": "a server"},
         {"voters": "majority"},
@@ -191,45 +194,45 @@ def _members(rng: Stream, ground: FaultContext, who: str) -> Entry:
     return {"members": rng.choice(changes)}
 
 
-def _campaign(rng: Stream, ground: FaultContext, who: str) -> Entry:
+def _campaign(rng: Stream, context: FaultContext, target: str) -> Entry:
     return {"campaign": rng.choice(("a contender", "a follower"))}
 
 
-def _registered(fault: type[Fault], rng: Stream, ground: FaultContext, who: str) -> Entry:
-    """Return an entry that the fault class draws itself."""
-    victims = list(ground.victims) if fault.category == "crash" else []
-    return fault.random_entry(rng, victims or who, ground.length(rng))
+def _registered(fault: type[Fault], rng: Stream, context: FaultContext, target: str) -> Entry:
+    """Return an entry that the fault class generates itself."""
+    victims = list(context.victims) if fault.category == "crash" else []
+    return fault.random_entry(rng, victims or target, context.duration(rng))
 
 
-def orders(ground: FaultContext) -> list[tuple[Kind, int]]:
-    """Return the kinds of order that the processes know, each with its weight."""
-    known = {each.partition(" ")[0] for each in ground.orders}
+def admin_commands(context: FaultContext) -> list[tuple[Kind, int]]:
+    """Return a generator and a weight for each admin command that the processes handle."""
+    known = {command.partition(" ")[0] for command in context.admin_commands}
     kinds = {"transfer": (_transfer, 2), "members": (_members, 4), "campaign": (_campaign, 1)}
     return [kind for name, kind in kinds.items() if name in known]
 
 
-def _kinds(ground: FaultContext) -> list[Kind]:
-    """Return what may be done in this world; what stands there twice is drawn twice as often."""
-    tolerates = ground.tolerates
-    timely = tolerates.delay_ns is None
-    still = tolerates.pause_ns is None
+def _kinds(context: FaultContext) -> list[Kind]:
+    """Return the generators of all tolerated faults, each repeated according to its weight."""
+    tolerates = context.tolerates
+    any_delay = tolerates.delay_ns is None
+    any_pause = tolerates.pause_ns is None
     allowed: tuple[tuple[Kind, int, bool], ...] = (
         (_crash, 5, True),
-        (_crash_all, 1, not ground.victims),
-        (_stop, 1, not ground.victims),
-        (_pause, 2, still or (tolerates.pause_ns or 0) > SHORTEST_NS),
+        (_crash_all, 1, not context.victims),
+        (_stop, 1, not context.victims),
+        (_pause, 2, any_pause or (tolerates.pause_ns or 0) > SHORTEST_NS),
         (_isolate, 2, True),
         (_partition, 4, True),
         (_cut, 2, True),
         (_shape, 1, True),
         (_flap, 1, True),
         (_lossy, 1, True),
-        (_late, 1, timely),
+        (_late, 1, any_delay),
         (_disk, 2, True),
         (_step, 1, tolerates.clock_error_ns is None),
         (_rate, 1, tolerates.clock_rate_ppm != 0),
-        (_slow, 1, still and timely),
-        *((kind, weight, True) for kind, weight in orders(ground)),
+        (_slow, 1, any_pause and any_delay),
+        *((kind, weight, True) for kind, weight in admin_commands(context)),
         *((partial(_registered, fault), fault.fuzz_weight(tolerates), True) for fault in FAULTS.values()),
     )
-    return [kind for kind, weight, fits in allowed if fits for _ in range(weight)]
+    return [kind for kind, weight, is_tolerated in allowed if is_tolerated for _ in range(weight)]

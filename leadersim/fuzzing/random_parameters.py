@@ -1,4 +1,4 @@
-"""Draws the settings of a protocol: of each field of its parameters, as far as its rules allow."""
+"""Random protocol settings, sampled from the declared parameters and filtered by the protocol's rules."""
 
 from __future__ import annotations
 
@@ -12,161 +12,182 @@ from sim.cluster.end_of_run import longest_timer
 from sim.rng.streams import Stream
 
 COUNTS = (1, 2, 3, 5, 10)
-"""They make logs, snapshots and batches tiny, so that much happens in a short run."""
+"""Values for count settings. Tiny logs, snapshots and batches make a short run reach their limits."""
 NODES = (2, 3, 3, 3, 4, 5)
-NEVER = ("unsafe",)
+NEVER_SAMPLED = ("unsafe",)
 
 
 def timeouts_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
-    """Return the times that a protocol is set to, in nanoseconds, from a millisecond on."""
+    """Return the protocol's distinct configured durations of at least a millisecond, in nanoseconds."""
     values = [
-        getattr(parameters, each.name)
-        for each in fields(parameters)
-        if each.metadata["unit"].startswith("duration")
+        getattr(parameters, field.name)
+        for field in fields(parameters)
+        if field.metadata["unit"].startswith("duration")
     ]
-    found = [ns for value in values for ns in (value if isinstance(value, tuple) else (value,))]
-    found.append(longest_timer(parameters))  # where there are ticks, no setting names it
-    return [ns for ns in dict.fromkeys(found) if ns >= MS] or [*spec.times_ns]
+    durations = [ns for value in values for ns in (value if isinstance(value, tuple) else (value,))]
+    durations.append(longest_timer(parameters))  # a timeout counted in ticks is not a duration setting
+    return [ns for ns in dict.fromkeys(durations) if ns >= MS] or [*spec.times_ns]
 
 
 class ParameterSampler:
-    """The settings of one protocol; those in `keep` stay as they are by default."""
+    """Samples the settings of one protocol. Those in `keep` stay at their defaults."""
 
     def __init__(self, spec: ProtocolSpec, keep: Collection[str] = ()) -> None:
         self.spec = spec
         self.default = spec.parameters()
-        self._fields = [each for each in fields(self.default) if each.name not in (*keep, *NEVER)]
-        if spec.runner is not None:  # no rule says which arguments of a service fit together
-            self._fields = [each for each in self._fields if self._makes_nodes(each)]
-        self.sizes = [each.name for each in self._fields if self._makes_nodes(each)]
+        self._fields = [field for field in fields(self.default) if field.name not in (*keep, *NEVER_SAMPLED)]
+        if spec.runner is not None:  # a service declares no rules for valid combinations of arguments
+            self._fields = [field for field in self._fields if self._is_node_count(field)]
+        self.sizes = [field.name for field in self._fields if self._is_node_count(field)]
         """Settings that change the number of nodes."""
-        self._promising: dict[Any, Any] = {}
-        self._bound: dict[Any, list[Any]] = {}
+        self._most_guarantees: dict[Any, Any] = {}
+        self._conditional: dict[Any, list[Any]] = {}
 
-    def _makes_nodes(self, each: Field[Any]) -> bool:
+    def _is_node_count(self, field: Field[Any]) -> bool:
         def counts(number: int) -> list[int]:
-            return [role.count(replace(self.default, **{each.name: number})) for role in self.spec.roles]
+            return [role.count(replace(self.default, **{field.name: number})) for role in self.spec.roles]
 
-        return each.metadata["unit"] == "count" and counts(4) != counts(5)
+        return field.metadata["unit"] == "count" and counts(4) != counts(5)
 
-    def draw(self, rng: Stream, calm: bool = False) -> Any:
-        """Return settings that break no rule; `calm`: no times and no numbers are drawn.
+    def draw(self, rng: Stream, quiescent: bool = False) -> Any:
+        """Return valid random settings. With `quiescent`, only flags and choices are sampled.
 
-        What is refused is tried again when others have changed.
+        A rejected value is sampled again after other settings have changed, in up to three rounds.
         """
-        now = self.default
+        current = self.default
         if self.spec.presets and rng.chance(0.3):
-            now = replace(now, **self._allowed(rng.choice(self.spec.presets).values()))
-        now = self.most_promising(now)
-        usual, bound = now, self.with_more_conditions(now)
-        if bound and rng.chance(0.3):
-            now = rng.choice(bound)
-        chosen = {each.name for each in self._fields if getattr(now, each.name) != getattr(usual, each.name)}
-        draw = _Draw(rng, now, timeouts_of(self.spec, now), self.sizes, calm)
-        drawn = [each for each in self._shuffled(rng) if rng.chance(draw.chance(each))]
-        waiting = [each for each in drawn if each.name not in chosen]
+            current = replace(current, **self._allowed(rng.choice(self.spec.presets).values()))
+        current = self.with_most_guarantees(current)
+        base, conditional = current, self.with_more_conditions(current)
+        if conditional and rng.chance(0.3):
+            current = rng.choice(conditional)
+        chosen = {
+            field.name for field in self._fields if getattr(current, field.name) != getattr(base, field.name)
+        }
+        values = _ValueSampler(rng, current, timeouts_of(self.spec, current), self.sizes, quiescent)
+        drawn = [field for field in self._shuffled(rng) if rng.chance(values.chance(field))]
+        waiting = [field for field in drawn if field.name not in chosen]
         for _ in range(3):
             refused = []
-            for each in waiting:
-                new = self._changed(now, each, draw)
-                # Where less is promised, there is less to break.
-                if new is not None and self._lost(new) > self._lost(now) and rng.chance(0.4):
-                    new = self.most_promising(new)
-                loses = new is not None and self._lost(new) > self._lost(now) and not rng.chance(0.15)
-                refused += [each] if new is None else []
-                now = now if new is None or loses else new
+            for field in waiting:
+                new = self._changed(current, field, values)
+                # Avoid settings that give up a guarantee: they leave less to check.
+                if (
+                    new is not None
+                    and self._lost_guarantees(new) > self._lost_guarantees(current)
+                    and rng.chance(0.4)
+                ):
+                    new = self.with_most_guarantees(new)
+                loses = (
+                    new is not None
+                    and self._lost_guarantees(new) > self._lost_guarantees(current)
+                    and not rng.chance(0.15)
+                )
+                refused += [field] if new is None else []
+                current = current if new is None or loses else new
             waiting = refused
-        return now
+        return current
 
     def _shuffled(self, rng: Stream) -> list[Field[Any]]:
-        return sorted(self._fields, key=lambda each: rng.word())
+        return sorted(self._fields, key=lambda field: rng.word())
 
     def _allowed(self, values: dict[str, Any]) -> dict[str, Any]:
-        names = {each.name for each in self._fields}
+        names = {field.name for field in self._fields}
         return {name: value for name, value in values.items() if name in names}
 
-    def _lost(self, parameters: Any) -> int:
-        """Return how many promises these settings cost."""
+    def _lost_guarantees(self, parameters: Any) -> int:
+        """Return the number of guarantees that the protocol gives up with these settings."""
         return sum(condition is None for condition in self.spec.conditions(parameters).values())
 
-    def most_promising(self, now: Any) -> Any:
-        """Return the settings, or with one of them changed if the protocol then promises more."""
-        if now not in self._promising:
-            changes = [*self._switched(now), *self._stretched(now)]
-            valid = [now, *(new for new in changes if self.is_valid(new))]
-            self._promising[now] = min(valid, key=self._lost)
-        return self._promising[now]
+    def with_most_guarantees(self, current: Any) -> Any:
+        """Return the settings, with one changed if the protocol then guarantees more."""
+        if current not in self._most_guarantees:
+            changes = [*self._switched(current), *self._stretched(current)]
+            valid = [current, *(new for new in changes if self.is_valid(new))]
+            self._most_guarantees[current] = min(valid, key=self._lost_guarantees)
+        return self._most_guarantees[current]
 
-    def with_more_conditions(self, now: Any) -> list[Any]:
-        """Return the settings with a word changed so that more promises have conditions, as lease reads have.
+    def with_more_conditions(self, current: Any) -> list[Any]:
+        """Return variants with one choice changed that have more conditional guarantees.
 
-        A switch that the word needs is turned too. Promises that depend on time are the easiest to get wrong.
+        An example is lease reads. A flag that the choice requires is set too. These variants are favoured
+        because guarantees that depend on timing are the easiest to get wrong.
         """
-        if now not in self._bound:
-            words = [each for each in self._fields if each.metadata["unit"] == "text"]
-            tried = [
-                replace(now, **{each.name: word})
-                for each in words
-                for word in each.metadata.get("choices", ())
+        if current not in self._conditional:
+            choice_fields = [field for field in self._fields if field.metadata["unit"] == "text"]
+            candidates = [
+                replace(current, **{field.name: choice})
+                for field in choice_fields
+                for choice in field.metadata.get("choices", ())
             ]
-            both = [new for one in tried for new in (one, *self._switched(one)) if self.is_valid(new)]
-            least = self._conditions(now)
-            self._bound[now] = [new for new in dict.fromkeys(both) if self._conditions(new) > least]
-        return self._bound[now]
+            valid = [
+                new
+                for variant in candidates
+                for new in (variant, *self._switched(variant))
+                if self.is_valid(new)
+            ]
+            baseline = self._conditions(current)
+            self._conditional[current] = [
+                new for new in dict.fromkeys(valid) if self._conditions(new) > baseline
+            ]
+        return self._conditional[current]
 
     def _conditions(self, parameters: Any) -> int:
-        return sum(each not in (None, Assumptions()) for each in self.spec.conditions(parameters).values())
+        return sum(
+            condition not in (None, Assumptions()) for condition in self.spec.conditions(parameters).values()
+        )
 
-    def _switched(self, now: Any) -> Iterator[Any]:
-        """Yield the settings with one flag or word changed."""
-        for each in self._fields:
-            old = getattr(now, each.name)
-            others = (not old,) if each.metadata["unit"] == "flag" else each.metadata.get("choices", ())
-            yield from (replace(now, **{each.name: other}) for other in others if other != old)
+    def _switched(self, current: Any) -> Iterator[Any]:
+        """Yield the settings with one flag or choice changed."""
+        for field in self._fields:
+            old = getattr(current, field.name)
+            others = (not old,) if field.metadata["unit"] == "flag" else field.metadata.get("choices", ())
+            yield from (replace(current, **{field.name: other}) for other in others if other != old)
 
-    def _stretched(self, now: Any) -> Iterator[Any]:
-        """Yield the settings with one time longer, the least change first: else a world is mostly waiting."""
-        times = [each.name for each in self._fields if each.metadata["unit"] == "duration"]
+    def _stretched(self, current: Any) -> Iterator[Any]:
+        """Yield the settings with one duration increased, least first to keep runs busy."""
+        timeouts = [field.name for field in self._fields if field.metadata["unit"] == "duration"]
         for factor in (2, 4, 8):
-            yield from (replace(now, **{name: factor * getattr(now, name)}) for name in times)
+            yield from (replace(current, **{name: factor * getattr(current, name)}) for name in timeouts)
 
-    def _changed(self, now: Any, each: Field[Any], draw: _Draw) -> Any:
-        """Return the settings with another value there; None if the protocol refuses it."""
-        old, unit = getattr(now, each.name), each.metadata["unit"]
-        value = draw.value(each, old)
+    def _changed(self, current: Any, field: Field[Any], sampler: _ValueSampler) -> Any:
+        """Return the settings with a new value for `field`, or None if the protocol rejects it."""
+        old, unit = getattr(current, field.name), field.metadata["unit"]
+        value = sampler.value(field, old)
         values = [value]
-        if unit == "duration":  # some are whole seconds
+        if unit == "duration":  # some settings accept only whole seconds
             values.append(-(-value // SECOND) * SECOND)
-        elif each.name in self.sizes and not old:  # of some nodes there is one or none
+        elif field.name in self.sizes and not old:  # an optional role may allow at most one node
             values.append(1)
-        for tried in values:
-            new = replace(now, **{each.name: tried})
+        for candidate in values:
+            new = replace(current, **{field.name: candidate})
             if self.is_valid(new):
                 return new
         if unit.startswith("duration"):
             return None
-        # It may need a switch that is off.
+        # The value may be valid only together with another flag or choice.
         valid = [both for both in self._switched(new) if self.is_valid(both)]
-        return draw.one_of(valid) if valid else None
+        return sampler.one_of(valid) if valid else None
 
     def is_valid(self, parameters: Any) -> bool:
-        """Return whether the settings break no rule; one that cannot even read a value refuses it."""
-        for each in fields(parameters):
-            least, value = each.metadata["minimum"], getattr(parameters, each.name)
-            if least is not None and not isinstance(value, tuple) and value < least:
+        """Return whether the settings satisfy all rules. A rule that raises counts as violated."""
+        for field in fields(parameters):
+            minimum, value = field.metadata["minimum"], getattr(parameters, field.name)
+            if minimum is not None and not isinstance(value, tuple) and value < minimum:
                 return False
         try:
             return not list(self.spec.check(parameters))
         except (ArithmeticError, ValueError, LookupError):
             return False
 
-    def written(self, parameters: Any) -> dict[str, Any]:
-        """Return what differs from the defaults, as a scenario writes it."""
+    def to_settings(self, parameters: Any) -> dict[str, Any]:
+        """Return the values that differ from the defaults, in scenario syntax."""
         values = {
-            each.name: (getattr(parameters, each.name), each.metadata["unit"]) for each in fields(parameters)
+            field.name: (getattr(parameters, field.name), field.metadata["unit"])
+            for field in fields(parameters)
         }
         return {
-            name: _WRITTEN.get(unit, lambda value: value)(value)
+            name: _FORMATTERS.get(unit, lambda value: value)(value)
             for name, (value, unit) in values.items()
             if value != getattr(self.default, name)
         }
@@ -176,75 +197,81 @@ def _duration(value: int) -> str:
     return us(value) if value else "0s"
 
 
-_WRITTEN: dict[str, Callable[[Any], Any]] = {
+_FORMATTERS: dict[str, Callable[[Any], Any]] = {
     "duration": _duration,
     "duration_range": lambda value: [_duration(end) for end in value],
     "rate": lambda value: f"{max(1, round(SECOND / value))}/s",
 }
 
 
-class _Draw:
-    """How one world draws: its long times are near its shortest one, else it would mostly wait."""
+class _ValueSampler:
+    """Samples values for one case. It pulls long durations towards the shortest, to avoid idle runs."""
 
-    def __init__(self, rng: Stream, now: Any, times: list[int], sizes: Collection[str], calm: bool) -> None:
-        self._dice = rng
+    def __init__(
+        self, rng: Stream, current: Any, timeouts: list[int], sizes: Collection[str], quiescent: bool
+    ) -> None:
+        self._rng = rng
         self._sizes = sizes
-        self._now = now
-        self._shortest = min(times)
+        self._current = current
+        self._shortest = min(timeouts)
         self._power = 0.1 + 0.7 * rng.random()
-        # One world in five is nearly as people have it.
-        self._bold = 0.1 if rng.chance(0.2) else 1.0
-        self._switches = rng.choice((0.1, 0.3, 0.6))
-        self._calm = calm
+        # One case in five stays close to the defaults.
+        self._intensity = 0.1 if rng.chance(0.2) else 1.0
+        self._flag_chance = rng.choice((0.1, 0.3, 0.6))
+        self._quiescent = quiescent
 
-    def chance(self, each: Field[Any]) -> float:
-        """Return how likely it is that a setting is drawn at all."""
-        if each.metadata["unit"] in ("flag", "text"):
-            return self._switches if each.metadata["unit"] == "flag" else 0.35
-        is_time = each.metadata["unit"].startswith("duration") and getattr(self._now, each.name)
-        if each.metadata["unit"] == "ratio":  # mostly a bound on errors, and these are as large as it allows
-            return 0 if self._calm else self._bold * 0.7
-        return 0 if self._calm else self._bold * (0.9 if each.name in self._sizes or is_time else 0.4)
+    def chance(self, field: Field[Any]) -> float:
+        """Return the probability that a setting is changed."""
+        if field.metadata["unit"] in ("flag", "text"):
+            return self._flag_chance if field.metadata["unit"] == "flag" else 0.35
+        is_time = field.metadata["unit"].startswith("duration") and getattr(self._current, field.name)
+        if field.metadata["unit"] == "ratio":  # usually an error bound, and faults are as large as it allows
+            return 0 if self._quiescent else self._intensity * 0.7
+        return (
+            0 if self._quiescent else self._intensity * (0.9 if field.name in self._sizes or is_time else 0.4)
+        )
 
     def one_of(self, settings: list[Any]) -> Any:
-        """Return one of several settings that would do."""
-        return self._dice.choice(settings)
+        """Choose one of several valid settings."""
+        return self._rng.choice(settings)
 
-    def value(self, each: Field[Any], old: Any) -> Any:
-        """Return another value for a setting."""
-        rng, unit = self._dice, each.metadata["unit"]
+    def value(self, field: Field[Any], old: Any) -> Any:
+        """Return a new value for a setting."""
+        rng, unit = self._rng, field.metadata["unit"]
         if unit == "duration_range":
             return self._range(*old)
         if unit == "duration":
-            return self._near(old) if old else _whole(log_uniform(rng, self._shortest, 10 * self._shortest))
+            return (
+                self._near(old) if old else _whole_us(log_uniform(rng, self._shortest, 10 * self._shortest))
+            )
         if unit == "flag":
             return not old
-        if each.name == "servers" and rng.chance(0.3):  # all steps are left for the clients
+        if field.name == "servers" and rng.chance(0.3):  # a single server leaves more steps for the clients
             return 1
         if unit == "count":
-            return rng.choice(NODES if each.name in self._sizes else (*COUNTS, old))
+            return rng.choice(NODES if field.name in self._sizes else (*COUNTS, old))
         if unit == "ratio":
             return self._ratio(old)
-        return rng.choice([word for word in each.metadata.get("choices", ()) if word != old] or [old])
+        return rng.choice([word for word in field.metadata.get("choices", ()) if word != old] or [old])
 
     def _near(self, time_ns: int) -> int:
         drawn = self._shortest * (time_ns / self._shortest) ** self._power
-        return _whole(drawn * log_uniform(self._dice, 0.4, 2.5))
+        return _whole_us(drawn * log_uniform(self._rng, 0.4, 2.5))
 
     def _range(self, first: int, last: int) -> tuple[int, int]:
-        """Return another range, as wide for its length: elections need that chance (Raft §5.2)."""
+        """Return a new range of the same relative width, which elections rely on (Raft §5.2)."""
         if not first:
             return 0, self._near(last) if last else 0
         begin = self._near(first)
-        return begin, _whole(begin * last / first)
+        return begin, _whole_us(begin * last / first)
 
     def _ratio(self, old: float) -> float:
-        """Return another ratio: bounds on errors become large, so that what ignores them shows."""
-        if 0.1 <= old < 1:  # a share, as of a lease
-            return float(f"{log_uniform(self._dice, 0.05, 0.9):.4g}")
-        factor = log_uniform(self._dice, 5, 90)
+        """Return a new ratio. Error bounds become large, to expose code that ignores them."""
+        if 0.1 <= old < 1:  # a fraction, for example of a lease
+            return float(f"{log_uniform(self._rng, 0.05, 0.9):.4g}")
+        factor = log_uniform(self._rng, 5, 90)
         return float(f"{1 + (old - 1) * factor if old >= 1 else min(0.5, old * factor):.4g}")
 
 
-def _whole(time_ns: float) -> int:
+def _whole_us(time_ns: float) -> int:
     return max(1, round(time_ns / US)) * US

@@ -1,12 +1,13 @@
-"""Looks through numbered worlds, on all cores, until one breaks a promise.
+"""The search loop: runs numbered test cases, on several cores, until one violates a guarantee.
 
-A world follows from its number alone, and the find with the lowest number counts. So neither timing nor the
-number of workers changes what is found; a limit of time only cuts the sequence.
+A test case depends only on the target and its number, and the counterexample with the lowest number is
+reported. Timing and the number of workers therefore cannot change the result; a time limit only truncates the
+sequence.
 """
 
 from __future__ import annotations
 
-import time  # noqa: TID251  CPU time decides when a hunt ends, and nothing of a world
+import time  # noqa: TID251  CPU time ends the search, but never influences a test case
 from collections import deque
 from collections.abc import Iterator
 from concurrent.futures import Future
@@ -14,24 +15,30 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any
 
-from leadersim.fuzzing.generate import APART, CaseGenerator
+from leadersim.fuzzing.generate import CASES_PER_SEED, CaseGenerator
 from leadersim.fuzzing.oracle import Finding, judge
 from leadersim.sweeps.pools import LocalPool
 from sim.engine.run_limits import RunLimits
 from sim.trace.records import Led, ServiceLed
 
 BLOCK = 20
-"""So many worlds go to a process at a time."""
+"""The number of test cases sent to a worker at a time."""
 
 
 def first_case(seed: int) -> int:
-    """Return where the hunt with that seed begins."""
-    return seed * APART % (1 << 63)
+    """Return the number of the first test case for a seed."""
+    return seed * CASES_PER_SEED % (1 << 63)
 
 
 @dataclass(frozen=True, slots=True)
 class Counterexample:
-    """A world that breaks a promise, and the promise."""
+    """A test case that violates a guarantee, before shrinking.
+
+    Attributes:
+        number: The case number. `leadersim fuzz --from NUMBER` generates the case again.
+        case: The test case, as a scenario mapping.
+        finding: The violation: its `property`, its `evidence` and its time `at_ns`.
+    """
 
     number: int
     case: dict[str, Any]
@@ -40,37 +47,44 @@ class Counterexample:
 
 @dataclass(frozen=True, slots=True)
 class FuzzTarget:
-    """What is hunted: a protocol, without some settings and properties."""
+    """The protocol to fuzz, the settings to keep at their defaults, and the properties to ignore."""
 
     protocol: str
     keep: tuple[str, ...] = ()
     ignore: tuple[str, ...] = ()
 
     def generator(self) -> CaseGenerator:
-        """Return its worlds."""
+        """Return the generator of this target's test cases."""
         return CaseGenerator(self.protocol, self.keep)
 
 
 @dataclass(slots=True)
 class FuzzStats:
-    """What a hunt, or a part of it, has seen: worlds, leaders, kinds of events, seconds of CPU."""
+    """What a search has covered.
+
+    Attributes:
+        cases: The number of test cases run.
+        elections: The number of leaders elected in them.
+        event_kinds: The distinct trace events seen, as (class name, reason): a rough measure of coverage.
+        cpu_s: The CPU time of all workers, in seconds.
+    """
 
     cases: int = 0
     elections: int = 0
-    kinds: set[tuple[str, str]] = field(default_factory=set)
+    event_kinds: set[tuple[str, str]] = field(default_factory=set)
     cpu_s: float = 0.0
 
     def add(self, other: FuzzStats) -> None:
-        """Add what another part has seen."""
+        """Add the statistics of another part of the search."""
         self.cases += other.cases
         self.elections += other.elections
-        self.kinds |= other.kinds
+        self.event_kinds |= other.event_kinds
         self.cpu_s += other.cpu_s
 
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """Worlds for one process: so many from `first` on, for at most so much CPU time."""
+    """One job for a worker: `count` test cases from number `first` on, within `budget_s` CPU seconds."""
 
     target: FuzzTarget
     first: int
@@ -84,48 +98,48 @@ def _generator(target: FuzzTarget) -> CaseGenerator:
 
 
 def cpu_s() -> float:
-    """Return the CPU time of this process, and of those that run services for it."""
+    """Return the CPU seconds used by this process and by those that host services for it."""
     return time.process_time() + RunLimits.elsewhere_s
 
 
 def search(block: Block) -> tuple[Counterexample | None, FuzzStats]:
-    """Run the worlds of a block in order, up to the first find."""
-    begun = cpu_s()
+    """Run the test cases of a block in order, and stop at the first counterexample."""
+    started_s = cpu_s()
     cases, stats = _generator(block.target), FuzzStats()
-    found: Counterexample | None = None
+    counterexample: Counterexample | None = None
     for number in range(block.first, block.first + block.count):
-        if found is not None or cpu_s() - begun > block.budget_s:
+        if counterexample is not None or cpu_s() - started_s > block.budget_s:
             break
         case = cases.case(number)
         finding, run = judge(case)
         if finding is not None and finding.property not in block.target.ignore:
-            found = Counterexample(number, case, finding)
+            counterexample = Counterexample(number, case, finding)
         stats.cases += 1
         for record in run.records:
             stats.elections += type(record) in (Led, ServiceLed)
-            stats.kinds.add((type(record).__name__, str(getattr(record, "reason", ""))))
-    stats.cpu_s = cpu_s() - begun
-    return found, stats
+            stats.event_kinds.add((type(record).__name__, str(getattr(record, "reason", ""))))
+    stats.cpu_s = cpu_s() - started_s
+    return counterexample, stats
 
 
-# All cores ------------------------------------------------------------------------------------------
+# Scheduling of blocks -------------------------------------------------------------------------------
 
 
 @dataclass(slots=True)
 class SearchLimits:
-    """When a hunt ends without a find: after so much CPU time on each core, or so many worlds."""
+    """When to give up: after `seconds` of CPU time per worker or after `cases`. None means no limit."""
 
     seconds: float | None = None
     cases: int | None = None
 
 
 def blocks(
-    target: FuzzTarget, first: int, limits: SearchLimits, seen: FuzzStats, jobs: int
+    target: FuzzTarget, first: int, limits: SearchLimits, stats: FuzzStats, jobs: int
 ) -> Iterator[Block]:
-    """Yield blocks until a limit is reached; `seen` is what there was so far."""
+    """Yield consecutive blocks until a limit is reached. The caller keeps `stats` up to date."""
     number, last = first, None if limits.cases is None else first + limits.cases
     while last is None or number < last:
-        left_s = float("inf") if limits.seconds is None else limits.seconds * jobs - seen.cpu_s
+        left_s = float("inf") if limits.seconds is None else limits.seconds * jobs - stats.cpu_s
         if left_s <= 0:
             return
         count = BLOCK if last is None else min(BLOCK, last - number)
@@ -134,27 +148,30 @@ def blocks(
 
 
 def find_counterexample(
-    target: FuzzTarget, first: int, limits: SearchLimits, jobs: int, seen: FuzzStats
+    target: FuzzTarget, first: int, limits: SearchLimits, jobs: int, stats: FuzzStats
 ) -> Counterexample | None:
-    """Hunt from a world on, and return the first find; `seen` adds up what there was."""
-    work = blocks(target, first, limits, seen, jobs)
-    for found, part in map(search, work) if jobs == 1 else _side_by_side(work, jobs):
-        seen.add(part)
-        if found is not None or part.cases < BLOCK:  # after a block that was cut short there would be a gap
-            return found
+    """Return the first counterexample from case number `first` on, or None at the limits.
+
+    `stats` is updated after each block, so it is valid during the search and after an interruption.
+    """
+    work = blocks(target, first, limits, stats, jobs)
+    for counterexample, block_stats in map(search, work) if jobs == 1 else _run_in_parallel(work, jobs):
+        stats.add(block_stats)
+        if counterexample is not None or block_stats.cases < BLOCK:  # continuing would skip some cases
+            return counterexample
     return None
 
 
-def _side_by_side(work: Iterator[Block], jobs: int) -> Iterator[tuple[Counterexample | None, FuzzStats]]:
-    """Yield the results of blocks in their order, whoever is ready first."""
+def _run_in_parallel(work: Iterator[Block], jobs: int) -> Iterator[tuple[Counterexample | None, FuzzStats]]:
+    """Run blocks in worker processes and yield their results in the order of submission."""
     pool = LocalPool(jobs)
-    flying: deque[Future[tuple[Counterexample | None, FuzzStats]]] = deque()
+    pending: deque[Future[tuple[Counterexample | None, FuzzStats]]] = deque()
     try:
         while True:
-            while len(flying) < jobs + 1 and (block := next(work, None)) is not None:
-                flying.append(pool.call(search, block))
-            if not flying:
+            while len(pending) < jobs + 1 and (block := next(work, None)) is not None:
+                pending.append(pool.call(search, block))
+            if not pending:
                 return
-            yield flying.popleft().result()
+            yield pending.popleft().result()
     finally:
         pool.close()

@@ -1,4 +1,31 @@
-"""Makes a failing world small: any simpler one that fails in the same way, again and again."""
+"""The shrinker: reduces a failing test case to a simpler one that fails in the same way.
+
+The shrinker holds the simplest failing case so far. Shrink passes propose candidates, and the first candidate
+that still fails replaces it. This repeats until no pass makes progress or the budget is spent, so the result
+is a local minimum at best.
+
+A case is simpler than another if it has, in order of priority:
+
+1. at most three nodes in each role, and fewer faults;
+2. still fewer nodes;
+3. a shorter duration;
+4. fewer optional blocks, such as `clocks`, `disk` and `workload`;
+5. more settings at their defaults;
+6. fixed times instead of ranges and distributions, fewer fault options, and rounder numbers.
+
+Unlike Hypothesis, the shrinker has no sort key and accepts any candidate that fails. A pass must therefore
+guarantee that:
+
+- each candidate is simpler in one of these respects, and no pass undoes that, so that shrinking terminates;
+- the same case always gives the same finite sequence of candidates, because the shrinker resumes by index;
+- it does not mutate its argument.
+
+A candidate need not be a valid scenario or fail. Invalid and previously tried candidates are skipped.
+
+Any change to a case shifts its random draws, which can hide a rare failure. Each candidate is therefore tried
+under several seeds, and nodes and faults are removed first, while the case is still long and hostile enough
+to fail under other seeds.
+"""
 
 from __future__ import annotations
 
@@ -18,15 +45,15 @@ from sim.schema.quantities import duration, written_duration
 Case = dict[str, Any]
 Path = tuple[str | int, ...]
 Fails = Callable[[Case], int | None]
-"""Returns when a world fails in the way at hand, in nanoseconds; None if it does not."""
-Step = Callable[[Case], Iterator[Case]]
-"""Yields worlds that are simpler in one respect."""
+"""The predicate: the time in nanoseconds at which a case shows the failure of interest, or None."""
+Pass = Callable[[Case], Iterator[Case]]
+"""A shrink pass, which yields candidates that are simpler in one respect."""
 
 SIZES = ("nodes", "servers")
 SEEDS = (0, 3, 15)
-"""A simpler world draws other numbers, and may fail under another seed. So many are tried, by round."""
+"""The number of additional seeds under which each candidate is tried, in successive rounds."""
 MORE_SEEDS = (60, 240)
-"""Further rounds, as long as a reader would have to follow more than these."""
+"""Further rounds, used only while the case has more than `FEW_FAULTS` faults or `FEW_NODES` nodes."""
 FEW_FAULTS, FEW_NODES = 2, 3
 BLOCKS = (
     "clocks",
@@ -49,64 +76,66 @@ NEEDLESS = (
 
 
 def shrink(case: Case, fails: Fails, budget_s: float) -> Case:
-    """Return the smallest world that was found to fail, within so much work (`sim.engine.run_limits.work_s`).
+    """Return the simplest failing case found, or `case` itself if it does not fail.
 
-    Nodes and faults go first, while the world is long and rough enough to fail under other seeds.
+    `budget_s` is measured by `sim.engine.run_limits.work_s`, not by a clock, so the result is reproducible.
     """
-    begun = work_s()
+    started_s = work_s()
     at_ns = fails(case)
     if at_ns is None:
         return case
-    best = _Best(case, at_ns, fails)
-    best.simplify((_three_nodes,), max(SEEDS), begun + budget_s * 0.2)
+    shrinker = _Shrinker(case, at_ns, fails)
+    shrinker.simplify((_three_nodes,), max(SEEDS), started_s + budget_s * 0.2)
     for seeds in (*SEEDS, *MORE_SEEDS):
-        steps: list[Step] = [_three_nodes]
-        if len(best.case.get("faults", ())) > FEW_FAULTS:
-            steps.append(_fewer_faults)
-        best.simplify(steps, seeds, begun + budget_s * 0.6)
-    steps = [
+        passes: list[Pass] = [_three_nodes]
+        if len(shrinker.case.get("faults", ())) > FEW_FAULTS:
+            passes.append(_fewer_faults)
+        shrinker.simplify(passes, seeds, started_s + budget_s * 0.6)
+    passes = [
         _fewer_faults,
         _fewer_nodes,
-        best.shorter,
+        shrinker.shorter,
         _fewer_blocks,
-        _usual_settings,
+        _default_settings,
         _single_times,
-        _plainer,
+        _simpler_values,
     ]
     for seeds in SEEDS:
-        best.simplify(steps, seeds, begun + budget_s)
-    return best.case
+        shrinker.simplify(passes, seeds, started_s + budget_s)
+    return shrinker.case
 
 
 def shrink_faults_and_nodes(case: Case, fails: Fails, budget_s: float) -> Case:
-    """Return a world that is known to fail without needless faults and nodes; all else stays."""
-    best, end_s = _Best(case, 0, fails), work_s() + budget_s
+    """Remove only unnecessary faults and nodes from a case that is known to fail."""
+    shrinker, end_s = _Shrinker(case, 0, fails), work_s() + budget_s
     for seeds in SEEDS[:-1]:
-        best.simplify((_fewer_faults, _three_nodes), seeds, end_s)
-    return best.case
+        shrinker.simplify((_fewer_faults, _three_nodes), seeds, end_s)
+    return shrinker.case
 
 
 @dataclass(slots=True)
-class _Best:
-    """The simplest world so far that fails, and when it does."""
+class _Shrinker:
+    """The simplest failing case so far, the time of its failure, and the candidates already tried."""
 
     case: Case
     at_ns: int
     fails: Fails
     tried: set[str] = field(default_factory=set)
 
-    def simplify(self, steps: Sequence[Step], seeds: int, end_s: float) -> None:
-        """Take these steps in turns, until none helps. Each goes on where it has just helped."""
+    def simplify(self, passes: Sequence[Pass], seeds: int, end_s: float) -> None:
+        """Run the passes until none makes progress. After a success, a pass resumes at the same index."""
         before = None
         while self.case is not before:
             before = self.case
-            for step in steps:
-                passed = 0
-                while work_s() < end_s and (simpler := next(islice(step(self.case), passed, None), None)):
-                    passed += not self._take(simpler, seeds, end_s)
+            for shrink_pass in passes:
+                rejected = 0
+                while work_s() < end_s and (
+                    simpler := next(islice(shrink_pass(self.case), rejected, None), None)
+                ):
+                    rejected += not self._try(simpler, seeds, end_s)
 
-    def _take(self, simpler: Case, seeds: int, end_s: float) -> bool:
-        """Go on with a world if it fails, under its own seed or one of so many others."""
+    def _try(self, simpler: Case, seeds: int, end_s: float) -> bool:
+        """Return whether a candidate fails under its own seed or one of `seeds` others. If so, adopt it."""
         for seed in (simpler["seed"], *range(1, 1 + seeds)):
             case = {**simpler, "seed": seed}
             if work_s() > end_s or repr(case) in self.tried:
@@ -114,7 +143,7 @@ class _Best:
             self.tried.add(repr(case))
             try:
                 at_ns = self.fails(case)
-            except UserError:  # what is left makes no scenario
+            except UserError:  # the candidate is not a valid scenario
                 break
             if at_ns is not None:
                 self.case, self.at_ns = case, at_ns
@@ -122,7 +151,7 @@ class _Best:
         return False
 
     def shorter(self, case: Case) -> Iterator[Case]:
-        """Yield the world with an end soon after its failure."""
+        """Yield the case ending shortly after its failure. This is a shrink pass."""
         end_ns = -(-self.at_ns * 101 // 100 // 1_000_000) * 1_000_000 + 5_000_000
         if end_ns < duration(case["duration"]):
             yield {**without(case, ("liveness",)), "duration": written_duration(end_ns)}
@@ -131,13 +160,16 @@ class _Best:
 
 def _sizes(case: Case) -> dict[str, int]:
     settings = case["protocol"]
-    usual = protocol_named(settings["name"]).parameters()
-    found = {key: settings.get(key, getattr(usual, key, None)) for key in SIZES}
-    return {key: size for key, size in found.items() if isinstance(size, int)}
+    defaults = protocol_named(settings["name"]).parameters()
+    sizes = {key: settings.get(key, getattr(defaults, key, None)) for key in SIZES}
+    return {key: size for key, size in sizes.items() if isinstance(size, int)}
 
 
 def without_faults(case: Case, *faults: int) -> Case:
-    """Return the world without the faults at these places; the others draw what they drew."""
+    """Return the case without the faults at these indices.
+
+    A fault's index selects its random stream. Faults that move get an explicit `stream`, to keep their draws.
+    """
     kept = [(index, fault) for index, fault in enumerate(case["faults"]) if index not in faults]
     moved = [
         fault if new == old or "stream" in fault else {**fault, "stream": old}
@@ -146,19 +178,19 @@ def without_faults(case: Case, *faults: int) -> Case:
     return {**case, "faults": moved}
 
 
-# What is simpler ------------------------------------------------------------------------------------
+# Shrink passes --------------------------------------------------------------------------------------
 
 
 def _fewer_faults(case: Case) -> Iterator[Case]:
-    """Yield the world without each of its faults, the last first: a hunt lists the plain ones first."""
+    """Yield the case without each fault, last first, because the generator lists simple faults first."""
     yield from (without_faults(case, index) for index in reversed(range(len(case.get("faults", ())))))
 
 
 def _three_nodes(case: Case) -> Iterator[Case]:
-    """Yield the world with `FEW_NODES` in a role that has more."""
+    """Yield the case with a larger role reduced to `FEW_NODES`."""
     for key, size in _sizes(case).items():
         if size > FEW_NODES:
-            fewer = {**case, "protocol": _fitted({**case["protocol"], key: FEW_NODES})}
+            fewer = {**case, "protocol": _valid_settings({**case["protocol"], key: FEW_NODES})}
             yield fewer
             for path, victims in walk(case):  # a minority of three is one node
                 if path[-1] == "crash" and isinstance(victims, list):
@@ -167,16 +199,16 @@ def _three_nodes(case: Case) -> Iterator[Case]:
 
 
 def _fewer_nodes(case: Case) -> Iterator[Case]:
-    """Yield the world with fewer nodes, the fewest first."""
+    """Yield the case with fewer nodes in a role, smallest first."""
     for key, size in _sizes(case).items():
         for fewer in range(1, size):
-            yield {**case, "protocol": _fitted({**case["protocol"], key: fewer})}
+            yield {**case, "protocol": _valid_settings({**case["protocol"], key: fewer})}
 
 
-def _fitted(settings: Case) -> Case:
-    """Return the settings without the one or two that need more nodes, as a priority for each does."""
-    for dropped in (keys for count in range(3) for keys in combinations(_own(settings), count)):
-        left = {key: value for key, value in settings.items() if key not in dropped}
+def _valid_settings(settings: Case) -> Case:
+    """Drop up to two settings that no longer fit the number of nodes, such as a priority per node."""
+    for dropped in (keys for count in range(3) for keys in combinations(_optional_settings(settings), count)):
+        remaining = {key: value for key, value in settings.items() if key not in dropped}
         with suppress(UserError):
             from_dict(
                 {
@@ -184,14 +216,14 @@ def _fitted(settings: Case) -> Case:
                     "name": "fitted",
                     "description": "Settings.",
                     "duration": "1s",
-                    "protocol": left,
+                    "protocol": remaining,
                 }
             )
-            return left
+            return remaining
     return settings
 
 
-def _own(settings: Case) -> list[str]:
+def _optional_settings(settings: Case) -> list[str]:
     return [key for key in settings if key not in ("name", "preset", "unsafe", *SIZES)]
 
 
@@ -201,23 +233,23 @@ def _fewer_blocks(case: Case) -> Iterator[Case]:
     yield from (without(case, ("network", key)) for key in case.get("network", ()) if key != "latency")
 
 
-def _usual_settings(case: Case) -> Iterator[Case]:
+def _default_settings(case: Case) -> Iterator[Case]:
     settings = case["protocol"]
-    own = _own(settings)
+    own = _optional_settings(settings)
     if len(own) > 1:
         yield {**case, "protocol": {key: value for key, value in settings.items() if key not in own}}
     yield from (without(case, ("protocol", key)) for key in own)
 
 
 def _single_times(case: Case) -> Iterator[Case]:
-    """Yield the world with one fault at a plain time, where it drew one or more."""
+    """Yield the case with one fault's time range replaced by its start."""
     for index, fault in enumerate(case.get("faults", ())):
         if isinstance(fault.get("at"), str) and ".." in fault["at"]:
             yield put(case, ("faults", index, "at"), fault["at"].partition("..")[0].strip())
 
 
-def _plainer(case: Case) -> Iterator[Case]:
-    """Yield the world with one value that says less."""
+def _simpler_values(case: Case) -> Iterator[Case]:
+    """Yield the case with one value simplified: minimized, removed, made constant or rounded."""
     for path, value in walk(case):
         last: Any = path[-1]
         if last in PLAIN and value != PLAIN[last]:
@@ -225,42 +257,42 @@ def _plainer(case: Case) -> Iterator[Case]:
         elif last in NEEDLESS and path[0] == "faults" and path[-2] not in ("cut", "transfer"):
             yield without(case, path)
         elif last in DRAWN and isinstance(value, Mapping):
-            yield from (put(case, path, each) for each in _lengths(value))
+            yield from (put(case, path, simpler) for simpler in _longest_duration(value))
         elif path[0] not in ("duration", "seed") and isinstance(value, str):
-            yield from (put(case, path, each) for each in _rounder(value))
+            yield from (put(case, path, simpler) for simpler in _rounder(value))
 
 
-def _lengths(distribution: Mapping[str, Any]) -> list[str]:
-    """Return the lengths in a distribution, the longest first."""
-    found = [value for _, value in walk(distribution) if is_duration(value)]
-    return sorted(found, key=duration, reverse=True)[:1]
+def _longest_duration(distribution: Mapping[str, Any]) -> list[str]:
+    """Return the longest duration that a distribution mentions, as a list of at most one."""
+    durations = [value for _, value in walk(distribution) if is_duration(value)]
+    return sorted(durations, key=duration, reverse=True)[:1]
 
 
 def is_duration(value: Any) -> bool:
-    """Return whether a value is a length of time, as hunts write them."""
+    """Return whether a value is a duration in the form that the generator writes."""
     return isinstance(value, str) and re.fullmatch(r"\d+(us|ms|s)", value) is not None
 
 
 def _rounder(value: str) -> Iterator[str]:
-    """Yield a length of time, or a rate, with one digit, and with two."""
+    """Yield a duration rounded to one and to two significant digits, or a rate rounded to one."""
     if is_duration(value):
         exact = duration(value)
         for digits in (1, 2):
-            step = 10 ** max(0, len(str(exact)) - digits)
-            rounded = written_duration(round(exact / step) * step)
+            shrink_pass = 10 ** max(0, len(str(exact)) - digits)
+            rounded = written_duration(round(exact / shrink_pass) * shrink_pass)
             if exact and rounded != value:
                 yield rounded
     elif match := re.fullmatch(r"(\d{2,})(/min|/s)", value):
-        step = 10 ** (len(match[1]) - 1)
-        if int(match[1]) % step:
-            yield f"{round(int(match[1]) / step) * step}{match[2]}"
+        shrink_pass = 10 ** (len(match[1]) - 1)
+        if int(match[1]) % shrink_pass:
+            yield f"{round(int(match[1]) / shrink_pass) * shrink_pass}{match[2]}"
 
 
-# Values by their place ------------------------------------------------------------------------------
+# Access to nested values ----------------------------------------------------------------------------
 
 
 def walk(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
-    """Yield every place in a scenario with its value, the outer ones first."""
+    """Yield the path and value of everything nested in `value`, parents before their children."""
     parts: Iterable[tuple[str | int, Any]] = ()
     if isinstance(value, Mapping):
         parts = value.items()
@@ -272,7 +304,7 @@ def walk(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
 
 
 def put(case: Any, path: Path, value: Any) -> Any:
-    """Return a copy of `world` with that value there."""
+    """Return a copy of `case` with `value` at `path`."""
     if not path:
         return value
     if isinstance(case, Mapping):
@@ -281,15 +313,15 @@ def put(case: Any, path: Path, value: Any) -> Any:
 
 
 def without(case: Case, path: Path) -> Case:
-    """Return a copy of `world` without what is there."""
+    """Return a copy of `case` without the entry at `path`."""
     inner: Any = case
     key: Any
     for key in path[:-1]:
         inner = inner[key]
-    left: Any
+    remaining: Any
     if isinstance(inner, Mapping):
-        left = {key: value for key, value in inner.items() if key != path[-1]}
+        remaining = {key: value for key, value in inner.items() if key != path[-1]}
     else:
-        left = [value for at, value in enumerate(inner) if at != path[-1]]
-    changed: Case = put(case, path[:-1], left)
+        remaining = [value for at, value in enumerate(inner) if at != path[-1]]
+    changed: Case = put(case, path[:-1], remaining)
     return changed

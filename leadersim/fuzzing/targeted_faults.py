@@ -1,7 +1,17 @@
-"""Draws the faults of aimed worlds.
+"""Faults for targeted test cases: churn, event-triggered faults and faults on one message class.
 
-`unrest` keeps leaders and members changing, so that a protocol does what it seldom does. A census tells what
-that is. `aimed` adds faults that strike at these events, and troubles for single classes of message.
+`churn` keeps leaders and members changing, which drives the protocol into rarely used code. An event profile
+(`probe.profile_events`) shows which events then occur, and `targeted_faults` injects faults at those events.
+
+On two sets of 24 mutants that it was not tuned on, the fuzzer found 18 and 22 within a minute each. Purely
+random generation (tests/tools/corpus/chance.py) found 12 and 18. These variations found fewer mutants:
+
+- about twice as many faults, because the cluster must make progress between them;
+- triggering all faults of a case by the same few events;
+- admin commands in more cases.
+
+Crashing all servers at an event (for X17, X32) and killing all contenders but one (for Z03, Z05) did not find
+those mutants in a minute each.
 """
 
 from __future__ import annotations
@@ -9,115 +19,129 @@ from __future__ import annotations
 from copy import deepcopy
 
 from leadersim.fuzzing.probe import EventProfile
-from leadersim.fuzzing.random_faults import WHO, Entry, FaultContext, any_fault, log_uniform, orders, us
+from leadersim.fuzzing.random_faults import (
+    TARGETS,
+    Entry,
+    FaultContext,
+    admin_commands,
+    any_fault,
+    log_uniform,
+    us,
+)
 from sim.rng.streams import Stream
 
 
-def unrest(rng: Stream, ground: FaultContext) -> list[Entry]:
-    """Return faults that come again and again, about as fast as leaders can be replaced."""
+def churn(rng: Stream, context: FaultContext) -> list[Entry]:
+    """Return recurring faults that change leaders and members about as fast as the protocol can follow."""
     leader = rng.choice(("leader", "leader", "service leader", "minority with the leader"))
-    found = [_every(rng, ground, 3, 8) | _away(rng, ground, leader)] if rng.chance(0.75) else []
-    if rng.chance(0.4):  # a new leader goes before it has settled
-        event = "service_leader_elected" if ground.has_service and rng.chance(0.5) else "leader_elected"
+    faults = [_every(rng, context, 3, 8) | _outage(rng, context, leader)] if rng.chance(0.75) else []
+    if rng.chance(0.4):  # remove a new leader before it has established itself
+        event = "service_leader_elected" if context.has_service and rng.chance(0.5) else "leader_elected"
         when = {"event": event, "nth": rng.choice((2, 2, 3))}
-        soon = {"when": when, "times": 30, "jitter": us(ground.latency_ns * log_uniform(rng, 1, 20))}
-        found.append(soon | _away(rng, ground, "that node"))
-    if rng.chance(0.5):  # somebody falls behind
-        found.append(_every(rng, ground, 3, 8) | _away(rng, ground, rng.choice(("a follower", "a server"))))
+        trigger = {"when": when, "times": 30, "jitter": us(context.latency_ns * log_uniform(rng, 1, 20))}
+        faults.append(trigger | _outage(rng, context, "that node"))
+    if rng.chance(0.5):  # make a node fall behind
+        faults.append(
+            _every(rng, context, 3, 8) | _outage(rng, context, rng.choice(("a follower", "a server")))
+        )
     if rng.chance(0.25):
-        found.append(_every(rng, ground, 0.5, 3) | _blink(ground, rng.choice(("a follower", "a server"))))
-    if rng.chance(0.35):  # somebody misses a leader whom the others hear
-        apart = {
+        faults.append(
+            _every(rng, context, 0.5, 3) | _instant_restart(context, rng.choice(("a follower", "a server")))
+        )
+    if rng.chance(0.35):  # cut some nodes off from a leader that the others still hear
+        partition = {
             "partition": [["service leader"], [rng.choice(("a follower", "minority without the leader"))]]
         }
-        found.append(_every(rng, ground, 4, 8) | apart | {"for": _about(ground.pace_ns * 3)})
-    for order, weight in orders(ground):
-        wanted = sum(rng.chance(0.45) for _ in range(weight))
-        found += [_every(rng, ground, 1.5, 8) | order(rng, ground, "") for _ in range(wanted)]
-    return found
+        faults.append(_every(rng, context, 4, 8) | partition | {"for": _around(context.failover_ns * 3)})
+    for command, weight in admin_commands(context):
+        count = sum(rng.chance(0.45) for _ in range(weight))
+        faults += [_every(rng, context, 1.5, 8) | command(rng, context, "") for _ in range(count)]
+    return faults
 
 
-def bad_network(rng: Stream, ground: FaultContext) -> Entry:
-    """Return the fault that gives all links the latency of `ground`, and perhaps loss."""
-    links = {"latency": _about(ground.latency_ns), "loss": rng.choice(("0%", "0%", "10%", "25%"))}
-    return {"at": "0s", "degrade": links, "for": us(ground.span_ns)}
+def bad_network(rng: Stream, context: FaultContext) -> Entry:
+    """Return a fault that gives all links the latency of `context`, and sometimes packet loss."""
+    links = {"latency": _around(context.latency_ns), "loss": rng.choice(("0%", "0%", "10%", "25%"))}
+    return {"at": "0s", "degrade": links, "for": us(context.span_ns)}
 
 
-def _every(rng: Stream, ground: FaultContext, fewest: float, most: float) -> Entry:
-    """Return a timing: once in so many paces."""
-    period = us(ground.pace_ns * log_uniform(rng, fewest, most))
-    return {"every": period, "first": us(ground.pace_ns), "jitter": period}
+def _every(rng: Stream, context: FaultContext, at_least: float, at_most: float) -> Entry:
+    """Return a periodic timing. The bounds of its period are in failover times."""
+    period = us(context.failover_ns * log_uniform(rng, at_least, at_most))
+    return {"every": period, "first": us(context.failover_ns), "jitter": period}
 
 
-def _about(length_ns: float) -> Entry:
-    """Return a length that is drawn anew each time."""
-    return {"uniform": [us(0.3 * length_ns), us(1.7 * length_ns + 1000)]}
+def _around(duration_ns: float) -> Entry:
+    """Return a uniform distribution of durations with about this mean."""
+    return {"uniform": [us(0.3 * duration_ns), us(1.7 * duration_ns + 1000)]}
 
 
-def _away(rng: Stream, ground: FaultContext, who: str) -> Entry:
-    """Return a fault that takes somebody away for about as long as others need to take over."""
-    length = _about(ground.pace_ns * log_uniform(rng, 0.8, 3))
-    lasting: Entry = {"for": length}
-    if ground.tolerates.delay_ns is None and rng.chance(0.4):
+def _outage(rng: Stream, context: FaultContext, target: str) -> Entry:
+    """Return a fault that makes the target unavailable for about one to three failover times."""
+    duration = _around(context.failover_ns * log_uniform(rng, 0.8, 3))
+    lasting: Entry = {"for": duration}
+    if context.tolerates.delay_ns is None and rng.chance(0.4):
         lasting["mode"] = "hold"
     kinds: list[Entry] = [
-        {"partition": [[who], ["others"]], **lasting},
-        {"partition": [[who], ["others"]], **lasting},
-        {"cut": {"from": "all", "to": who}, **lasting},
-        {"cut": {"from": who, "to": "all"}, **lasting},
-        {"crash": list(ground.victims) or who, "restart_after": length},
+        {"partition": [[target], ["others"]], **lasting},
+        {"partition": [[target], ["others"]], **lasting},
+        {"cut": {"from": "all", "to": target}, **lasting},
+        {"cut": {"from": target, "to": "all"}, **lasting},
+        {"crash": list(context.victims) or target, "restart_after": duration},
     ]
-    if not ground.victims:
-        kinds.append({"stop": who, "restart_after": length})
-    if ground.tolerates.pause_ns is None:
-        kinds.append({"pause": who, "for": length})
+    if not context.victims:
+        kinds.append({"stop": target, "restart_after": duration})
+    if context.tolerates.pause_ns is None:
+        kinds.append({"pause": target, "for": duration})
     return rng.choice(kinds)
 
 
-def aimed(rng: Stream, ground: FaultContext, seen: EventProfile) -> list[Entry]:
-    """Return faults at a few of the events that were seen. Rare ones are chosen as often as common ones."""
-    found: list[Entry] = []
-    for _ in range(rng.choice((1, 1, 2)) if seen.events else 0):
-        timing = _at_an_event(rng, ground, seen)
-        found += [deepcopy(timing) | _blow(rng, ground) for _ in range(rng.choice((1, 1, 2, 3)))]
-    messages = [name for event, name in seen.events if event == "received"]
+def targeted_faults(rng: Stream, context: FaultContext, profile: EventProfile) -> list[Entry]:
+    """Return faults for a few events and messages of the profile, rare ones as often as common ones."""
+    faults: list[Entry] = []
+    for _ in range(rng.choice((1, 1, 2)) if profile.events else 0):
+        timing = _trigger(rng, context, profile)
+        faults += [deepcopy(timing) | _triggered_fault(rng, context) for _ in range(rng.choice((1, 1, 2, 3)))]
+    messages = [name for event, name in profile.events if event == "received"]
     chosen = rng.sample(messages, min(len(messages), rng.choice((0, 1, 2, 2, 3))))
-    few = seen.length_ns / ground.pace_ns  # one in a pace
-    return found + [_trouble(rng, ground, name, seen.events["received", name] < few) for name in chosen]
+    rare_below = profile.duration_ns / context.failover_ns  # one message per failover time
+    return faults + [
+        _message_fault(rng, context, name, profile.events["received", name] < rare_below) for name in chosen
+    ]
 
 
-def _at_an_event(rng: Stream, ground: FaultContext, seen: EventProfile) -> Entry:
-    """Return a timing. Of a common event most are passed over: the protocol must get on in between."""
-    (event, name), count = rng.choice(list(seen.events.items()))
-    nth = count * ground.pace_ns * log_uniform(rng, 1, 8) / seen.length_ns
+def _trigger(rng: Stream, context: FaultContext, profile: EventProfile) -> Entry:
+    """Return an event trigger. It skips most occurrences of a frequent event, to allow progress."""
+    (event, name), count = rng.choice(list(profile.events.items()))
+    nth = count * context.failover_ns * log_uniform(rng, 1, 8) / profile.duration_ns
     when: Entry = {"event": event, "nth": min(count, max(rng.choice((1, 2, 3)), round(nth)))}
     if event == "saving":
         when |= {"event": rng.choice(("saving", "saved")), "record": name}
     elif event == "received":
         when["message"] = name
-    later = {} if rng.chance(0.5) else {"jitter": us(ground.latency_ns * log_uniform(rng, 0.3, 10))}
-    return {"when": when, "times": round(log_uniform(rng, 2, 30)), **later}
+    jitter = {} if rng.chance(0.5) else {"jitter": us(context.latency_ns * log_uniform(rng, 0.3, 10))}
+    return {"when": when, "times": round(log_uniform(rng, 2, 30)), **jitter}
 
 
-def _blow(rng: Stream, ground: FaultContext) -> Entry:
-    """Return what happens at an event, mostly to its node."""
-    who = "that node" if rng.chance(0.6) else rng.choice(WHO)
+def _triggered_fault(rng: Stream, context: FaultContext) -> Entry:
+    """Return the fault to inject at an event, usually on the node where the event occurred."""
+    target = "that node" if rng.chance(0.6) else rng.choice(TARGETS)
     if rng.chance(0.3):
-        return _blink(ground, who)
-    return _away(rng, ground, who) if rng.chance(0.3) else any_fault(rng, ground, who)
+        return _instant_restart(context, target)
+    return _outage(rng, context, target) if rng.chance(0.3) else any_fault(rng, context, target)
 
 
-def _blink(ground: FaultContext, who: str) -> Entry:
-    """Return a restart so short that nobody misses the node. Only its disk knows what it did."""
-    return {"crash": list(ground.victims) or who, "restart_after": us(ground.latency_ns * 0.3)}
+def _instant_restart(context: FaultContext, target: str) -> Entry:
+    """Return a restart too short for peers to notice. The node keeps only what it has saved."""
+    return {"crash": list(context.victims) or target, "restart_after": us(context.latency_ns * 0.3)}
 
 
-def _trouble(rng: Stream, ground: FaultContext, message: str, is_rare: bool) -> Entry:
-    """Return a fault by which one class of message is lost, late, or comes again later."""
-    by = {"uniform": ["0s", us(ground.pace_ns * log_uniform(rng, 0.2, 4))]}
+def _message_fault(rng: Stream, context: FaultContext, message: str, is_rare: bool) -> Entry:
+    """Return a fault that drops, delays or duplicates the messages of one class."""
+    by = {"uniform": ["0s", us(context.failover_ns * log_uniform(rng, 0.2, 4))]}
     kinds: list[Entry] = [{"loss": rng.choice(("20%", "50%"))}, {"loss": "100%" if is_rare else "50%"}]
-    if ground.tolerates.delay_ns is None:
+    if context.tolerates.delay_ns is None:
         kinds.append({"reorder": {"share": rng.choice(("10%", "50%")), "by": by}, "fifo": False})
-        kinds.append({"latency": _about(ground.pace_ns * log_uniform(rng, 0.1, 0.7))})
+        kinds.append({"latency": _around(context.failover_ns * log_uniform(rng, 0.1, 0.7))})
         kinds += [{"reorder": {"share": "100%", "by": by}, "duplicate": "100%", "fifo": False}] * 2
-    return {"at": "0s", "degrade": {"message": message, **rng.choice(kinds)}, "for": us(ground.span_ns)}
+    return {"at": "0s", "degrade": {"message": message, **rng.choice(kinds)}, "for": us(context.span_ns)}

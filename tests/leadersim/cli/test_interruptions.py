@@ -44,7 +44,7 @@ def raising(error: BaseException) -> Callable[..., NoReturn]:
 def test_stopped_fuzzing_says_how_to_continue(
     error: BaseException, code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Two blocks of three worlds from 100 on are finished, so 106 is next. Also with --quiet."""
+    """Two blocks of three cases from 100 on are finished, so 106 is next. Also with --quiet."""
     finish = search.search
     monkeypatch.setattr(search, "BLOCK", 3)
     monkeypatch.setattr(
@@ -54,14 +54,14 @@ def test_stopped_fuzzing_says_how_to_continue(
     done, as_json = (leadersim(*arguments, flag, folder=tmp_path) for flag in ("--quiet", "--json"))
 
     assert done.returncode == code
-    assert done.stdout.endswith("Go on: leadersim fuzz bully --keep nodes --from 106\n")
+    assert done.stdout.endswith("Continue: leadersim fuzz bully --keep nodes --from 106\n")
     assert json.loads(as_json.stdout)["continue"] == "leadersim fuzz bully --keep nodes --from 106"
 
 
 def test_an_interruption_while_shrinking_keeps_the_counterexample(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The file fails as it is, and the printed command finds the same world again."""
+    """The file fails as it is, and the printed command finds the same case again."""
     with monkeypatch.context() as patch:
         patch.setattr(fuzzing, "minimize", raising(KeyboardInterrupt()))
         done = leadersim("fuzz", NOT_FINISHED.name, "--jobs", "1", "-o", "found.yaml", folder=tmp_path)

@@ -86,7 +86,7 @@ def test_an_exception_in_the_protocol_is_a_find(
     monkeypatch.chdir(tmp_path)
 
     assert status(["fuzz", "lock-not-finished", "--jobs", "1"]) == 1
-    assert "An exception in case 0:\n  ValueError: not written yet\n" in capsys.readouterr().out
+    assert "An exception in test case 0:\n  ValueError: not written yet\n" in capsys.readouterr().out
     assert status(["explain", "fuzz-lock-not-finished.yaml"]) == 0
     assert "this is a bug in lock-not-finished" in " ".join(capsys.readouterr().out.split())
 
@@ -116,7 +116,7 @@ def test_same_seed_finds_the_same(capsys: pytest.CaptureFixture[str], tmp_path: 
     side_by_side = json.loads(capsys.readouterr().out)
     alone = leadersim.fuzz("lock-server", cases=21)
 
-    assert (code, side_by_side["found"], bool(alone)) == (0, None, False)
+    assert (code, side_by_side["counterexample"], bool(alone)) == (0, None, False)
     assert (side_by_side["cases"], side_by_side["elections"]) == (21, alone.stats.elections)
 
 
@@ -124,7 +124,7 @@ def test_same_seed_finds_the_same(capsys: pytest.CaptureFixture[str], tmp_path: 
     "protocol", ["raft", "kubernetes", "etcd-election", "zookeeper-election", "viewstamped-replication"]
 )
 def test_worlds_are_valid_and_follow_from_their_number(protocol: str) -> None:
-    """Plain values that a file could hold; the same number draws the same world."""
+    """Plain values that a file could hold; the same number draws the same case."""
     cases, others = CaseGenerator(protocol), CaseGenerator(protocol)
     for number in range(12):
         case = json.loads(json.dumps(cases.case(number)))
@@ -177,7 +177,7 @@ def test_a_world_is_the_same_without_those_before_it() -> None:
 def test_a_hunt_that_runs_out_of_time_leaves_no_gap(monkeypatch: pytest.MonkeyPatch) -> None:
     """Else `--from` would pass over worlds: a later block may get further than one that was cut short."""
     parts = [(None, search.FuzzStats(cases=count)) for count in (search.BLOCK, 3, 9)]
-    monkeypatch.setattr(search, "_side_by_side", lambda work, jobs: iter(parts))
+    monkeypatch.setattr(search, "_run_in_parallel", lambda work, jobs: iter(parts))
 
     assert leadersim.fuzz("raft", seconds=1, jobs=2).stats.cases == search.BLOCK + 3
 
@@ -385,8 +385,8 @@ def test_rehearsal_tells_how_long_a_leader_takes_to_replace() -> None:
     seen = probe(lease, 1e6, 60_000_000_000)
 
     # A message before and after the lease, and up to one interval of polls.
-    assert 1.99e9 < seen.replaced_ns < 2.11e9
-    assert probe({**lease, "nodes": 1}, 1e6, 60_000_000_000).replaced_ns == 0
+    assert 1.99e9 < seen.failover_ns < 2.11e9
+    assert probe({**lease, "nodes": 1}, 1e6, 60_000_000_000).failover_ns == 0
 
 
 def test_a_quick_guess_that_does_not_hold_is_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -395,8 +395,8 @@ def test_a_quick_guess_that_does_not_hold_is_dropped(monkeypatch: pytest.MonkeyP
     case = scenario([fault], seed=1, liveness={"heal_at": "3s", "within": "4s"})
     monkeypatch.setattr(fuzzing, "check_case", lambda case, steps: slow)
 
-    def judged(case: dict[str, Any], surely: bool) -> tuple[Finding | None, None]:
-        return slow if not surely or (case["faults"] and "liveness" in case) else None, None
+    def judged(case: dict[str, Any], confirm: bool) -> tuple[Finding | None, None]:
+        return slow if not confirm or (case["faults"] and "liveness" in case) else None, None
 
     monkeypatch.setattr(fuzzing, "judge", judged)
 
@@ -408,7 +408,7 @@ def test_a_quick_guess_takes_no_hopeless_world_for_a_find() -> None:
     case = scenario([], seed=1, liveness={"heal_at": "1ms", "within": "1ms"})
 
     assert check_case(case) is not None
-    assert judge(case, surely=False)[0] is None
+    assert judge(case, confirm=False)[0] is None
 
 
 def test_the_old_name_is_refused_with_the_new_one(capsys: pytest.CaptureFixture[str]) -> None:

@@ -20,7 +20,7 @@ from sim.rng.streams import Seed, Stream
 class PlainSettings(ParameterSampler):
     """Settings drawn whatever they promise. Counts stay as they are, but for the number of nodes."""
 
-    def most_promising(self, now: Any) -> Any:
+    def with_most_guarantees(self, now: Any) -> Any:
         """Return the settings as they are."""
         return now
 
@@ -32,23 +32,23 @@ class PlainSettings(ParameterSampler):
 class PlainGenerator(CaseGenerator):
     """Worlds in which all is chance."""
 
-    tries = 1
+    max_attempts = 1
 
     def __init__(self, name: str, keep: Collection[str] = ()) -> None:
         """Draw for the protocol of that name."""
         super().__init__(name)
         counts = [each.name for each in fields(self.spec.parameters) if each.metadata["unit"] == "count"]
-        kept = [name for name in counts if name not in self.settings.sizes]
-        self.settings = PlainSettings(self.spec, [*keep, *kept])
+        kept = [name for name in counts if name not in self.sampler.sizes]
+        self.sampler = PlainSettings(self.spec, [*keep, *kept])
 
-    def stage(self, rng: Stream, calm: bool, recovers: bool, first: bool) -> SampledConfig:
+    def sample_config(self, rng: Stream, quiescent: bool, recovers: bool, is_opening: bool) -> SampledConfig:
         """Return settings without what a rehearsal tells of time; what can be ordered is known."""
-        stage = super().stage(rng, calm, recovers, first)
-        return replace(stage, seen=replace(stage.seen, replaced_ns=0))
+        config = super().sample_config(rng, quiescent, recovers, is_opening)
+        return replace(config, probed=replace(config.probed, failover_ns=0))
 
     def case(self, number: int) -> dict[str, Any]:
         """Return the scenario of that number without late messages and partial partitions."""
-        case = self.unaimed(Seed(number).stream(f"hunt {self.name}"), number)
+        case = self.random_case(Seed(number).stream(self.stream_name), number)
         network = case["network"].items()
         case["network"] = {name: value for name, value in network if name not in ("duplicate", "reorder")}
         case["faults"] = [_whole(fault) for fault in case["faults"] if not _is_special(fault)]
