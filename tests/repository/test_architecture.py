@@ -133,14 +133,26 @@ def test_every_imported_library_is_declared() -> None:
     assert undeclared([parse("sim/x.py", "import yaml, attrs")], declared) == {"attrs"}
 
 
-# One offence against each contract.
-OFFENCES = {
-    "protocols/api.py": "import sim.rng.streams",
-    "analysis/measures/election_phases.py": "import sim.engine.kernel",
-    "sim/engine/disk.py": "def f():\n    import rich.table",
-}
-# What the contracts name must be there.
-NAMED = ("leadersim/runner/single", "leadersim/sweeps", "sim/engine/kernel", "sim/rng/streams")
+def test_analysis_loads_without_the_engine() -> None:
+    """The imports that the contract ignores must not be executed."""
+    code = "import sys, analysis.result; print(*sorted({'sim.engine', 'sim.trace'} & set(sys.modules)))"
+    done = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=False)
+
+    assert (done.stdout.split(), done.stderr) == (["sim.trace"], "")
+
+
+CONTRACTS = PYPROJECT["tool"]["importlinter"]["contracts"]
+# A contract, and a file with its text that breaks this contract and no other.
+OFFENCES = [
+    ("packages", "protocols/api.py", "import sim.errors"),
+    ("sim", "sim/faults/nemesis.py", "import sim.cluster.liveness"),
+    ("sim", "sim/workloads/client.py", "if TYPE_CHECKING:\n    import sim.cluster.cluster"),
+    ("sim", "sim/unlisted.py", ""),
+    ("analysis", "analysis/formatting.py", "import analysis.measures"),
+    ("analysis", "analysis/unlisted.py", ""),
+    ("analysis-without-engine", "analysis/measures/failovers.py", "import sim.engine.kernel"),
+    ("terminal", "sim/engine/disk.py", "def f():\n    import rich.table"),
+]
 
 
 def contracts_of(folder: Path) -> dict[str, str]:
@@ -152,38 +164,44 @@ def contracts_of(folder: Path) -> dict[str, str]:
     done = subprocess.run(
         [sys.executable, "-c", command, *arguments], cwd=folder, capture_output=True, text=True, check=False
     )
-    found: dict[str, str] = {}
-    for contract in PYPROJECT["tool"]["importlinter"]["contracts"]:
+    verdicts: dict[str, str] = {}
+    for contract in CONTRACTS:
         verdict = re.search(re.escape(contract["name"]) + r"\s+(KEPT|BROKEN)", done.stdout)
-        found[contract["id"]] = verdict[1] if verdict else done.stdout + done.stderr
-    return found
+        verdicts[contract["id"]] = verdict[1] if verdict else done.stdout + done.stderr
+    return verdicts
 
 
 def build(folder: Path, extra: dict[str, str]) -> None:
-    """Write a tree with every module of the contracts, empty but for `extra`."""
-    for path in [*(f"{name}/__init__.py" for name in OWN), *(f"{name}.py" for name in NAMED), *extra]:
+    """Write every module of the four packages, empty except for the ignored imports and `extra`."""
+    texts = {str(path.relative_to(ROOT)): "" for name in OWN for path in (ROOT / name).rglob("*.py")}
+    for contract in CONTRACTS:
+        for ignored in contract.get("ignored_imports", ()):
+            importer, module = ignored.split(" -> ")
+            texts[str(Path(*importer.split("."))) + ".py"] += f"import {module}\n"
+    for path, text in (texts | extra).items():
         (folder / path).parent.mkdir(parents=True, exist_ok=True)
-        for parent in Path(path).parents[:-1]:
-            (folder / parent / "__init__.py").touch()
-        (folder / path).write_text(extra.get(path, ""))
+        (folder / path).write_text(text)
 
 
-def test_every_import_contract_can_be_broken(tmp_path: Path) -> None:
-    """A contract that a renamed module or a typing error has made idle would be kept by anything."""
-    build(tmp_path, OFFENCES)
+@pytest.mark.parametrize(("contract", "path", "text"), OFFENCES)
+def test_offence_breaks_its_contract(contract: str, path: str, text: str, tmp_path: Path) -> None:
+    """A contract that a rename or a typo has disabled would accept any code."""
+    build(tmp_path, {path: text})
 
-    assert set(contracts_of(tmp_path).values()) == {"BROKEN"}
+    not_kept = {name: verdict for name, verdict in contracts_of(tmp_path).items() if verdict != "KEPT"}
+    assert not_kept == {contract: "BROKEN"}
 
 
-def test_innocent_code_keeps_every_import_contract(tmp_path: Path) -> None:
-    """So what broke them was the offence, not the tree."""
-    build(
-        tmp_path,
-        {
-            "sim/engine/kernel.py": "import simpy, sim.rng.streams",
-            "analysis/measures/election_phases.py": "import sim.rng.streams",
-        },
-    )
+def test_every_import_contract_has_an_offence() -> None:
+    assert {contract["id"] for contract in CONTRACTS} == {contract for contract, _, _ in OFFENCES}
+
+
+def test_downward_imports_keep_every_import_contract(tmp_path: Path) -> None:
+    allowed = {
+        "sim/engine/kernel.py": "import simpy, sim.rng.streams",
+        "analysis/measures/failovers.py": "import sim.trace.records, analysis.formatting",
+    }
+    build(tmp_path, allowed)
 
     assert set(contracts_of(tmp_path).values()) == {"KEPT"}
 
