@@ -111,7 +111,7 @@ class Truth:
 
     def serves(self, name: str) -> bool:
         """Return whether the node leads and a command would commit."""
-        own = self.leading_term(name)
+        own = self.belief(name)
         served = any(type(r) is Served and (r.node, r.term) == (name, own) for r in self.past)
         able = self.quorate(name) if name in SERVERS else self.runs(name)
         return served and (name, own) not in self.stalled and able
@@ -122,7 +122,7 @@ class Truth:
 
     def leadership(self) -> bool:
         """Return whether somebody who runs believes."""
-        return any(self.runs(name) and self.leading_term(name) is not None for name in NODES)
+        return any(self.runs(name) and self.belief(name) is not None for name in NODES)
 
     def quorum(self) -> bool:
         """Return whether some contender has a quorum."""
@@ -130,7 +130,7 @@ class Truth:
 
     def beliefs(self) -> set[tuple[str, int]]:
         """Return who believes what."""
-        found = ((name, self.leading_term(name)) for name in NODES)
+        found = ((name, self.belief(name)) for name in NODES)
         return {(name, own) for name, own in found if own is not None}
 
 
@@ -214,7 +214,7 @@ def test_outside_of_elections_a_sound_leader_has_served(records: list[Record]) -
     if calls(records).averted == 0:
         for moment in moments(records):
             truth = Truth(records, moment)
-            sound = any(truth.quorate(name) and truth.leading_term(name) is not None for name in NODES)
+            sound = any(truth.quorate(name) and truth.belief(name) is not None for name in NODES)
             assert sound or any(since <= moment < to for since, to in windows)
 
 
