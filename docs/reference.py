@@ -4,21 +4,19 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator
-from functools import cache
 from inspect import isfunction
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
 import click
-import yaml
 from sphinx.application import Sphinx
 
 import leadersim
 from leadersim.cli import COMMANDS, cli
 from leadersim.cli.commands.show import TOPICS
 from leadersim.loading import json_schema
-from sim.scenario.loading import names
+from sim.faults import FAULTS
 
 HERE = Path(__file__).parent
 SCHEMA = json_schema()
@@ -106,7 +104,7 @@ def scenarios() -> Iterator[str]:
     for fault in faults:
         action = next(key for key in fault["required"] if key != "for")
         yield f"\n### {action}\n\n{fault['description']}\n"
-        yield from ("```yaml", f"- {_example(action)}", "```", "")
+        yield from ("```yaml", f"- {FAULTS[action].example}", "```", "")
         yield from _keys(
             {key: about for key, about in fault["properties"].items() if key not in common}, [action]
         )
@@ -153,23 +151,6 @@ def _value(about: dict[str, Any], depth: int = 0) -> str:
     return {"integer": "whole number", "string": "text", "boolean": "`true` or `false`"}.get(
         str(about.get("type")), str(about.get("type", "value"))
     )
-
-
-@cache
-def _shipped() -> tuple[dict[str, Any], ...]:
-    """Return every fault of the shipped scenarios."""
-    read = (yaml.safe_load(file.read_text("utf-8")) for file in names().values())
-    return tuple(fault for scenario in read for fault in scenario.get("faults", ()))
-
-
-def _example(action: str) -> str:
-    """Return the shortest shipped fault with this action, on one line."""
-    written = (
-        yaml.safe_dump(each, default_flow_style=True, width=1000, sort_keys=False)
-        for each in _shipped()
-        if action in each
-    )
-    return min(written, key=lambda text: (len(text), text)).strip()
 
 
 def _cell(text: str) -> str:

@@ -19,6 +19,7 @@ from sim.schema.selectors import Nodes, Targets
 class Campaign(Fault):
     """Processes are told to stand for election."""
 
+    example = "{at: 10s, campaign: a follower}"
     past, category = "was challenged", "admin"
     at_once, command = True, "campaign"
     campaign: Targets = Field(description="processes that campaign at once, without waiting for their timers")
@@ -34,6 +35,7 @@ class Campaign(Fault):
 class Transfer(Fault):
     """Leadership is handed over on order."""
 
+    example = "{at: 10s, transfer: leader, to: a follower}"
     noun, past, category, planned = "handover", "handed over", "admin", True
     at_once, command = True, api.TransferLeadership
     hint = " (Raft: leadership_transfer)"
@@ -60,6 +62,7 @@ class _Membership(Model):
 class Members(Fault):
     """Members are added, promoted or removed."""
 
+    example = "{at: 10s, members: {remove: a follower}}"
     noun, past, category, planned = "membership change", "lost its seat", "admin", True
     at_once, command = True, api.ChangeMembers
     hint = " (Raft: membership)"

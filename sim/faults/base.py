@@ -144,6 +144,7 @@ class Fault(Model):
     at_once: ClassVar[bool] = False
     command: ClassVar[Any] = None
     hint: ClassVar[str] = ""
+    example: ClassVar[str] = ""  # an entry of `faults:` in YAML, for `leadersim show` and the reference
 
     def __init_subclass__(cls, **kwargs: Any) -> None:
         super().__init_subclass__(**kwargs)

@@ -54,6 +54,7 @@ class _ToDisks(_OneOf):
 class DiskFault(Fault):
     """Something happens to disks."""
 
+    example = "{at: 10s, disk: {of: leader, stall: true}, for: 5s}"
     past = "had a bad disk"
     disk: _ToDisks = Field(description="which ones, and what")
 
@@ -117,6 +118,7 @@ class _ToClocks(_OneOf):
 class ClockFault(Fault):
     """Something happens to clocks."""
 
+    example = "{at: 10s, clock: {of: leader, step: -5s}}"
     past = "had a wrong clock"
     acts_on = "rate"
     clock: _ToClocks = Field(description="which ones, and what")

@@ -24,6 +24,7 @@ Pair = tuple[str, str]
 class Partition(Fault):
     """Groups of nodes do not reach each other; nodes in no group keep all links."""
 
+    example = "{at: 10s, partition: [[leader], [others]], for: 5s}"
     past = "was partitioned"
     acts_on, heals = NETWORK, True
     partition: Annotated[tuple[Targets, ...], Field(min_length=2)] = Field(
@@ -62,6 +63,7 @@ class _FromTo(Model):
 class Cut(Fault):
     """Links carry nothing in one direction."""
 
+    example = "{at: 10s, cut: {from: leader, to: a follower}, for: 5s}"
     noun, past, category = "link cut", "was partitioned in one direction", "partition"
     acts_on, heals = "cut", True
     cut: _FromTo = Field(description="the links that carry nothing")
@@ -84,6 +86,7 @@ def between(sources: Sequence[str], targets: Sequence[str]) -> list[Pair]:
 class Isolate(Fault):
     """Nodes are cut off from all others."""
 
+    example = "{at: 10s, isolate: leader, for: 5s}"
     noun, past, category = "isolation", "was isolated", "partition"
     acts_on, heals = "isolation", True
     isolate: Targets = Field(description="nodes that are cut off")
@@ -127,6 +130,7 @@ def around(nodes: Sequence[str], everyone: Sequence[str], direction: str) -> lis
 class Bridge(Fault):
     """Two halves of the servers see each other through some nodes only."""
 
+    example = "{at: 10s, bridge: a follower, for: 5s}"
     noun, past, category = "bridge partition", "was partitioned", "partition"
     acts_on, heals = NETWORK, True
     bridge: Targets = Field(description="nodes that see both halves")
@@ -156,6 +160,7 @@ def both_ways(ones: Sequence[str], others: Sequence[str]) -> list[Pair]:
 class Ring(Fault):
     """Every server sees a majority, and no two see the same."""
 
+    example = "{at: 10s, ring: true, for: 5s}"
     noun, past, category = "ring partition", "was partitioned", "partition"
     acts_on, heals = NETWORK, True
     ring: Literal[True] = Field(description="true")
@@ -192,6 +197,7 @@ class _Flapping(Model):
 class Flap(Fault):
     """Links come and go."""
 
+    example = "{at: 10s, flap: {between: [leader, others], up: 1s, down: 1s}, for: 5s}"
     noun, past, category = "flapping link", "had a flapping link", "partition"
     acts_on, heals = "flapping", True
     flap: _Flapping = Field(description="which links, and how")
@@ -226,6 +232,7 @@ class _Degrading(LinkChanges):
 class Degrade(Fault):
     """Links get worse."""
 
+    example = "{at: 10s, degrade: {loss: 20%, latency: 50ms}, for: 5s}"
     noun, past = "network degradation", "had a bad network"
     acts_on, heals = "degradation", True
     degrade: _Degrading = Field(description="which links, and how")
@@ -273,6 +280,7 @@ class Degrade(Fault):
 class Heal(Fault):
     """All partitions, cuts and degradations end."""
 
+    example = "{at: 10s, heal: true}"
     past = "was reconnected"
     at_once = True
     heal: Literal[True] = Field(description="true")

@@ -24,6 +24,7 @@ SLOW_BASE_NS = 10_000
 class Crash(Fault):
     """Processes die."""
 
+    example = "{at: 10s, crash: leader, restart_after: 5s}"
     past = "crashed"
     acts_on = "process"
     crash: Targets = Field(description="processes that die")
@@ -47,6 +48,7 @@ class Crash(Fault):
 class Stop(Fault):
     """Processes are told to end (SIGTERM): a leader may hand its leadership over first."""
 
+    example = "{at: 10s, stop: leader, restart_after: 5s}"
     past, category, planned = "was stopped", "crash", True
     acts_on = "process"
     stop: Targets = Field(description="processes that are told to end")
@@ -80,6 +82,7 @@ class Stop(Fault):
 class Restart(Fault):
     """Processes that are down start again."""
 
+    example = "{at: 10s, restart: n1}"
     past = "was restarted"
     acts_on, at_once = "process", True
     restart: Targets = Field(description="processes that start")
@@ -98,6 +101,7 @@ class Restart(Fault):
 class Pause(Fault):
     """Processes stand still, as in a garbage collection; their clocks go on."""
 
+    example = "{at: 10s, pause: leader, for: 5s}"
     past = "was paused"
     acts_on = "process"
     pause: Targets = Field(description="processes that stand still")
@@ -117,6 +121,7 @@ class Pause(Fault):
 class Slow(Fault):
     """Processes get slow."""
 
+    example = "{at: 10s, slow: leader, factor: 10x, for: 5s}"
     noun, past = "slowdown", "was slowed down"
     acts_on = "speed"
     slow: Targets = Field(description="processes that get slow")

@@ -1,0 +1,17 @@
+"""The examples that `leadersim show` and the reference print for the built-in faults."""
+
+from __future__ import annotations
+
+import pytest
+
+from leadersim.loading import loads
+from sim.faults import FAULTS
+
+
+@pytest.mark.parametrize("name", [name for name, fault in FAULTS.items() if fault.example])
+def test_the_example_of_a_fault_is_a_valid_entry_of_that_fault(name: str) -> None:
+    """It can be pasted into a scenario."""
+    protocol = "{name: raft, nodes: 5, leadership_transfer: true, membership: joint}"
+    scenario = loads(f"duration: 20s\nprotocol: {protocol}\nfaults: [{FAULTS[name].example}]")
+
+    assert [type(fault) for fault in scenario.faults] == [FAULTS[name]]
