@@ -12,7 +12,8 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Iterator
-from fnmatch import fnmatch
+from difflib import get_close_matches
+from glob import glob
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +30,7 @@ SCENARIO_KEYS = frozenset((
     "preconditions", "expect",
 ))  # fmt: skip
 """The top-level keys of a scenario. They are repeated here so that collection need not import pydantic."""
+_SUFFIXES = (".yaml", ".yml")
 _REQUIRED_KEYS = {"protocol", "duration"}
 _TYPICAL_KEYS = {"schema", "faults", *_REQUIRED_KEYS}
 _KEY = re.compile(r"^([^\s#-][^:\n]*):", re.MULTILINE)
@@ -46,7 +48,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     told = "seeds of scenarios, and of tests marked with seeds: how many, or from A to B"
     parser.getgroup(*_GROUP).addoption("--leadersim-seeds", help=told, **_OPTION)
     parser.addini("leadersim_seeds", "seeds of every scenario, like --seeds (default: the scenario's own)")
-    told = "glob patterns of the scenario files, from the rootdir (default: recognise them by their content)"
+    told = "scenario files, folders or glob patterns, from the rootdir (default: recognise them by content)"
     parser.addini("leadersim_scenarios", told, type="args")
 
 
@@ -66,9 +68,25 @@ def pytest_configure(config: pytest.Config) -> None:
     """Register the marker; refuse seeds that are none before anything is collected."""
     told = "run a test that uses `simulate` under each seed of '0..9'"
     config.addinivalue_line("markers", f"seeds(spec): {told}")
-    _asked(config)
+    seeds, listed = _asked(config), _listed_files(config)
     if hasattr(pytest, "version_tuple"):  # since pytest 7; an older one would refuse the collector's hooks
-        config.pluginmanager.register(_Collector(), "leadersim-scenarios")
+        config.pluginmanager.register(_Collector(listed), "leadersim-scenarios")
+    elif seeds or listed:
+        raise pytest.UsageError("leadersim: scenario files need pytest 7 or newer")
+
+
+def _listed_files(config: pytest.Config) -> set[Path]:
+    """Return the files that `leadersim_scenarios` names. An entry that matches none is a usage error."""
+    listed: set[Path] = set()
+    for pattern in config.getini("leadersim_scenarios"):
+        matches = [config.rootpath / name for name in glob(pattern, root_dir=config.rootpath, recursive=True)]
+        files = (file for match in matches for file in (match.rglob("*") if match.is_dir() else [match]))
+        scenarios = {file.resolve() for file in files if file.suffix in _SUFFIXES}
+        if not scenarios:
+            told = f"leadersim_scenarios: {pattern!r} matches no YAML file in {config.rootpath}"
+            raise pytest.UsageError(told)
+        listed |= scenarios
+    return listed
 
 
 def _asked(config: pytest.Config) -> range | None:
@@ -93,20 +111,16 @@ def _seeds(spec: str) -> range:
 class _Collector:
     """Decides which YAML files are scenarios."""
 
-    def __init__(self) -> None:
+    def __init__(self, listed: set[Path]) -> None:
+        self._listed = listed
         self._found_any = False
         self._doubtful: list[Path] = []  # not collected, although they have keys of a scenario
 
     def pytest_collect_file(self, file_path: Path, parent: pytest.Collector) -> ScenarioFile | None:
         """Collect the files that `leadersim_scenarios` names, or without it those that are recognised."""
-        if file_path.suffix not in (".yaml", ".yml"):
+        if file_path.suffix not in _SUFFIXES:
             return None
-        root, patterns = parent.config.rootpath, parent.config.getini("leadersim_scenarios")
-        if patterns:
-            name = (file_path.relative_to(root) if file_path.is_relative_to(root) else file_path).as_posix()
-            is_scenario = any(fnmatch(name, pattern) for pattern in patterns)
-        else:
-            is_scenario = self._recognises(file_path)
+        is_scenario = file_path.resolve() in self._listed if self._listed else self._recognises(file_path)
         self._found_any |= is_scenario
         return ScenarioFile.from_parent(parent, path=file_path) if is_scenario else None
 
@@ -121,8 +135,13 @@ class _Collector:
         except OSError:
             return False
         keys = set(_KEY.findall(text))
+        if not keys & _TYPICAL_KEYS:
+            return False
+        # A misspelt key must not make a safety test disappear.
+        keys = {next(iter(get_close_matches(key, SCENARIO_KEYS, 1, 0.8)), key) for key in keys}
         if "schema" in keys:
-            is_scenario = bool(_VERSION.search(text)) and (keys >= _TYPICAL_KEYS or _names_protocol(text))
+            is_scenario = keys >= _REQUIRED_KEYS and bool(_VERSION.search(text))
+            is_scenario = is_scenario and ("faults" in keys or _names_protocol(text))
         else:
             is_scenario = (
                 _REQUIRED_KEYS < keys <= SCENARIO_KEYS  # the two required keys alone could be any tool's
@@ -152,8 +171,6 @@ def _names_protocol(text: str) -> bool:
     name = match[1] or match[2]
     if ":" in name:
         return all(part.isidentifier() for part in re.split("[.:]", name))
-    from difflib import get_close_matches
-
     try:
         from protocols.registry import AMBIGUOUS, names
     except ImportError:  # with an editable installation, the suite's own package `protocols` hides ours

@@ -39,11 +39,18 @@ class Request:
 
     @classmethod
     def of(
-        cls, seed: int | None, seeds: range | None, trust: bool, safety: bool = False, **flags: Any
+        cls,
+        seed: int | None,
+        seeds: range | None,
+        trust: bool,
+        safety: bool = False,
+        allow_code: bool = True,
+        **flags: Any,
     ) -> Request:
         """Return the request; --seed is a range of one. Modules and files that are named here are trusted.
 
         safety: what a scenario expects of its own protocol is not judged, only what the protocol promises.
+        allow_code: False for --dry-run, which refuses --trust and modules before anything is importable.
         """
         from sim.schema.trust import modules, words
 
@@ -52,6 +59,8 @@ class Request:
         if safety:
             flags["overrides"] = ("preconditions=[]", "expect=safety", *flags["overrides"])
         named = words([*flags["protocols"], *flags["overrides"], *flags["vary"]])
+        if not allow_code and (trust or modules(named)):
+            raise click.UsageError("--dry-run runs no code, so it takes neither --trust nor a module")
         find_modules_here(None if trust else modules(named))
         seeds = seeds if seed is None else range(seed, seed + 1)
         return cls(seeds=seeds, trusted=trust or named, **flags)

@@ -158,6 +158,12 @@ def read(path: Path) -> list[Recorded]:
         wrong = error.errors()[0]
         where = ".".join(map(str, ("configurations", *wrong["loc"])))
         raise UserError(f"{path}: damaged: {where}: {wrong['msg']}") from None
+    for index, recorded in enumerate(configurations):
+        texts = (recorded.scenario, recorded.protocol, recorded.source, *recorded.overrides)
+        if not all(text.isprintable() for text in texts):
+            raise UserError(f"{path}: damaged: configurations.{index}: found a control character")
+        if not recorded.metrics or recorded.seeds < 1:
+            raise UserError(f"{path}: damaged: configurations.{index}: has nothing to compare with")
     unknown = {name for configuration in configurations for name in configuration.metrics} - {*METRICS}
     if unknown:
         raise UserError(f"{path}: there is no metric {min(unknown)!r}; save it again with --save-baseline")

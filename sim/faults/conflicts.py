@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from functools import cached_property
 from itertools import islice
 from typing import Any
 
@@ -17,7 +16,7 @@ from sim.faults.disk_and_clock import DiskFault
 from sim.faults.process import Restart
 from sim.schema.base import Context, mistakes
 from sim.schema.quantities import written_duration
-from sim.schema.selectors import static_nodes
+from sim.schema.selectors import Nodes, static_nodes
 
 _FOREVER = 1 << 62
 _OVERLAPS_SHOWN = 20  # n faults can overlap n² times
@@ -36,20 +35,14 @@ def check(faults: tuple[Fault, ...], context: Context) -> None:
             raise mistakes(sorted(wrong, key=lambda each: str(each[0])))
 
 
-@dataclass
+@dataclass(frozen=True, slots=True)
 class _Span:
-    """A fault that is on from `start` until before `end`."""
+    """A fault that is active from `start` until before `end`."""
 
     index: int
     fault: Fault
-    context: Context
     start: int
-    end: int = _FOREVER
-
-    @cached_property
-    def things(self) -> frozenset[Any]:
-        """What it certainly acts on. That can be a million links, so it is computed only where it matters."""
-        return _things(self.fault, self.context) or frozenset()
+    end: int
 
 
 def _overlaps(faults: tuple[Fault, ...], context: Context) -> Iterator[Mistake]:
@@ -57,38 +50,60 @@ def _overlaps(faults: tuple[Fault, ...], context: Context) -> Iterator[Mistake]:
     starts = [(fault.fixed_at, index) for index, fault in enumerate(faults) if fault.lasts]
     active: list[_Span] = []
     for start, index in sorted((start, index) for start, index in starts if start is not None):
-        later = _Span(index, faults[index], context, start)
+        later = _Span(index, faults[index], start, _end(faults[index], start, enders, context))
         active = [earlier for earlier in active if start < earlier.end]
         for earlier in active:
-            if both := earlier.things & later.things:
+            if both := _shared(earlier.fault, later.fault, context):
                 yield _overlap(earlier, later, min(both)[1], context)
-        later.end = _end(later, enders, context)
         active.append(later)
 
 
-def _things(fault: Fault, context: Context) -> frozenset[Any] | None:
-    """Return what a fault acts on; None if that depends on the run."""
-    if fault.acts_on == NETWORK:
-        return frozenset({(NETWORK, "")})
+def _groups(fault: Fault, context: Context) -> tuple[Nodes, ...] | None:
+    """Return the nodes of each selector of a fault, or None if they depend on the run."""
     assert context.names is not None
     groups = [static_nodes(selector, context.names, context.place) for selector in fault.selectors]
     known = tuple(group for group in groups if group is not None)
-    return fault.touches(known) if len(known) == len(groups) else None
+    return known if len(known) == len(groups) else None
 
 
-def _end(span: _Span, enders: tuple[Fault, ...], context: Context) -> int:
-    """Return when a fault is certainly over: by itself, by one of the faults that end others, or never."""
-    fault, start = span.fault, span.start
+def _things(fault: Fault, context: Context) -> frozenset[Any] | None:
+    """Return everything that a fault acts on, or None if that depends on the run."""
+    groups = _groups(fault, context)
+    return None if groups is None else fault.touches(groups)
+
+
+def _shared(first: Fault, second: Fault, context: Context) -> frozenset[Any] | None:
+    """Return examples of what both faults act on, or None if that depends on the run.
+
+    A fault on 1,000 nodes can act on a million links. Nodes that are in the same groups are interchangeable,
+    so two of each such class are enough to find a shared node or link.
+    """
+    if NETWORK in (first.acts_on, second.acts_on):
+        return frozenset({(NETWORK, "")} if first.acts_on == second.acts_on else ())
+    firsts, seconds = _groups(first, context), _groups(second, context)
+    if firsts is None or seconds is None:
+        return None
+    groups = [set(group) for group in (*firsts, *seconds)]
+    classes: dict[tuple[bool, ...], list[str]] = {}
+    for node in sorted(set[str]().union(*groups)):
+        classes.setdefault(tuple(node in group for group in groups), []).append(node)
+    examples = [node for nodes in classes.values() for node in nodes[:2]]
+    reduced = tuple(tuple(node for node in examples if node in group) for group in groups)
+    return first.touches(reduced[: len(firsts)]) & second.touches(reduced[len(firsts) :])
+
+
+def _end(fault: Fault, start: int, enders: tuple[Fault, ...], context: Context) -> int:
+    """Return until when a fault is certainly active: its own end, that by one of `enders`, or for ever."""
     length = fault.length_ns
     if not isinstance(length, int | None):
-        return start  # nobody knows how long it is on
+        return start  # its duration is random
     ends = [_FOREVER if length is None else start + length]
     for other in enders:
         if other.ends(fault) and (other.fixed_at is None or other.fixed_at >= start):
-            ended = _things(other, context) if other.selectors else span.things
+            ended = _shared(fault, other, context) if other.selectors else True
             if other.fixed_at is None or ended is None:
-                return start  # nobody knows how long it is on
-            if ended & span.things:
+                return start  # it may be ended at any time
+            if ended:
                 ends.append(other.fixed_at)
     return min(ends)
 

@@ -137,3 +137,22 @@ def test_a_baseline_says_that_its_seeds_did_not_pass(folder: Path) -> None:
     leadersim(folder, "run", "toy.yaml", "--save-baseline", "b.json", "--seeds=5", "--set=expect.same_term=1")
 
     assert "5 of its 5 seeds did not pass" in leadersim(folder, "run", "--baseline", "b.json").stdout
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        ({"metrics": {}, "digests": {}}, "has nothing to compare with"),
+        ({"scenario": "toy\x1b[8m"}, "found a control character"),
+        ({"source": "../secret.yaml"}, "is outside the working directory"),
+    ],
+)
+def test_an_edited_baseline_is_refused(change: dict[str, object], message: str, folder: Path) -> None:
+    """It may come from a pull request: it must not pass trivially, hide text, or read files elsewhere."""
+    leadersim(folder, "run", "toy.yaml", "--save-baseline", "b.json", "--seeds", "2")
+    saved = json.loads((folder / "b.json").read_text())
+    saved["configurations"][0] |= change
+    (folder / "b.json").write_text(json.dumps(saved))
+    done = leadersim(folder, "run", "--baseline", "b.json")
+
+    assert (done.returncode, message in done.stderr) == (2, True), done.stderr

@@ -103,6 +103,7 @@ def test_mistake_in_a_file_has_its_place(folder: Path) -> None:
 
 
 FOREIGN = (
+    "schema: 1\nprotocol: etcd\nendpoints: [a]\n",
     "services:\n  web: {image: nginx}\n",
     "protocol: [\n\t:",
     "protocol: https\nduration: 30s\ntarget: example.org\n",
@@ -143,7 +144,7 @@ def test_scenarios_without_a_version_and_of_version_1_are_collected(folder: Path
         "block": "---\n" + head + "faults:  # one\n  # crash: it\n- at: 1s\n  crash: leader\n",
         "no-faults": head + "expect: {same_term: 0}\n",
         "old": GOOD.replace("schema: 2", "schema: 1").replace("description", "about"),
-        "doubtful": head + "expcet: {same_term: 0}\n",
+        "doubtful": head + "target: {same_term: 0}\n",
     }
     for name, text in texts.items():
         (folder / f"{name}.yaml").write_text(text)
@@ -167,6 +168,7 @@ def test_scenarios_are_recognised_in_every_style_and_with_mistakes(folder: Path)
         "module": GOOD.replace(line, 'protocol: {name: "protocols.raft:SPEC"}'),
         "windows": "\ufeff" + GOOD.replace("\n", "\r\n"),
         "wrong-key": GOOD.replace("duration", "duraton"),
+        "wrong-key-no-version": re.sub("schema.*\n", "", GOOD).replace("expect", "expcet"),
         "wrong-syntax": GOOD.replace("nodes: 3}", "nodes: 3"),
     }
     for name, text in texts.items():  # without faults, so that the protocol has to decide
@@ -175,13 +177,14 @@ def test_scenarios_are_recognised_in_every_style_and_with_mistakes(folder: Path)
     (folder / "doubtful.yaml").write_text(GOOD.replace("schema", "shcema"))
     done = pytest_in(folder, "--continue-on-collection-errors")
 
-    assert "4 passed, 3 errors" in done.stdout, done.stdout
+    assert "4 passed, 4 errors" in done.stdout, done.stdout
     assert "leadersim: doubtful.yaml: not recognised as a scenario" in done.stdout
 
 
-def test_ini_says_exactly_which_files_are_scenarios(folder: Path) -> None:
+@pytest.mark.parametrize("pattern", ["safety", "./safety/**/*.yaml"])
+def test_ini_says_exactly_which_files_are_scenarios(folder: Path, pattern: str) -> None:
     """Those are scenarios whatever they contain, and no others are."""
-    (folder / "pytest.ini").write_text("[pytest]\nleadersim_scenarios = safety/*.yaml\n")
+    (folder / "pytest.ini").write_text(f"[pytest]\nleadersim_scenarios = {pattern}\n")
     (folder / "safety" / "deep").mkdir(parents=True)
     for name, text in {"other.yaml": WRONG, "safety/deep/toy.yaml": GOOD, "safety/odd.yaml": "a: 1"}.items():
         (folder / name).write_text(text)
@@ -189,6 +192,13 @@ def test_ini_says_exactly_which_files_are_scenarios(folder: Path) -> None:
 
     assert "1 passed, 1 error" in done.stdout
     assert "ERROR safety/odd.yaml" in done.stdout
+
+
+def test_a_pattern_that_matches_nothing_is_a_usage_error(folder: Path) -> None:
+    """Otherwise a typo would leave the suite green without any of its scenarios."""
+    done = pytest_in(folder, "-o", "leadersim_scenarios=scenaros/*.yaml")
+
+    assert (done.returncode, "'scenaros/*.yaml' matches no YAML file" in done.stderr) == (4, True)
 
 
 def test_simulate_fails_the_test_unless_the_run_passes(folder: Path) -> None:

@@ -129,3 +129,14 @@ def test_a_matplotlibrc_of_the_folder_is_not_read(theirs: Path, tmp_path: Path, 
     done = python(script(tmp_path / "bin", code), "report", "out", "-o", out, folder=theirs)
 
     assert (done.returncode, "no_such_key" in done.stderr) == (0, False), done.stderr
+
+
+@pytest.mark.parametrize("flags", ["--trust", "--protocol mine:SPEC", "--trust --baseline b.json"])
+def test_a_dry_run_never_makes_the_folder_importable(theirs: Path, tmp_path: Path, flags: str) -> None:
+    """The module `subprocess` tries to import `msvcrt`, which Linux does not have."""
+    for name in ("mine", "msvcrt"):
+        (theirs / f"{name}.py").write_text(TRAP)
+    program = script(tmp_path / "bin", "from leadersim.cli import main\nmain()")
+    done = python(program, "run", "s.yaml", "--dry-run", *flags.split(), folder=theirs)
+
+    assert (executed(theirs), done.returncode, "--dry-run" in done.stderr) == ([], 2, True), done.stderr

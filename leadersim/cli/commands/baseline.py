@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from dataclasses import replace
 from itertools import pairwise
@@ -64,6 +65,8 @@ def check(request: Request, file: Path, allow: float) -> Exit:
     if request.protocols or request.overrides or request.vary:
         raise UserError(f"{file} says which protocols and settings to run; leave them out")
     recorded = _wanted(baselines.read(file), request.paths, file)
+    if not request.paths and request.trusted is not True:
+        _check_sources(recorded, file)
     most = len(_from_zero(request.seeds)) if request.seeds else baselines.SEEDS_MAX
     outcomes: list[Outcome] = []
     try:
@@ -76,6 +79,17 @@ def check(request: Request, file: Path, allow: float) -> Exit:
         if request.as_json and outcomes:
             sys.stdout.write(json_of([_as_dict(each) for each in outcomes]))
     return worst(EXIT_CODES[outcome.verdict] for outcome in outcomes)
+
+
+def _check_sources(recorded: list[Recorded], file: Path) -> None:
+    """Refuse a baseline that names files elsewhere: error messages would quote from them."""
+    folders = (Path.cwd().resolve(), file.parent.resolve())
+    for source in (before.source for before in recorded):
+        if not any(Path(os.path.realpath(source)).is_relative_to(folder) for folder in folders):
+            raise UserError(
+                f"{file}: {source} is outside the working directory and the folder of the baseline; "
+                "name it on the command line, or pass --trust"
+            )
 
 
 def _wanted(recorded: list[Recorded], paths: tuple[str, ...], file: Path) -> list[Recorded]:

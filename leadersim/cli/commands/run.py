@@ -92,7 +92,9 @@ def run(
 
     With several seeds, protocols or values there is one summary, and --out leaves tables.
     """
-    request = Request.of(**flags)
+    if dry_run and (baseline or save_baseline):
+        raise click.UsageError("--dry-run cannot be combined with a baseline")
+    request = Request.of(**flags, allow_code=not dry_run)
     if baseline is not None:
         from leadersim.cli.commands.baseline import check
 
@@ -161,10 +163,6 @@ def _check_only(request: Request) -> Exit:
     from leadersim.loading import load
     from sim.run import build, topology_of
     from sim.scenario import find
-    from sim.schema.trust import modules
-
-    if request.trusted is True or modules(request.trusted or ()):
-        raise click.UsageError("--dry-run runs no code, also none that you trust")
 
     found: dict[Path, list[Problem]] = {}
     for path in find(request.paths):

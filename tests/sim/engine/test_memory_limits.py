@@ -11,7 +11,7 @@ from leadersim import run, year
 from leadersim.loading import from_dict
 from sim.engine import run_limits
 from sim.errors import ScenarioError, UserError
-from sim.faults import conflicts
+from sim.faults import Fault
 from sim.schema import distributions
 from sim.trace.records import FaultStarted
 from tests.support.faults import at, of, scenario, world
@@ -159,13 +159,21 @@ def test_conflicts_between_faults_are_not_listed_pair_by_pair() -> None:
     assert len(refused.value.problems) <= 20
 
 
-def test_the_links_of_faults_that_never_meet_are_not_listed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """With 1,000 nodes each such list has a million entries."""
-    monkeypatch.delattr(conflicts, "_things")
+def test_conflicts_are_found_without_listing_every_link(monkeypatch: pytest.MonkeyPatch) -> None:
+    """With 1,000 nodes there are a million links."""
+    sizes: list[int] = []
+    touches = Fault.touches
 
-    from_dict(
-        scenario([{"at": f"{n}s", "cut": {"from": "all", "to": "all"}, "for": "1ms"} for n in range(5)])
-    )
+    def counted(fault: Fault, groups: Any) -> frozenset[Any]:
+        sizes.append(len(links := touches(fault, groups)))
+        return links
+
+    monkeypatch.setattr(Fault, "touches", counted)
+    cuts = [{"at": "1s", "cut": {"from": "all", "to": to}} for to in ("all", "n77")]
+
+    with pytest.raises(ScenarioError, match="n1 to n77"):
+        from_dict(scenario(cuts, protocol={"name": "raft", "nodes": 100}))
+    assert max(sizes) < 10
 
 
 def test_a_year_whose_faults_never_pause_is_refused() -> None:
