@@ -1,9 +1,8 @@
-"""Known mistakes in lease protocols, each with a small world in which it does harm.
+"""Mutants of the lease protocols, each with a small scenario in which it causes an anomaly.
 
-The numbers are those of the list of known bugs that the project works from. A mistake is a class, or a
-setting that the protocol refuses unless `unsafe` is set. L02, L06, L07, L13 and L28 are no mistakes of a
-protocol: `test_leases.py` has them. L08 is the store's. L21 needs one server only, and is in
-`tests/paper/test_lease_database_row.py`.
+A mutant is a process class, or a setting that the protocol rejects unless `unsafe` is set. L02, L06, L07, L13
+and L28 are hazards of the environment, not of a protocol, and are tested in `test_leases.py`. L08 concerns
+the store. L21 needs only one server, and is in `tests/paper/test_lease_database_row.py`.
 """
 
 from __future__ import annotations
@@ -38,45 +37,47 @@ from sim.workloads.fencing import ByOrder
 from tests.support.lease import Outcome, outcome, world_of
 
 Entry = dict[str, Any]
-Harm = Callable[[Outcome], bool]
+Anomaly = Callable[[Outcome], bool]
 
 
 @dataclass(frozen=True, slots=True)
 class Mutant:
-    """One mistake: other processes (`contender`, `server`), or other settings (`mistake`).
+    """A protocol with replaced processes (`contender`, `server`) or with `wrong_settings`.
 
-    `settings` and `world` (blocks of a scenario) are those of the wrong protocol and of the right one. The
-    right one has no mistake; its contenders are `right`, if the world needs special ones.
+    `settings` and `scenario` (top-level scenario keys) apply to both the mutant and the original protocol.
+    `right` replaces the contenders of the original, if the scenario needs special ones.
     """
 
     about: str
     protocol: str
-    harm: Harm
-    world: Mapping[str, Any]
+    anomaly: Anomaly
+    scenario: Mapping[str, Any]
     contender: type | None = None
     server: type | None = None
     right: type | None = None
-    mistake: Mapping[str, Any] = field(default_factory=dict)
+    wrong_settings: Mapping[str, Any] = field(default_factory=dict)
     settings: Mapping[str, Any] = field(default_factory=dict)
     seeds: tuple[int, ...] = (1,)
 
-    def does_harm(self) -> bool:
-        """Return whether the harm shows, with one of the seeds."""
-        return self._shows({"unsafe": True, **self.mistake}, contender=self.contender, server=self.server)
+    def shows_anomaly(self) -> bool:
+        """Return whether the mutant shows the anomaly under at least one of the seeds."""
+        return self._shows(
+            {"unsafe": True, **self.wrong_settings}, contender=self.contender, server=self.server
+        )
 
-    def is_harmless_without(self) -> bool:
-        """Return whether the right protocol does none, with any of the seeds."""
+    def original_is_clean(self) -> bool:
+        """Return whether the original protocol is free of the anomaly under all seeds."""
         return not self._shows({}, contender=self.right)
 
     def _shows(self, more: Mapping[str, Any], **processes: type | None) -> bool:
         spec = registry.get(self.protocol)
         roles = tuple(replace(role, create=processes.get(role.name) or role.create) for role in spec.roles)
         settings = {**self.settings, **more}
-        plan = world_of(self.protocol, replace(spec, roles=roles), settings=settings, **self.world)
-        return any(self.harm(outcome(plan, seed)) for seed in self.seeds)
+        plan = world_of(self.protocol, replace(spec, roles=roles), settings=settings, **self.scenario)
+        return any(self.anomaly(outcome(plan, seed)) for seed in self.seeds)
 
 
-# Harm ---------------------------------------------------------------------------------------------
+# Anomalies ----------------------------------------------------------------------------------------
 
 
 def two_leaders(found: Outcome) -> bool:
@@ -84,7 +85,7 @@ def two_leaders(found: Outcome) -> bool:
     return "exclusive_leadership" in found.violated
 
 
-def overlaps(seconds: float) -> Harm:
+def overlaps(seconds: float) -> Anomaly:
     """Two nodes thought so for longer than that: a shorter overlap belongs to the fault itself."""
     return lambda found: found.overlap_s > seconds
 
@@ -99,7 +100,7 @@ def stuck(found: Outcome) -> bool:
     return not found.leader_at_end
 
 
-def idles(seconds: float) -> Harm:
+def idles(seconds: float) -> Anomaly:
     """At the end there is a leader, but it has written nothing for longer than that."""
     return lambda found: found.leader_at_end and found.idle_s > seconds
 
@@ -115,7 +116,7 @@ class RenewTimeCompared(LeaderElector):
 
 
 class MixedConfigurations(LeaderElector):
-    """Not a mistake: n1 is configured for twice the lease of the others."""
+    """Not a mutant: n1 is configured for twice the lease of the others."""
 
     def __init__(self, host: Host, group: Group, parameters: KubernetesParameters, image: Any) -> None:
         if host.id == "n1":
@@ -197,7 +198,7 @@ KUBERNETES: dict[str, Mutant] = {
         "kubernetes",
         two_leaders,
         CUT_OFF,
-        mistake={"renew_deadline": "20s"},
+        wrong_settings={"renew_deadline": "20s"},
     ),
     "K03": Mutant(
         "waits for the own LeaseDuration instead of the record's (client-go b4217e149)",
@@ -259,14 +260,14 @@ KUBERNETES: dict[str, Mutant] = {
             "faults": [{**CUT, "for": "8s"}, {"at": "43s", "clock": {"of": "followers", "step": "16s"}}],
             "duration": "60s",
         },
-        mistake={"clock": "wall"},
+        wrong_settings={"clock": "wall"},
     ),
     "K11": Mutant(
         "two contenders with one identity (IsLeader compares the identity)",
         "kubernetes",
         same_term,
         {"duration": "30s"},
-        mistake={"identities": "pod, pod, other"},
+        wrong_settings={"identities": "pod, pod, other"},
     ),
     "K12": Mutant(
         "stop hooks take longer than the margin (cilium 42920)",
@@ -387,7 +388,7 @@ LOCK_SERVER: dict[str, Mutant] = {
             "faults": [{"at": "39s", "clock": {"of": "leader", "step": "-20s"}}, CUT_FOR_GOOD],
             "duration": "90s",
         },
-        mistake={"client_clock": "wall"},
+        wrong_settings={"client_clock": "wall"},
     ),
     "L03": Mutant(
         "renews a lease that is over, for any client",
@@ -403,7 +404,7 @@ LOCK_SERVER: dict[str, Mutant] = {
         "lock-server",
         two_leaders,
         {"faults": [{"at": "42s", "clock": {"of": "s1", "step": "30s"}}], "duration": "60s"},
-        mistake={"server_clock": "wall"},
+        wrong_settings={"server_clock": "wall"},
     ),
     "L05": Mutant(
         "counts its lease from the reply",
@@ -415,7 +416,7 @@ LOCK_SERVER: dict[str, Mutant] = {
             "faults": [N1_FIRST, CUT_FOR_GOOD],
             "duration": "90s",
         },
-        mistake={"validity_from": "reply"},
+        wrong_settings={"validity_from": "reply"},
         settings={"request_timeout": "5s"},
     ),
     "L09": Mutant(
@@ -452,7 +453,7 @@ LOCK_SERVER: dict[str, Mutant] = {
         "lock-server",
         two_leaders,
         {"faults": [{"at": "42s", "crash": "s1", "restart_after": "1s"}], "duration": "80s"},
-        mistake={"durable": "nothing", "restart_wait": False},
+        wrong_settings={"durable": "nothing", "restart_wait": False},
     ),
     "L30": Mutant(
         "leads on when its lease is over, since it was not told (Chubby: jeopardy ignored)",
@@ -489,7 +490,7 @@ DATABASES: dict[str, Mutant] = {
             "faults": [{"when": {"event": "leader_elected"}, "delay": "10ms", "crash": "s1"}],
             "duration": "60s",
         },
-        mistake={"synchronous": False, "replication_delay": "500ms"},
+        wrong_settings={"synchronous": False, "replication_delay": "500ms"},
         settings={"replicas": 1},
     ),
     "L19": Mutant(
@@ -497,14 +498,14 @@ DATABASES: dict[str, Mutant] = {
         "database-row",
         two_leaders,
         {"faults": [{"at": "20s", "clock": {"of": "followers", "step": "31s"}}], "duration": "60s"},
-        mistake={"time": "client"},
+        wrong_settings={"time": "client"},
     ),
     "L20": Mutant(
         "selects a free row, then updates it (READ COMMITTED)",
         "database-row",
         same_term,
         {"network": {"latency": "50ms"}, "duration": "30s"},
-        mistake={"method": "select-then-update"},
+        wrong_settings={"method": "select-then-update"},
         settings={"nodes": 5, "poll_interval": "200ms"},
     ),
     "L25": Mutant(
@@ -562,7 +563,7 @@ def cut(one: str, *others: str, at: str = "0s", lasts: str = "60s") -> list[Entr
 
 
 def forgetting(at: str) -> Entry:
-    """Return a world in which n1 has s1, s2 and s3. Another contender can get s3, s4 and s5 if s3 forgets."""
+    """Return a scenario in which n1 has s1, s2 and s3. Another node can get s3, s4 and s5 if s3 forgets."""
     ways = [*cut("n1", "s4", "s5"), *cut("n2", "s1", "s2", at="6s")]
     return {
         "faults": [N1_FIRST, *ways, {"at": at, "crash": "s3", "restart_after": "50ms"}],
@@ -602,14 +603,14 @@ MAJORITIES: dict[str, Mutant] = {
         "redlock",
         two_leaders,
         forgetting("8s"),
-        mistake={"restart_wait": False},
+        wrong_settings={"restart_wait": False},
     ),
     "L12": Mutant(
         "a node restarts without the last second (fsync every second)",
         "redlock",
         two_leaders,
         forgetting("220ms"),
-        mistake={"restart_wait": False, "persistence": "everysec"},
+        wrong_settings={"restart_wait": False, "persistence": "everysec"},
     ),
     "L14": Mutant(
         "the validity ignores the time that locking took",
@@ -625,7 +626,7 @@ MAJORITIES: dict[str, Mutant] = {
             "faults": [{**N1_FIRST, "for": "10s"}, {**CUT_FOR_GOOD, "at": "20s"}],
             "duration": "50s",
         },
-        mistake={"count_elapsed": False},
+        wrong_settings={"count_elapsed": False},
         settings={"node_timeout": "1s"},
     ),
     "L15": Mutant(
@@ -633,7 +634,7 @@ MAJORITIES: dict[str, Mutant] = {
         "redlock",
         two_leaders,
         {"faults": [*cut("n1", "s3", "s4"), *cut("n2", "s1", "s2")], "duration": "10s"},
-        mistake={"servers": 4, "quorum": 2},
+        wrong_settings={"servers": 4, "quorum": 2},
         settings={"nodes": 2},
     ),
     "L16": Mutant(
@@ -642,7 +643,7 @@ MAJORITIES: dict[str, Mutant] = {
         lambda found: found.first_leader_s is None or found.first_leader_s > 5,
         # n1 can lock s1 and s2 only, n2 all but s5: it needs what n1 keeps.
         {"faults": [*cut("n1", "s3", "s4", "s5"), *cut("n2", "s5")], "duration": "30s"},
-        mistake={"release_failed": False},
+        wrong_settings={"release_failed": False},
         settings={"nodes": 2},
         seeds=(1, 2, 3, 4, 5),
     ),
@@ -666,7 +667,7 @@ MAJORITIES: dict[str, Mutant] = {
         "paxos-lease",
         two_leaders,
         TWO_OF_THREE,
-        mistake={"silent_restart": False},
+        wrong_settings={"silent_restart": False},
         seeds=tuple(range(1, 11)),
     ),
     "L24": Mutant(
@@ -674,7 +675,7 @@ MAJORITIES: dict[str, Mutant] = {
         "paxos-lease",
         two_leaders,
         TWO_OF_THREE,
-        mistake={"max_lease": "1s"},
+        wrong_settings={"max_lease": "1s"},
         seeds=tuple(range(1, 11)),
     ),
 }

@@ -1,13 +1,12 @@
-"""Known mistakes of Raft: the server with one thing wrong at a time, each with the few messages that show it.
+"""Mutants of Raft: servers with one defect each, and the short message exchanges that expose them.
 
-The numbers are those of the list of known bugs that the project works from. Each docstring says what is
-wrong, and where the mistake was seen. Above the mutants stands the story that tells them from Raft: `known`
-has what is observed in it, first with Raft and then with the mutant. Mistakes of the switches are in
-`raft_switches`.
+A mutant's docstring describes its defect and, if known, where it occurred. Its `known` decorator gives its ID
+(as in docs/corpus.md), a story (a scripted exchange of messages), and the story's result with Raft and with
+the mutant. Mutants of optional features are in `raft_switches`.
 
-Three of the list cannot be made here. R27 (indices initialised late): here it is the same step. R30 (the
-disk's answer for an overwritten entry): a candidate's requests wait behind what it still has to write. R32 (a
-failed truncation): the disk is not the protocol's.
+Three IDs have no mutant. R27 (indices initialised late): here that happens in the same step. R30 (a disk
+completion for an overwritten entry): a candidate's requests wait behind its pending writes. R32 (a failed
+truncation): the disk is not part of the protocol.
 """
 
 from __future__ import annotations
@@ -30,15 +29,15 @@ Story = Callable[[ProtocolSpec], Any]
 Mutant = TypeVar("Mutant", bound=type)
 
 MUTANTS: dict[str, ProtocolSpec] = {}
-"""Number -> the protocol with that mistake."""
+"""Mutant ID -> the mutated protocol."""
 CLASSES: dict[str, type] = {}
-"""Number -> the class with that mistake."""
+"""Mutant ID -> the mutated class."""
 CASES: list[tuple[str, Story, Any, Any]] = []
 """(number, story, what is observed with Raft, what is observed with the mutant)"""
 
 
 def known(number: str, story: Story, right: Any, wrong: Any) -> Callable[[Mutant], Mutant]:
-    """Return a decorator for the class of that mistake: a server, or a part of one."""
+    """Return a decorator that registers a mutant: a subclass of the server or of one of its components."""
 
     def add(mutant: Mutant) -> Mutant:
         CLASSES[number] = mutant
@@ -53,11 +52,11 @@ def _process(mutant: type) -> Callable[..., Raft]:
     if issubclass(mutant, Raft):
         return mutant
 
-    def with_mistaken_part(*arguments: Any, **more: Any) -> Raft:
+    def with_mutated_part(*arguments: Any, **more: Any) -> Raft:
         with patch.object(server, mutant.__bases__[0].__name__, mutant):
             return Raft(*arguments, **more)
 
-    return with_mistaken_part
+    return with_mutated_part
 
 
 # Votes -----------------------------------------------------------------------------------------------

@@ -1,9 +1,9 @@
-"""Known mistakes of Raft's switches, as in `raft`: reads, leases, elections, transfer, members and snapshots.
+"""Mutants of Raft's optional features: reads, leases, pre-vote, transfer, membership and snapshots.
 
-Some of the list are no mistakes of one line here. X12: a pause between the check of a lease and its use; a
-read is checked and taken in one step. X13: another system's support terms. X16 and X21: combinations of
-switches, which scenarios compare. X37: heartbeats past a stalled disk; all that a process sends waits in one
-queue.
+They are declared as in `raft`. Some IDs have no mutant. X12 (a pause between checking a lease and using it):
+a read is checked and served in one step. X13 concerns another system's support terms. X16 and X21 are
+combinations of settings, which scenarios compare. X37 (heartbeats that bypass a stalled disk): everything
+that a process sends waits in one queue.
 """
 
 from __future__ import annotations

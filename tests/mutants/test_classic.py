@@ -1,10 +1,9 @@
-"""Known mistakes in the classic elections: a few messages show each of them.
+"""Mutants of the classic election algorithms, each exposed by a few messages.
 
-The numbers are those of the list of known bugs that the project works from. Some of its entries are no
-mistakes but what the algorithm is like. They have a scenario or a setting: B01 (`bully-partition`), B02
-(`bully-slow-answer`), B04 (`bully-crash`), B05 (`ring-no-repair`), B12 (`quorum-loss-multi-paxos`), B17
-(`quorum_connected: false` of Omni-Paxos). B09, B11 and B13 need logs, values or phases that these protocols
-leave out.
+Some IDs are limitations of an algorithm, and have a scenario or a setting instead of a mutant: B01
+(`bully-partition`), B02 (`bully-slow-answer`), B04 (`bully-crash`), B05 (`ring-no-repair`), B12
+(`quorum-loss-multi-paxos`), B17 (`quorum_connected: false` of Omni-Paxos). B09, B11 and B13 need logs, values
+or phases that these implementations omit.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ from protocols.classic.paxos import MultiPaxos
 from protocols.classic.ring import RingMember
 from protocols.classic.viewstamped import Viewstamped
 from protocols.testing import LedNow
-from tests.mutants.mistake import mistake
+from tests.mutants.patching import mutant
 from tests.support.classic import ClassicBench
 
 SUSPECTED = "the owner of the highest ballot is silent"
@@ -35,8 +34,8 @@ def believe(member: Bully, source: str, message: Any, on_coordinator: Any = Bull
     on_coordinator(member, source, message)
 
 
-@mistake(Bully, on_coordinator=believe)
-def test_b03_a_late_announcement_is_not_believed(mistaken: bool) -> None:
+@mutant(Bully, on_coordinator=believe)
+def test_b03_a_late_announcement_is_not_believed(mutated: bool) -> None:
     """The news that n4 leads comes after the news that n5 leads, which is later."""
     bench = ClassicBench(bully.SPEC)
     bench.settle()
@@ -50,7 +49,7 @@ def test_b03_a_late_announcement_is_not_believed(mistaken: bool) -> None:
     for envelope in late:
         bench.tell("n4", "n1", envelope.message)
 
-    assert bench.member("n1").leader == ("n4" if mistaken else "n5")
+    assert bench.member("n1").leader == ("n4" if mutated else "n5")
 
 
 def ring_of(identities: Sequence[int]) -> ClassicBench:
@@ -68,8 +67,8 @@ def for_ever(member: RingMember, source: str, message: Any, on_probe: Any = Ring
     on_probe(member, source, replace(message, hops=0))
 
 
-@mistake(RingMember, on_probe=for_ever)
-def test_b06_an_identity_whose_owner_died_does_not_go_round_for_ever(mistaken: bool) -> None:
+@mutant(RingMember, on_probe=for_ever)
+def test_b06_an_identity_whose_owner_died_does_not_go_round_for_ever(mutated: bool) -> None:
     """Twenty rounds later it is gone."""
     bench = ring_of(range(5))
     bench.stand("n5")
@@ -79,7 +78,7 @@ def test_b06_an_identity_whose_owner_died_does_not_go_round_for_ever(mistaken: b
     bench.sent()
     bench.hops_time_out()
 
-    assert (bench.sent()["Probe"] > 0) is mistaken
+    assert (bench.sent()["Probe"] > 0) is mutated
 
 
 @pytest.mark.parametrize(("identities", "winners"), [(range(5), 1), ([7] * 5, 5)])
@@ -93,8 +92,8 @@ def test_b07_identities_must_differ(identities: Sequence[int], winners: int) -> 
     assert len({node for node, effect in bench.effects if isinstance(effect, LedNow)}) == winners
 
 
-@mistake(HighestStorage, apply=lambda storage, record: None)
-def test_b08_a_promise_outlives_a_crash(mistaken: bool) -> None:
+@mutant(HighestStorage, apply=lambda storage, record: None)
+def test_b08_a_promise_outlives_a_crash(mutated: bool) -> None:
     """An acceptor that was restarted is asked for a ballot below its promise."""
     bench = ClassicBench(paxos.SPEC, 3)
     bench.fire("n3", SUSPECTED)
@@ -105,7 +104,7 @@ def test_b08_a_promise_outlives_a_crash(mistaken: bool) -> None:
     bench.sent()
     bench.tell("n1", "n2", paxos.Prepare(lower))
 
-    assert list(bench.sent()) == ["Promise" if mistaken else "Nack"]
+    assert list(bench.sent()) == ["Promise" if mutated else "Nack"]
 
 
 def shared_term(member: MultiPaxos, round_: int) -> int:
@@ -118,8 +117,8 @@ def shared_owner(member: MultiPaxos, term: int) -> str:
     return member.id if term == member.trying else member.members[0]
 
 
-@mistake(MultiPaxos, term=shared_term, owner=shared_owner)
-def test_b10_ballots_are_unique(mistaken: bool) -> None:
+@mutant(MultiPaxos, term=shared_term, owner=shared_owner)
+def test_b10_ballots_are_unique(mutated: bool) -> None:
     """Two members propose at once; they must not lead under one ballot."""
     bench = ClassicBench(paxos.SPEC, 3)
     bench.fire("n1", SUSPECTED)
@@ -127,11 +126,11 @@ def test_b10_ballots_are_unique(mistaken: bool) -> None:
     bench.settle()
     led = {(node, effect.term) for node, effect in bench.effects if isinstance(effect, LedNow)}
 
-    assert (len({term for _, term in led}) < len(led)) is mistaken
+    assert (len({term for _, term in led}) < len(led)) is mutated
 
 
-@mistake(Viewstamped, _is_late=lambda member, view: view < member.view)
-def test_b14_a_replica_that_lost_its_state_is_silent(mistaken: bool) -> None:
+@mutant(Viewstamped, _is_late=lambda member, view: view < member.view)
+def test_b14_a_replica_that_lost_its_state_is_silent(mutated: bool) -> None:
     """Until it has recovered it takes no part in a view change."""
     bench = ClassicBench(viewstamped.SPEC, 3)
     bench.settle()
@@ -140,7 +139,7 @@ def test_b14_a_replica_that_lost_its_state_is_silent(mistaken: bool) -> None:
     bench.drop()
     bench.tell("n2", "n3", viewstamped.StartViewChange(1))
 
-    assert len(bench.pending(source="n3")) == (3 if mistaken else 0)
+    assert len(bench.pending(source="n3")) == (3 if mutated else 0)
 
 
 def never_first(
@@ -151,8 +150,8 @@ def never_first(
         on_start(member, source, message)
 
 
-@mistake(Viewstamped, on_start_view_change=never_first)
-def test_b15_a_replica_joins_the_first_that_wants_a_view(mistaken: bool) -> None:
+@mutant(Viewstamped, on_start_view_change=never_first)
+def test_b15_a_replica_joins_the_first_that_wants_a_view(mutated: bool) -> None:
     """One replica of three has missed the primary, which is dead."""
     bench = ClassicBench(viewstamped.SPEC, 3)
     bench.settle()
@@ -160,7 +159,7 @@ def test_b15_a_replica_joins_the_first_that_wants_a_view(mistaken: bool) -> None
     bench.fire("n3", "view change")
     bench.settle()
 
-    assert list(bench.leaders()) == ([] if mistaken else ["n2"])
+    assert list(bench.leaders()) == ([] if mutated else ["n2"])
 
 
 def half(members: Sequence[str], promises: Container[str]) -> bool:
@@ -168,8 +167,8 @@ def half(members: Sequence[str], promises: Container[str]) -> bool:
     return sum(member in promises for member in members) >= len(members) // 2
 
 
-@mistake(paxos, has_majority=half)
-def test_b16_quorums_intersect(mistaken: bool) -> None:
+@mutant(paxos, has_majority=half)
+def test_b16_quorums_intersect(mutated: bool) -> None:
     """Two of five members hear only each other, and so do the other three."""
     bench = ClassicBench(paxos.SPEC)
     bench.fire("n1", SUSPECTED)
@@ -178,4 +177,4 @@ def test_b16_quorums_intersect(mistaken: bool) -> None:
     bench.fire("n5", SUSPECTED)
     bench.settle(among=("n3", "n4", "n5"))
 
-    assert sorted(bench.leaders()) == (["n1", "n5"] if mistaken else ["n5"])
+    assert sorted(bench.leaders()) == (["n1", "n5"] if mutated else ["n5"])

@@ -1,7 +1,7 @@
-"""Known mistakes in etcd and in elections on it: each does harm that a test sees.
+"""Mutants of etcd and of its election recipes, each with a test that observes the anomaly.
 
-The numbers are those of the list of known bugs that the project works from. E04, E05, E07 and E17 are or
-were the behaviour of etcd; the last three are settings. E18 is a workload without fencing.
+E04, E05, E07 and E17 are or were the behaviour of etcd; the last three are settings. E18 is a workload
+without fencing.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from protocols.etcd.leases import NOT_FOUND, Answer, Lessor, Renewals
 from protocols.etcd.messages import Compact, Delete, Get, LeaseId, LeaseRevoke, Put
 from protocols.etcd.parameters import EtcdParameters
 from sim.scenario import find
-from tests.mutants.mistake import mistake
+from tests.mutants.patching import mutant
 from tests.support.etcd import EtcdBench, Played, S, campaign, store
 
 
@@ -43,7 +43,7 @@ def count(result: Result, metric: str) -> float:
 
 @pytest.mark.parametrize("kind", ["key-per-node", "blind-put"])
 def test_e01_and_e02_tutorials_elect_several(kind: str) -> None:
-    """E01: a key per node; E02: a put without a condition. In the same world the recipe elects one."""
+    """E01: a key per node; E02: a put without a condition. In the same scenario the recipe elects one."""
     scenario = find([f"etcd-naive-{kind}-start"])[0]
     found = [run(load(scenario, protocol=name)) for name in ("etcd-election", f"etcd-naive-{kind}")]
 
@@ -57,8 +57,8 @@ def by_change(prefix: str, newest: int) -> Script:
         yield Deleted(max(before, key=lambda kv: kv.mod_revision).key, 0)
 
 
-@mistake(election, wait_deletes=by_change)
-def test_e03_proclaiming_must_not_lose_the_place(mistaken: bool) -> None:
+@mutant(election, wait_deletes=by_change)
+def test_e03_proclaiming_must_not_lose_the_place(mutated: bool) -> None:
     """By mod_revision the leader that proclaims is behind those that wait."""
     made = store(1, 2, 3)
     leader, _ = campaign(made, 1)
@@ -68,7 +68,7 @@ def test_e03_proclaiming_must_not_lose_the_place(mistaken: bool) -> None:
     made.apply(LeaseRevoke(2))
     waiting.resume(True)
 
-    assert (waiting.result == "won") is mistaken
+    assert (waiting.result == "won") is mutated
 
 
 def lock_unchecked(mutex: Mutex) -> Script:
@@ -77,8 +77,8 @@ def lock_unchecked(mutex: Mutex) -> Script:
     yield from wait_deletes(mutex.prefix, mutex.revision - 1)
 
 
-@mistake(Mutex, lock=lock_unchecked)
-def test_e04_a_lock_looks_for_its_key(mistaken: bool) -> None:
+@mutant(Mutex, lock=lock_unchecked)
+def test_e04_a_lock_looks_for_its_key(mutated: bool) -> None:
     """Without that, a session that is over holds the lock."""
     made = store(1, 2)
     campaign(made, 1)
@@ -87,17 +87,17 @@ def test_e04_a_lock_looks_for_its_key(mistaken: bool) -> None:
     made.apply(LeaseRevoke(1))
     waiting.resume(True)
 
-    assert waiting.result == ("won" if mistaken else "session expired")
+    assert waiting.result == ("won" if mutated else "session expired")
 
 
-@mistake(election, Put=lambda key, value, lease: Put(key, value))
-def test_e06_a_key_without_a_lease_outlives_its_leader(mistaken: bool) -> None:
+@mutant(election, Put=lambda key, value, lease: Put(key, value))
+def test_e06_a_key_without_a_lease_outlives_its_leader(mutated: bool) -> None:
     """After that there is no leader any more."""
     bench = led_by_n1()
     bench.crash("n1")
     bench.pass_time(30 * S)
 
-    assert bench.leaders() == ([] if mistaken else ["n2"])
+    assert bench.leaders() == ([] if mutated else ["n2"])
 
 
 def watches_from_now(prefix: str, newest: int) -> Script:
@@ -106,8 +106,8 @@ def watches_from_now(prefix: str, newest: int) -> Script:
         yield Deleted(found[0].key, 0)
 
 
-@mistake(election, wait_deletes=watches_from_now)
-def test_e12_a_watch_begins_where_the_read_ended(mistaken: bool) -> None:
+@mutant(election, wait_deletes=watches_from_now)
+def test_e12_a_watch_begins_where_the_read_ended(mutated: bool) -> None:
     """Otherwise a contender waits for ever if the key is deleted in between."""
     made = store(1, 2)
     campaign(made, 1)
@@ -115,7 +115,7 @@ def test_e12_a_watch_begins_where_the_read_ended(mistaken: bool) -> None:
     begins_at = step.revision or made.store.revision + 2
     made.apply(LeaseRevoke(1))
 
-    assert (not made.store.events_from(begins_at, step.key, False)) is mistaken
+    assert (not made.store.events_from(begins_at, step.key, False)) is mutated
 
 
 def ignores_compaction(prefix: str, newest: int) -> Script:
@@ -125,8 +125,8 @@ def ignores_compaction(prefix: str, newest: int) -> Script:
             pass
 
 
-@mistake(election, wait_deletes=ignores_compaction)
-def test_e13_a_compacted_watch_is_an_error(mistaken: bool) -> None:
+@mutant(election, wait_deletes=ignores_compaction)
+def test_e13_a_compacted_watch_is_an_error(mutated: bool) -> None:
     """Watched again from the same revision it fails again."""
     made = store(1, 2)
     campaign(made, 1)
@@ -138,7 +138,7 @@ def test_e13_a_compacted_watch_is_an_error(mistaken: bool) -> None:
         if waiting.result is None:
             waiting.resume(None)
 
-    assert (waiting.result is None) is mistaken
+    assert (waiting.result is None) is mutated
 
 
 def reads_anything(prefix: str, newest: int) -> Script:
@@ -151,18 +151,18 @@ def reads_anything(prefix: str, newest: int) -> Script:
             yield Deleted(found.kvs[0].key, 0)
 
 
-@mistake(election, wait_deletes=reads_anything)
-def test_e14_a_serializable_read_must_not_decide(mistaken: bool) -> None:
+@mutant(election, wait_deletes=reads_anything)
+def test_e14_a_serializable_read_must_not_decide(mutated: bool) -> None:
     """A member that lags knows of no earlier key, though the leader's is there."""
     made, lagging = store(1, 2), store()
     campaign(made, 1)
     waiting = Played(made, Election(2, "/e", False).campaign("c2"), lagging)
 
-    assert (waiting.result == "won") is mistaken
+    assert (waiting.result == "won") is mutated
 
 
-@mistake(Election, _guard=lambda election: ())
-def test_e15_resigning_must_not_delete_a_later_key(mistaken: bool) -> None:
+@mutant(Election, _guard=lambda election: ())
+def test_e15_resigning_must_not_delete_a_later_key(mutated: bool) -> None:
     """The same session has created its key again since."""
     made = store(1)
     old, _ = campaign(made, 1)
@@ -170,7 +170,7 @@ def test_e15_resigning_must_not_delete_a_later_key(mistaken: bool) -> None:
     campaign(made, 1)
     Played(made, old.resign())
 
-    assert ("/e/1" not in made.store.current) is mistaken
+    assert ("/e/1" not in made.store.current) is mutated
 
 
 def herd(prefix: str, newest: int) -> Script:
@@ -179,15 +179,15 @@ def herd(prefix: str, newest: int) -> Script:
         yield Changed(prefix, response.revision + 1, True)
 
 
-@mistake(election, wait_deletes=herd)
-def test_e16_a_change_wakes_one_contender(mistaken: bool) -> None:
+@mutant(election, wait_deletes=herd)
+def test_e16_a_change_wakes_one_contender(mutated: bool) -> None:
     """And not all nine that wait."""
     made = store(*range(1, 11))
     waits = [campaign(made, lease)[1].waits_for for lease in range(1, 11)][1:]
     made.apply(LeaseRevoke(1))
-    woken = [step for step in waits if made.store.events_from(step.revision, step.key, mistaken)]
+    woken = [step for step in waits if made.store.events_from(step.revision, step.key, mutated)]
 
-    assert len(woken) == (9 if mistaken else 1)
+    assert len(woken) == (9 if mutated else 1)
 
 
 # Sessions ----------------------------------------------------------------------------------------
@@ -240,8 +240,8 @@ def test_e07_an_old_leader_must_not_answer_keep_alives(ensure: bool, leaders: in
     assert len(bench.leaders()) == leaders
 
 
-@mistake(Lessor, demote=lambda lessor: None)
-def test_e08_an_old_lessor_must_not_revoke(mistaken: bool) -> None:
+@mutant(Lessor, demote=lambda lessor: None)
+def test_e08_an_old_lessor_must_not_revoke(mutated: bool) -> None:
     """It would end leases that clients renew at the new leader (etcd 12528, 15247)."""
     bench = led_by_n1(ensure_leadership=False)
     bench.separate(bench.member())
@@ -249,7 +249,7 @@ def test_e08_an_old_lessor_must_not_revoke(mistaken: bool) -> None:
     bench.apart = set()
     bench.pass_time(12 * S)
 
-    assert (bench.events() != [("n1", 2)]) is mistaken
+    assert (bench.events() != [("n1", 2)]) is mutated
 
 
 def begin_anew(lessor: Lessor, lease: LeaseId, extra_ns: int, begin: Any = Lessor._begin) -> None:
@@ -258,12 +258,12 @@ def begin_anew(lessor: Lessor, lease: LeaseId, extra_ns: int, begin: Any = Lesso
     begin(lessor, lease, extra_ns)
 
 
-@mistake(Lessor, _begin=begin_anew)
-def test_e09_while_leaders_change_a_lease_ends_only_by_its_checkpoints(mistaken: bool) -> None:
+@mutant(Lessor, _begin=begin_anew)
+def test_e09_while_leaders_change_a_lease_ends_only_by_its_checkpoints(mutated: bool) -> None:
     """The lock of a dead client stays held as long as leaders change every TTL / 2."""
     scenario = load(find(["etcd-lease-outlives-leaders-checkpointed"])[0])
 
-    assert run(scenario, seed=1).verdict.status == ("fail" if mistaken else "pass")
+    assert run(scenario, seed=1).verdict.status == ("fail" if mutated else "pass")
 
 
 def revoked_and_renewed(lessor: Lessor, lease: LeaseId, revoked: Any = Lessor.revoked) -> None:
@@ -273,8 +273,8 @@ def revoked_and_renewed(lessor: Lessor, lease: LeaseId, revoked: Any = Lessor.re
     revoked(lessor, lease)
 
 
-@mistake(Lessor, revoked=revoked_and_renewed)
-def test_e10_a_renewal_must_not_bring_a_revoked_lease_back(mistaken: bool) -> None:
+@mutant(Lessor, revoked=revoked_and_renewed)
+def test_e10_a_renewal_must_not_bring_a_revoked_lease_back(mutated: bool) -> None:
     """The renewal waits for a checkpoint to be cleared while the lease is revoked."""
     bench = led_by_n1(nodes=1, ttl=60 * S, ensure_leadership=False)
     machine, lease = bench.machine(bench.member()), bench.lease()
@@ -282,7 +282,7 @@ def test_e10_a_renewal_must_not_bring_a_revoked_lease_back(mistaken: bool) -> No
     heard = bench.renew(bench.member())
     machine.apply(LeaseRevoke(lease))
 
-    assert heard == [60 * S if mistaken else 0]
+    assert heard == [60 * S if mutated else 0]
 
 
 def renew_known(renewals: Renewals, lease: LeaseId, answer: Answer, renew: Any = Renewals.renew) -> None:
@@ -293,8 +293,8 @@ def renew_known(renewals: Renewals, lease: LeaseId, answer: Answer, renew: Any =
         answer(NOT_FOUND)
 
 
-@mistake(Renewals, renew=renew_known)
-def test_e11_a_member_that_lags_must_not_say_that_a_lease_is_gone(mistaken: bool) -> None:
+@mutant(Renewals, renew=renew_known)
+def test_e11_a_member_that_lags_must_not_say_that_a_lease_is_gone(mutated: bool) -> None:
     """The client would give up the session that it has just begun."""
     bench = led_by_n1(nodes=1)
     follower = next(name for name in bench.group.servers if name != bench.member())
@@ -302,11 +302,11 @@ def test_e11_a_member_that_lags_must_not_say_that_a_lease_is_gone(mistaken: bool
     heard = bench.renew(follower)
     bench.pass_time(100 * MS)
 
-    assert heard == [0 if mistaken else 5 * S]
+    assert heard == [0 if mutated else 5 * S]
 
 
-@mistake(EtcdParameters, minimum_ttl=0)
-def test_e19_a_lease_outlives_an_election(mistaken: bool) -> None:
+@mutant(EtcdParameters, minimum_ttl=0)
+def test_e19_a_lease_outlives_an_election(mutated: bool) -> None:
     """With a TTL of 1 s and elections of 2 s a client would lose its session at each of them."""
     bench = EtcdBench(ttl=S, election_ticks=20)
     bench.pass_time(6 * S)
@@ -318,4 +318,4 @@ def test_e19_a_lease_outlives_an_election(mistaken: bool) -> None:
         bench.restart(leader)
         bench.pass_time(5 * S)
 
-    assert (bench.events() != before) is mistaken
+    assert (bench.events() != before) is mutated

@@ -1,4 +1,4 @@
-"""Known mistakes in lease protocols do harm, and the right protocols do none in the same worlds."""
+"""Each lease mutant causes an anomaly, and the original protocol causes none in the same scenario."""
 
 from __future__ import annotations
 
@@ -14,24 +14,23 @@ PAUSE: dict[str, Any] = {"faults": [{"at": "60s", "pause": "leader", "for": "40s
 
 
 @pytest.mark.parametrize("number", MUTANTS)
-def test_the_mistake_does_harm(number: str) -> None:
-    """A run shows it."""
-    assert MUTANTS[number].does_harm(), MUTANTS[number].about
+def test_the_mutant_shows_its_anomaly(number: str) -> None:
+    assert MUTANTS[number].shows_anomaly(), MUTANTS[number].about
 
 
 @pytest.mark.parametrize("number", MUTANTS)
-def test_the_right_protocol_does_none_in_the_same_world(number: str) -> None:
-    """So the mistake does the harm, and not the world."""
-    assert MUTANTS[number].is_harmless_without(), MUTANTS[number].about
+def test_the_original_shows_none_in_the_same_scenario(number: str) -> None:
+    """The anomaly is therefore due to the mutant, not to the scenario."""
+    assert MUTANTS[number].original_is_clean(), MUTANTS[number].about
 
 
-@pytest.mark.parametrize(("fenced", "harm"), [(False, True), (True, False)])
-def test_check_then_act_needs_a_fence(fenced: bool, harm: bool) -> None:
+@pytest.mark.parametrize(("fenced", "anomaly"), [(False, True), (True, False)])
+def test_check_then_act_needs_a_fence(fenced: bool, anomaly: bool) -> None:
     """L02, L06: a pause between check and write causes a stale write, unless there is a fence."""
     work = {"name": "external-store", "rate": "1/s", "work": "990ms", "fenced": fenced}
     found = outcome(world_of("lock-server", workload=work, **PAUSE))
 
-    assert harm == ("stale_write" in found.violated)
+    assert anomaly == ("stale_write" in found.violated)
 
 
 def test_a_fence_by_tokens_without_an_order_is_none(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -62,7 +61,7 @@ def test_a_clock_that_jumps_breaks_redlock(step: str | None) -> None:
 
 
 @pytest.mark.parametrize("frozen", [True, False])
-def test_a_clock_that_stands_still_during_a_suspend_hides_the_end_of_a_lease(frozen: bool) -> None:
+def test_a_clock_that_stops_during_a_suspend_hides_the_end_of_a_lease(frozen: bool) -> None:
     """L28: CLOCK_MONOTONIC does not count a suspend, so that the holder goes on writing after it."""
     faults: list[dict[str, Any]] = [{"at": "61s", "pause": "leader", "for": "40s"}]
     if frozen:

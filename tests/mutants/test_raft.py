@@ -1,6 +1,6 @@
-"""Known mistakes in Raft are told from Raft, each by a story of a few messages.
+"""Each Raft mutant behaves differently from Raft in a scripted exchange of a few messages.
 
-Which of them a hunt finds is in docs/corpus.md.
+docs/corpus.md lists which of them the fuzzer finds.
 """
 
 from __future__ import annotations
@@ -15,7 +15,9 @@ from tests.mutants.raft_switches import CASES, MUTANTS
 
 
 @pytest.mark.parametrize(("number", "story", "right", "wrong"), CASES)
-def test_the_story_tells_the_mutant_from_raft(number: str, story: Story, right: Any, wrong: Any) -> None:
-    """Raft does the right thing; the mutant does exactly the wrong thing that the list says."""
+def test_the_story_distinguishes_the_mutant_from_raft(
+    number: str, story: Story, right: Any, wrong: Any
+) -> None:
+    """Raft and the mutant each give exactly the result that `known` declares."""
     assert story(SPEC) == right
     assert story(MUTANTS[number]) == wrong

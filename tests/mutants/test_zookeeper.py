@@ -1,8 +1,8 @@
-"""Known mistakes of ZooKeeper's servers, elections and recipes: each is found, and the right code has none.
+"""Mutants of ZooKeeper's servers, leader election and client recipes.
 
-Their numbers are those of the catalogue. A mistake of a server takes the place of the right class in a whole
-cluster, and a property is violated or no leader is left. A mistake in an election or in a recipe is told from
-the right one by a play: a short story that ends differently.
+A server mutant replaces the original class in a whole cluster, which then violates a property or ends without
+a leader. A mutant of the election or of a recipe is exposed by a short scripted exchange that ends
+differently than with the original.
 """
 
 from __future__ import annotations
@@ -266,7 +266,7 @@ def findings(scenario: dict[str, Any], seed: int, mutant: Mutant | None = None) 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", UNSAFE)
-def test_a_mistake_that_breaks_safety_is_found(name: str) -> None:
+def test_a_mutant_that_breaks_safety_is_found(name: str) -> None:
     """By the property that it breaks, within a few seeds."""
     mutant = UNSAFE[name]
 
@@ -275,7 +275,7 @@ def test_a_mistake_that_breaks_safety_is_found(name: str) -> None:
 
 @pytest.mark.slow
 def test_the_right_servers_have_none() -> None:
-    """In the very runs in which the mistakes are found."""
+    """In the same runs in which the mutants are found."""
     for seed in range(1, 5):
         assert findings(TROUBLE, seed) <= {"a change of leader", "no leader"}
 
@@ -290,7 +290,7 @@ def test_the_right_servers_have_none() -> None:
     ],
     ids=["Z14", "Z24", "Z11", "Z11b"],
 )
-def test_a_mistake_is_found_where_the_right_servers_only_change_the_leader(
+def test_a_mutant_is_found_where_the_right_servers_only_change_the_leader(
     scenario: dict[str, Any], mutant: Mutant
 ) -> None:
     """An elected server must be alive and able to lead; a node that outlives its session blocks elections."""
@@ -594,8 +594,8 @@ def counts_beyond_32_bits(recipe: type[Recipe]) -> bool:
 
 
 @dataclass(frozen=True, slots=True)
-class Mistake:
-    """A wrong class, the right one, a play, and what comes of each."""
+class ScriptedMutant:
+    """A mutated class, the original, a scripted exchange (`play`), and its result with each."""
 
     wrong: type[Any]
     right: type[Any]
@@ -604,32 +604,32 @@ class Mistake:
     of_right: Any
 
 
-MISTAKES: dict[str, Mistake] = {
-    "Z01": Mistake(LeadsWhenNotified, Sequential, middle_dies, True, False),
-    "Z02": Mistake(Herd, Sequential, watches_everything, True, False),
-    "Z03": Mistake(WaitsForTheGone, Sequential, dies_in_the_gap, (False, 1), (True, 1)),
-    "Z04": Mistake(EntersAgain, Curator, dies_in_the_gap, (True, 2), (True, 1)),
-    "Z05": Mistake(TrustsItsPath, Curator, expires_unseen, True, False),
-    "Z06": Mistake(IgnoresDisconnected, Sequential, is_disconnected, True, False),
-    "Z07": Mistake(BeginsAnew, Sequential, comes_back, (True, 2), (True, 1)),
-    "Z08": Mistake(CreatesAgain, Sequential, loses_the_answer, 2, 1),
-    "Z09": Mistake(OldToken, Sequential, leads_twice, False, True),
-    "Z10": Mistake(GivesUp, Sequential, loses_the_parent, False, True),
-    "Z15": Mistake(AnyRound, FastLeaderElection, is_taken_for_an_old_leader, True, False),
-    "Z16": Mistake(TakesTheirWord, FastLeaderElection, follows_the_dead, True, False),
-    "Z22": Mistake(Hurried, FastLeaderElection, the_best_vote_is_late, 2, 3),
-    "Z23": Mistake(Patient, FastLeaderElection, the_others_are_away, False, True),
-    "Z25": Mistake(Wraps, Sequential, counts_beyond_32_bits, True, False),
+SCRIPTED: dict[str, ScriptedMutant] = {
+    "Z01": ScriptedMutant(LeadsWhenNotified, Sequential, middle_dies, True, False),
+    "Z02": ScriptedMutant(Herd, Sequential, watches_everything, True, False),
+    "Z03": ScriptedMutant(WaitsForTheGone, Sequential, dies_in_the_gap, (False, 1), (True, 1)),
+    "Z04": ScriptedMutant(EntersAgain, Curator, dies_in_the_gap, (True, 2), (True, 1)),
+    "Z05": ScriptedMutant(TrustsItsPath, Curator, expires_unseen, True, False),
+    "Z06": ScriptedMutant(IgnoresDisconnected, Sequential, is_disconnected, True, False),
+    "Z07": ScriptedMutant(BeginsAnew, Sequential, comes_back, (True, 2), (True, 1)),
+    "Z08": ScriptedMutant(CreatesAgain, Sequential, loses_the_answer, 2, 1),
+    "Z09": ScriptedMutant(OldToken, Sequential, leads_twice, False, True),
+    "Z10": ScriptedMutant(GivesUp, Sequential, loses_the_parent, False, True),
+    "Z15": ScriptedMutant(AnyRound, FastLeaderElection, is_taken_for_an_old_leader, True, False),
+    "Z16": ScriptedMutant(TakesTheirWord, FastLeaderElection, follows_the_dead, True, False),
+    "Z22": ScriptedMutant(Hurried, FastLeaderElection, the_best_vote_is_late, 2, 3),
+    "Z23": ScriptedMutant(Patient, FastLeaderElection, the_others_are_away, False, True),
+    "Z25": ScriptedMutant(Wraps, Sequential, counts_beyond_32_bits, True, False),
 }
 
 
-@pytest.mark.parametrize("name", MISTAKES)
-def test_a_mistake_is_told_from_the_right_way(name: str) -> None:
-    """The same play ends differently."""
-    mistake = MISTAKES[name]
+@pytest.mark.parametrize("name", SCRIPTED)
+def test_a_mutant_differs_from_the_original(name: str) -> None:
+    """The same scripted exchange ends differently."""
+    mutant = SCRIPTED[name]
 
-    assert mistake.play(mistake.wrong) == mistake.of_wrong
-    assert mistake.play(mistake.right) == mistake.of_right
+    assert mutant.play(mutant.wrong) == mutant.of_wrong
+    assert mutant.play(mutant.right) == mutant.of_right
 
 
 def test_two_leaders_are_found_in_a_whole_cluster() -> None:

@@ -1,4 +1,4 @@
-"""No shipped protocol breaks a promise, whatever random worlds do to it within its assumptions."""
+"""No shipped protocol violates a guarantee in random test cases within its fault model."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from tests.tools.corpus.alarms import PROTOCOLS
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_nothing_is_found(protocol: str) -> None:
-    """In a few worlds, in which leaders change."""
+    """In a few cases, in which leaders change."""
     found = leadersim.fuzz(protocol, cases=7)
 
     assert not found
-    # A hunt without trouble has shown nothing. The first three worlds have nine elections at most.
+    # A search without elections proves nothing. The first three cases have nine elections at most.
     assert found.stats.elections > 9
 
 

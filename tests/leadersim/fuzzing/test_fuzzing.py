@@ -1,4 +1,4 @@
-"""The hunter finds a slip in a protocol that it has never seen, and makes its world small."""
+"""The fuzzer finds a bug in a protocol that it was not tuned on, and shrinks the counterexample."""
 
 from __future__ import annotations
 
@@ -31,31 +31,31 @@ from sim.schema.quantities import duration
 from sim.trace.records import Crashed
 from tests.support.faults import scenario
 from tests.tools.corpus.alarms import FIRST, fuzz_further
-from tests.tools.corpus.bugs import corpus
-from tests.tools.corpus.chance import ByChance
+from tests.tools.corpus.chance import RandomTarget
+from tests.tools.corpus.mutants import corpus
 
 
 class HoldsOn(lock_server.LockContender):
-    """The slip: a holder believes in its lease for a second more."""
+    """A mutant: a holder believes in its lease for a second more."""
 
     def _valid_until(self, sent: int) -> int:
         return super()._valid_until(sent) + 1_000_000_000
 
 
-SLIP = replace(
-    lock_server.SPEC, name="lock-with-a-slip", roles=(contender_role(HoldsOn), lock_server.SPEC.roles[1])
+MUTANT = replace(
+    lock_server.SPEC, name="lock-mutant", roles=(contender_role(HoldsOn), lock_server.SPEC.roles[1])
 )
 
 
-def test_hunt_finds_a_slip_and_leaves_a_scenario_that_fails(tmp_path: Path) -> None:
-    """Two hold the lock at once; the right lock server is not to blame."""
-    found = leadersim.fuzz("lock-with-a-slip", cases=200)
+def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(tmp_path: Path) -> None:
+    """Two clients hold the lock at once, although the lock server is correct."""
+    found = leadersim.fuzz("lock-mutant", cases=200)
 
     assert found
     assert "exclusive_leadership" in repr(found)
     assert len(found.scenario["faults"]) <= 2
-    found.write(tmp_path / "slip.yaml")
-    again = leadersim.run(tmp_path / "slip.yaml")
+    found.write(tmp_path / "mutant.yaml")
+    again = leadersim.run(tmp_path / "mutant.yaml")
     assert {each.property for each in again.violations} == {"exclusive_leadership"}
     assert again.verdict.status == "fail"
 
@@ -68,21 +68,21 @@ class FailsAtStart(lock_server.LockContender):
 
 
 NOT_FINISHED = replace(
-    SLIP, name="lock-not-finished", roles=(contender_role(FailsAtStart), lock_server.SPEC.roles[1])
+    MUTANT, name="lock-not-finished", roles=(contender_role(FailsAtStart), lock_server.SPEC.roles[1])
 )
 
 
 @pytest.fixture(autouse=True)
 def _registered(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make both known, for these tests only."""
-    for spec in (SLIP, NOT_FINISHED):
+    for spec in (MUTANT, NOT_FINISHED):
         monkeypatch.setitem(registry._registered, spec.name, spec)
 
 
-def test_an_exception_in_the_protocol_is_a_find(
+def test_an_exception_in_the_protocol_is_a_counterexample(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Hunt tells it, and explain too."""
+    """Both `fuzz` and `explain` report it."""
     monkeypatch.chdir(tmp_path)
 
     assert status(["fuzz", "lock-not-finished", "--jobs", "1"]) == 1
@@ -92,14 +92,14 @@ def test_an_exception_in_the_protocol_is_a_find(
 
 
 class NeedsEverybody(Raft):
-    """The slip: all voters must agree, and not only a majority."""
+    """A mutant: all voters must agree, and not only a majority."""
 
     def is_quorum(self, acks: Container[str]) -> bool:
         return all(voter in acks for voter in self.configuration.voters)
 
 
 def test_a_cluster_that_misses_one_server_is_found_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The first worlds of a hunt have the default settings, and one or two servers die for good."""
+    """The opening cases have the default settings, and up to two servers die permanently."""
     spec = make_spec("needs-everybody", process=NeedsEverybody)
     monkeypatch.setitem(registry._registered, spec.name, spec)
     found = leadersim.fuzz(spec.name, cases=3)
@@ -110,8 +110,8 @@ def test_a_cluster_that_misses_one_server_is_found_at_once(monkeypatch: pytest.M
     assert not leadersim.fuzz("raft", cases=3)
 
 
-def test_same_seed_finds_the_same(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
-    """On the command line too, and with two processes, which take twenty worlds at a time."""
+def test_jobs_do_not_change_the_result(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+    """On the command line too, and with two processes, which take twenty cases at a time."""
     code = status(["fuzz", "lock-server", "--cases", "21", "--jobs", "2", "--json"])
     side_by_side = json.loads(capsys.readouterr().out)
     alone = leadersim.fuzz("lock-server", cases=21)
@@ -123,7 +123,7 @@ def test_same_seed_finds_the_same(capsys: pytest.CaptureFixture[str], tmp_path: 
 @pytest.mark.parametrize(
     "protocol", ["raft", "kubernetes", "etcd-election", "zookeeper-election", "viewstamped-replication"]
 )
-def test_worlds_are_valid_and_follow_from_their_number(protocol: str) -> None:
+def test_cases_are_valid_and_follow_from_their_number(protocol: str) -> None:
     """Plain values that a file could hold; the same number draws the same case."""
     cases, others = CaseGenerator(protocol), CaseGenerator(protocol)
     for number in range(12):
@@ -133,12 +133,12 @@ def test_worlds_are_valid_and_follow_from_their_number(protocol: str) -> None:
     assert cases.case(1) != cases.case(2)
 
 
-def test_some_worlds_are_left_to_chance() -> None:
-    """In the others faults strike when something happens. Plain chance has none of these aids."""
-    aimed, plain = CaseGenerator("raft"), ByChance("raft").generator()
+def test_only_some_cases_have_event_triggered_faults() -> None:
+    """The random baseline has none, nor any other heuristic."""
+    targeted, plain = CaseGenerator("raft"), RandomTarget("raft").generator()
     special = re.compile("'when'|'hold'|'bridge'|'ring'|'reorder'|'duplicate'|'steady'|'snapshot_")
 
-    assert 10 < sum("'when'" in str(aimed.case(number)) for number in range(60)) < 50
+    assert 10 < sum("'when'" in str(targeted.case(number)) for number in range(60)) < 50
     drawn = [plain.case(number) for number in range(60)]
     assert all(from_dict(case).protocol.broken_rules == () for case in drawn)
     assert not [case for case in drawn if special.search(str(case))]
@@ -159,23 +159,23 @@ def test_a_cluster_that_must_recover_has_a_network_and_disks_to_do_so() -> None:
         assert 60e9 / int(case["workload"]["rate"].removesuffix("/min")) > 4.5 * fsync_ns
 
 
-def test_faults_are_aimed_at_what_the_settings_of_their_world_bring() -> None:
-    """Nobody asks for pre-votes where that switch is off."""
+def test_faults_target_only_messages_that_the_settings_produce() -> None:
+    """No pre-vote is sent if `pre_vote` is off."""
     cases = map(CaseGenerator("raft").case, range(200))
     switched = [w["protocol"].get("pre_vote") for w in cases if "'message': 'pre_vote" in str(w["faults"])]
 
     assert set(switched) == {True}
 
 
-def test_a_world_is_the_same_without_those_before_it() -> None:
-    """Though five share a census: a worker may begin in the middle of them."""
+def test_a_case_is_the_same_without_those_before_it() -> None:
+    """Five cases share an event profile, but a worker may start in the middle of such a group."""
     in_order = list(map(CaseGenerator("raft").case, range(5, 14)))
 
     assert CaseGenerator("raft").case(13) == in_order[-1]
 
 
-def test_a_hunt_that_runs_out_of_time_leaves_no_gap(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Else `--from` would pass over worlds: a later block may get further than one that was cut short."""
+def test_a_search_that_runs_out_of_time_leaves_no_gap(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise `--from` would skip cases: a later block may get further than one that was cut short."""
     parts = [(None, search.FuzzStats(cases=count)) for count in (search.BLOCK, 3, 9)]
     monkeypatch.setattr(search, "_run_in_parallel", lambda work, jobs: iter(parts))
 
@@ -183,7 +183,7 @@ def test_a_hunt_that_runs_out_of_time_leaves_no_gap(monkeypatch: pytest.MonkeyPa
 
 
 def test_minutes_without_an_alarm_add_up_and_stop_at_one(tmp_path: Path) -> None:
-    """The protocol that is not finished fails in every world."""
+    """The protocol that is not finished fails in every case."""
     table = tmp_path / "alarms.md"
     table.write_text("| bully | 2.0 | 70 | 0 |\n| lock-not-finished | 0.0 | 7 | 0 |\n")
 
@@ -205,7 +205,7 @@ def test_settings_that_are_kept_do_not_change() -> None:
         leadersim.fuzz("raft", cases=1, keep=["nods"])
 
 
-def test_a_hunt_goes_on_with_the_options_that_it_had(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_continue_command_repeats_the_options(capsys: pytest.CaptureFixture[str]) -> None:
     options = ["--keep", "nodes,ttl", "--ignore", "token_order"]
 
     assert status(["fuzz", "lock-server", "--cases", "2", "--jobs", "1", *options]) == 0
@@ -213,7 +213,7 @@ def test_a_hunt_goes_on_with_the_options_that_it_had(capsys: pytest.CaptureFixtu
 
 
 def test_a_property_to_ignore_must_exist() -> None:
-    """Else a slip of the keyboard would be found out after the whole hunt."""
+    """Otherwise a typo would be noticed only after the whole search."""
     with pytest.raises(UserError, match="no property 'majorityvote'; did you mean 'majority_vote'"):
         leadersim.fuzz("raft", cases=1, ignore=["majorityvote"])
     assert not leadersim.fuzz("raft", cases=1, ignore=["majority_vote", "exception"])
@@ -227,7 +227,7 @@ def test_a_node_that_is_there_once_or_not_at_all_is_tried() -> None:
     assert drawn == {0, 1}
 
 
-def test_order_of_commands_is_checked_where_a_scenario_speaks_of_it() -> None:
+def test_linearizability_is_checked_if_a_scenario_expects_it() -> None:
     """etcd's lease reads: a leader that is cut off answers with what others have replaced."""
     expected = "detail.violations.linearizability"
     stale = leadersim.run("stale-lease-read", overrides=[f"expect={{{expected}: 0}}"])
@@ -238,7 +238,7 @@ def test_order_of_commands_is_checked_where_a_scenario_speaks_of_it() -> None:
     assert leadersim.run("stale-lease-read").violations == []
 
 
-# Making small ---------------------------------------------------------------------------------------
+# Shrinking ------------------------------------------------------------------------------------------
 
 LARGE: dict[str, Any] = {
     "seed": 9,
@@ -254,22 +254,22 @@ LARGE: dict[str, Any] = {
 }
 
 
-def test_smallest_world_keeps_only_what_the_failure_needs() -> None:
+def test_shrinking_keeps_only_what_the_failure_needs() -> None:
     """Here: a pause, and pre-vote; it happens at 13 s."""
 
     def fails(case: dict[str, Any]) -> int | None:
         paused = any("pause" in fault for fault in case["faults"])
         return 13_000_000_000 if paused and case["protocol"].get("pre_vote") else None
 
-    small = shrink(LARGE, fails, budget_s=5)
+    minimal = shrink(LARGE, fails, budget_s=5)
 
-    assert small["faults"] == [{"at": "10s", "pause": "leader", "for": "2s"}]
-    assert small["protocol"] == {"name": "raft", "nodes": 1, "pre_vote": True}
-    assert small["network"] == {"latency": "6ms"}
-    assert (small["duration"], "clocks" in small) == ("13135ms", False)
+    assert minimal["faults"] == [{"at": "10s", "pause": "leader", "for": "2s"}]
+    assert minimal["protocol"] == {"name": "raft", "nodes": 1, "pre_vote": True}
+    assert minimal["network"] == {"latency": "6ms"}
+    assert (minimal["duration"], "clocks" in minimal) == ("13135ms", False)
 
 
-def test_a_rare_failure_gets_more_seeds_while_its_world_is_large() -> None:
+def test_a_rare_failure_gets_more_seeds_while_its_case_is_large() -> None:
     """With three nodes it shows under one seed of fifty."""
 
     def fails(case: dict[str, Any]) -> int | None:
@@ -293,19 +293,19 @@ def test_settings_that_need_more_nodes_go_with_the_nodes() -> None:
 
 
 def test_a_minority_that_crashes_gets_smaller_with_the_cluster() -> None:
-    """Where two of three are down, the protocol promises nothing."""
+    """Where two of three are down, the protocol guarantees nothing."""
 
     def fails(case: dict[str, Any]) -> int | None:
         down = sum(len(fault["crash"]) for fault in case["faults"])
         return 1 if 0 < 2 * down < case["protocol"]["nodes"] else None
 
-    small = shrink({**LARGE, "faults": [{"at": "1s", "crash": ["n1", "n2"]}]}, fails, budget_s=5)
+    minimal = shrink({**LARGE, "faults": [{"at": "1s", "crash": ["n1", "n2"]}]}, fails, budget_s=5)
 
-    assert (small["protocol"]["nodes"], small["faults"][0]["crash"]) == (3, ["n1"])
+    assert (minimal["protocol"]["nodes"], minimal["faults"][0]["crash"]) == (3, ["n1"])
 
 
-def test_faults_draw_what_they_drew_when_another_one_is_taken_away() -> None:
-    """Else a rare failure would vanish with a fault that has no part in it."""
+def test_faults_keep_their_random_draws_when_another_is_removed() -> None:
+    """Otherwise a rare failure would vanish with a fault that has no part in it."""
     crash = {"rate": "5/s", "crash": "a server", "restart_after": {"uniform": ["1ms", "900ms"]}}
     case = {**LARGE, "schema": 2, "name": "a", "description": "b", "duration": "5s"}
     case["faults"] = [{"at": "1s", "heal": True}, {"at": "2s", "heal": True}, crash]
@@ -333,8 +333,8 @@ def test_a_healed_cluster_without_a_leader_gets_more_steps() -> None:
     assert check_case(case, steps=200) is None
 
 
-def test_places_can_be_changed_and_taken_away() -> None:
-    """What was there stays as it was."""
+def test_put_and_without_return_changed_copies() -> None:
+    """The original is not mutated."""
     paths = dict(walk(LARGE))
 
     assert paths["faults", 1, "for"] == "2s"
@@ -343,7 +343,7 @@ def test_places_can_be_changed_and_taken_away() -> None:
     assert LARGE["faults"][1]["for"] == "2s"
 
 
-def test_a_cluster_that_never_recovers_is_found_in_a_busy_world() -> None:
+def test_a_cluster_that_never_recovers_is_found_in_a_busy_case() -> None:
     """It gets much longer before that counts, and as many more steps as that takes."""
     case = {
         "schema": 2, "name": "stuck", "description": "The leader dies, and no lease ever ends.", "seed": 1,
@@ -352,7 +352,7 @@ def test_a_cluster_that_never_recovers_is_found_in_a_busy_world() -> None:
         "workload": {"name": "external-store", "rate": "60/min", "fenced": True},
         "liveness": {"heal_at": "60000000us", "within": "2400s"},
     }  # fmt: skip
-    right = {**case, "protocol": {"name": "kubernetes"}}
+    original = {**case, "protocol": {"name": "kubernetes"}}
 
     found, _ = judge(case)
 
@@ -361,10 +361,10 @@ def test_a_cluster_that_never_recovers_is_found_in_a_busy_world() -> None:
     assert (
         check_case(with_extended_deadline(case), step_budget(case)) is None
     )  # a run of the usual length would not have shown it
-    assert judge(right)[0] is None
+    assert judge(original)[0] is None
 
 
-def test_a_cluster_that_waits_for_its_longest_timer_is_no_find() -> None:
+def test_a_cluster_that_waits_for_its_longest_timer_is_no_counterexample() -> None:
     """ZooKeeper: a leader whose only follower dies while it connects waits for initLimit, here 20 s."""
     case = {
         "schema": 2, "name": "init-limit", "description": "A follower dies just before its leader leads.",
@@ -379,7 +379,7 @@ def test_a_cluster_that_waits_for_its_longest_timer_is_no_find() -> None:
     assert judge(case)[0] is None
 
 
-def test_rehearsal_tells_how_long_a_leader_takes_to_replace() -> None:
+def test_a_probe_run_measures_the_failover_time() -> None:
     """Here as long as the lease; nobody takes over where there is one contender."""
     lease = {"name": "lock-server", "ttl": "2s", "poll_interval": "100ms"}
     seen = probe(lease, 1e6, 60_000_000_000)
@@ -389,8 +389,8 @@ def test_rehearsal_tells_how_long_a_leader_takes_to_replace() -> None:
     assert probe({**lease, "nodes": 1}, 1e6, 60_000_000_000).failover_ns == 0
 
 
-def test_a_quick_guess_that_does_not_hold_is_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Without its fault this world only seems to fail: with patience it recovers."""
+def test_an_unconfirmed_shrink_that_does_not_fail_is_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without its fault this case only seems to fail: with a longer deadline it recovers."""
     fault, slow = {"at": "1s", "crash": "leader"}, Finding("convergence", "no leader", duration("7s"))
     case = scenario([fault], seed=1, liveness={"heal_at": "3s", "within": "4s"})
     monkeypatch.setattr(fuzzing, "check_case", lambda case, steps: slow)
@@ -403,7 +403,7 @@ def test_a_quick_guess_that_does_not_hold_is_dropped(monkeypatch: pytest.MonkeyP
     assert fuzzing.minimize(search.Counterexample(1, case, slow))["faults"] == [fault]
 
 
-def test_a_quick_guess_takes_no_hopeless_world_for_a_find() -> None:
+def test_the_cheap_check_ignores_a_case_that_fails_without_faults() -> None:
     """No election fits into a millisecond, with faults or without. Such a guess would be dropped whole."""
     case = scenario([], seed=1, liveness={"heal_at": "1ms", "within": "1ms"})
 

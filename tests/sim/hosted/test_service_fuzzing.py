@@ -32,7 +32,7 @@ def test_the_cut_explains_two_leaders() -> None:
     assert work_s() - begun > 0.5
 
 
-def test_making_a_service_small_ends_with_its_budget() -> None:
+def test_shrinking_a_service_ends_with_its_budget() -> None:
     """Though another process does the work."""
     tried = []
 
@@ -45,7 +45,7 @@ def test_making_a_service_small_ends_with_its_budget() -> None:
     assert 1 < len(tried) < 12
 
 
-def test_hunt_finds_two_leaders_and_its_scenario_fails_in_a_run() -> None:
+def test_fuzz_finds_split_brain_and_its_scenario_fails_in_a_run() -> None:
     """Redis forgets the lock in a crash, and a lease ends while its holder is cut off."""
     found, stats = search(Block(FuzzTarget("tests.sim.hosted.lock:THREAD"), 0, 10, 60))
 
@@ -57,7 +57,7 @@ def test_hunt_finds_two_leaders_and_its_scenario_fails_in_a_run() -> None:
 
 
 def test_refused_run_is_counted_in_real_time() -> None:
-    """Else a hunt would take a day for over: the machine of a service has been up for one."""
+    """Otherwise the simulated uptime of a service's host, one day, would count as the fuzzer's CPU time."""
     fenced = scenario("THREAD", []) | {"workload": {"name": "external-store", "fenced": True}}
     with pytest.raises(UserError, match="fencing tokens"):
         leadersim.run(fenced)

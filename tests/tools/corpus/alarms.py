@@ -1,6 +1,6 @@
-"""`make alarms`: hunt on in the shipped protocols, and add up for how long nothing was found.
+"""`make alarms`: fuzz the correct protocols further, and add the time without an alarm to docs/alarms.md.
 
-python -m tests.tools.corpus.alarms raft etcd --for 60
+python -m tests.tools.corpus.alarms raft etcd-election --for 60
 """
 
 from __future__ import annotations
@@ -18,34 +18,43 @@ from tests.support.paths import ROOT
 TABLE = ROOT / "docs" / "alarms.md"
 ROW = re.compile(r"^\| ([a-z-]+) \| ([\d.]+) \| (\d+) \| (\d+) \|$", re.M)
 PROTOCOLS = [row[1] for row in ROW.finditer(TABLE.read_text("utf-8"))]
-"""The shipped ones that are meant to be correct."""
+"""The shipped protocols that are meant to be correct."""
 FIRST = first_case(100)
-"""Far from the worlds that tests and the corpus see."""
+"""The first case number, far from those that the tests and the corpus use."""
 
 
 def fuzz_further(table: Path, protocol: str, budget_s: float, jobs: int) -> str:
-    """Hunt where the protocol's row ends, and add to it. Return how to repeat an alarm, or ""."""
+    """Fuzz from where the protocol's row ends, and update it. Return how to repeat an alarm, or ""."""
     row = next(row for row in ROW.finditer(table.read_text("utf-8")) if row[1] == protocol)
-    seen = FuzzStats(elections=int(row[4]))
-    found = find_counterexample(
-        FuzzTarget(protocol), FIRST + int(row[3]), SearchLimits(budget_s / jobs), jobs, seen
+    stats = FuzzStats(elections=int(row[4]))
+    counterexample = find_counterexample(
+        FuzzTarget(protocol), FIRST + int(row[3]), SearchLimits(budget_s / jobs), jobs, stats
     )
-    # The world of an alarm does not count: the next hunt begins with it.
-    minutes, cases = float(row[2]) + seen.cpu_s / 60, int(row[3]) + seen.cases - (found is not None)
-    new = f"| {protocol} | {minutes:.1f} | {cases} | {seen.elections} |"
+    # A failing case is not counted, so the next search starts with it.
+    minutes, cases = (
+        float(row[2]) + stats.cpu_s / 60,
+        int(row[3]) + stats.cases - (counterexample is not None),
+    )
+    new = f"| {protocol} | {minutes:.1f} | {cases} | {stats.elections} |"
     write_text(table, table.read_text("utf-8").replace(row[0], new))
-    return f"{found.finding.property}: leadersim fuzz {protocol} --from {found.number}" if found else ""
+    return (
+        f"{counterexample.finding.property}: leadersim fuzz {protocol} --from {counterexample.number}"
+        if counterexample
+        else ""
+    )
 
 
 def main() -> int:
-    """Hunt in the protocols that are named, or in all of the table; return 1 after an alarm."""
-    ask = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    ask.add_argument("protocols", nargs="*", choices=[*PROTOCOLS, []])
-    ask.add_argument("--for", dest="budget_s", type=float, default=300, help="CPU seconds for each")
-    given = ask.parse_args()
+    """Fuzz the named protocols, or all in the table. Return 1 if there was an alarm."""
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("protocols", nargs="*", choices=[*PROTOCOLS, []])
+    parser.add_argument("--for", dest="budget_s", type=float, default=300, help="CPU seconds per protocol")
+    options = parser.parse_args()
     alarms = []
-    for protocol in given.protocols or PROTOCOLS:
-        alarms.append(fuzz_further(TABLE, protocol, given.budget_s, cores()))
+    for protocol in options.protocols or PROTOCOLS:
+        alarms.append(fuzz_further(TABLE, protocol, options.budget_s, cores()))
         print(alarms[-1] or f"{protocol}: nothing found", flush=True)
     return int(any(alarms))
 

@@ -1,7 +1,7 @@
-"""The corpus: documented bugs of real systems, as small changes to our protocols, each ready to be planted.
+"""The corpus: the mutants of `tests/mutants`, in a form that the fuzzer can run.
 
-They are the known mistakes of `tests/mutants`. Those that are a setting which the protocol refuses are left
-out: nobody can hunt in settings that cannot be.
+Mutants that consist of a setting which the protocol rejects are omitted, because the fuzzer generates only
+valid settings.
 """
 
 from __future__ import annotations
@@ -16,10 +16,10 @@ from unittest.mock import patch
 from protocols import registry, zookeeper
 from protocols.zookeeper import election, history, recipes, server, service
 from tests.mutants import leases, raft, raft_switches, test_classic, test_etcd, test_zookeeper
-from tests.mutants.mistake import KNOWN
+from tests.mutants.patching import PATCHES
 
 FILLED = (raft_switches, test_classic, test_etcd)
-"""Importing them fills the lists."""
+"""These modules register their mutants when they are imported."""
 
 CLASSIC = {
     "B03": "bully", "B06": "ring", "B08": "multi-paxos", "B10": "multi-paxos", "B16": "multi-paxos",
@@ -34,83 +34,91 @@ WHY_NOT: dict[str, str] = {
     "E13": "unreachable; nothing compacts the store",
     "E15": "harmless; a contender makes no other key before its resignation is answered",
     "E16": "harmless; each change wakes all that wait, which costs messages",
-    "E19": "a lease that ends early costs leaders, and no hunt asks how often they change",
+    "E19": "a lease that ends early costs leaders, and the fuzzer does not check how often they change",
     "K08": "harmless; the others wait until the lease is over",
-    "R15": "harmless; the next acknowledgement mends it",
+    "R15": "harmless; the next acknowledgement repairs it",
     "R16": "rare; a follower must have entries of its own beyond those that a short message brings",
     "R23": "harmless; it costs elections, and the next timeouts differ",
     "R25": "harmless; each server draws from a stream of its own, so that even their only draws differ",
     "X11": "rare; found after 85 s. A voter must restart and vote within the lease",
     "X17": "rare; the best log must have the lowest term, and a third server stay dead",
-    "X20": "harmless; the transfer fails, and the old leader goes on",
-    "X25b": "harmless; the transfer fails, and the old leader goes on",
+    "X20": "harmless; the transfer fails, and the old leader continues",
+    "X25b": "harmless; the transfer fails, and the old leader continues",
     "X32": "rare; a learner must miss its promotion, and another voter stay dead",
     "Z02": "rare; news must reach a leader whose own messages are lost, and then its link must fail",
     "Z03": "rare; found after about a minute. A node must go between a listing and the watch",
     "Z15": "harmless; nobody follows such a leader, which gives up after initLimit",
     "Z16": "harmless; nobody answers where the leader was, and the server looks again",
     "Z22": "harmless; whoever has a quorum of votes has all that was committed",
-    "Z23": "slow; a pause is as long as the silence before it, and a hunt waits longer",
+    "Z23": "slow; a pause is as long as the silence before it, and the fuzzer waits longer",
     "Z25": "unreachable; no run creates two thousand million nodes",
 }
-"""Number -> why a hunt does not find it. What is harmless or unreachable should break nothing in ours."""
+"""Mutant ID -> why the fuzzer misses it. A harmless or unreachable mutant should violate nothing here."""
 KEEP = {"R22": ("polled_contact",), "R23": ("polled_contact",)}
-"""Number -> settings that the planted change does not know."""
+"""Mutant ID -> settings that the mutant does not support, which stay at their defaults."""
 
 
 @dataclass(frozen=True, slots=True)
-class Bug:
-    """A documented bug: its number in the list, the protocol that has it, and how it gets in."""
+class CorpusEntry:
+    """A mutant: its ID, the protocol to fuzz, its defect, and a context in which it is applied."""
 
     number: str
     protocol: str
-    about: str
-    planted: AbstractContextManager[Any]
+    description: str
+    patched: AbstractContextManager[Any]
+
+    @property
+    def original(self) -> str:
+        """The name of the protocol without the mutation."""
+        name = self.protocol.partition(f"-{self.number}")[0]
+        return "zookeeper-election" if name == "zookeeper" else name
 
 
-def _about(wrong: Any) -> str:
-    """Return the first sentence of what is wrong."""
+def _description(wrong: Any) -> str:
+    """Return the first line of a mutant's docstring."""
     return (getattr(wrong, "__doc__", None) or "").strip().split("\n")[0]
 
 
 @cache
-def corpus() -> dict[str, Bug]:
-    """Return all bugs by number."""
-    found = [*_raft(), *_leases(), *_patched(), *_zookeeper()]
-    return {bug.number: bug for bug in sorted(found, key=lambda bug: bug.number)}
+def corpus() -> dict[str, CorpusEntry]:
+    """Return all mutants by ID."""
+    entries = [*_raft(), *_leases(), *_patched(), *_zookeeper()]
+    return {entry.number: entry for entry in sorted(entries, key=lambda entry: entry.number)}
 
 
-def _raft() -> Iterator[Bug]:
-    abouts = {number: _about(mutant) for number, mutant in raft.CLASSES.items()}
+def _raft() -> Iterator[CorpusEntry]:
+    descriptions = {number: _description(mutant) for number, mutant in raft.CLASSES.items()}
     for number, spec in raft.MUTANTS.items():
         registry.register(spec)
-        yield Bug(number, spec.name, abouts[number], nullcontext())
+        yield CorpusEntry(number, spec.name, descriptions[number], nullcontext())
 
 
-def _leases() -> Iterator[Bug]:
+def _leases() -> Iterator[CorpusEntry]:
     for number, mutant in leases.MUTANTS.items():
         processes = {"contender": mutant.contender, "server": mutant.server}
-        if mutant.mistake or mutant.right or not any(processes.values()):
+        if mutant.wrong_settings or mutant.right or not any(processes.values()):
             continue
         spec = registry.get(mutant.protocol)
         roles = tuple(replace(role, create=processes.get(role.name) or role.create) for role in spec.roles)
         wrong = replace(spec, name=f"{spec.name}-{number}", roles=roles)
         registry.register(wrong)
-        yield Bug(number, wrong.name, mutant.about, nullcontext())
+        yield CorpusEntry(number, wrong.name, mutant.about, nullcontext())
 
 
-def _patched() -> Iterator[Bug]:
-    for number, (target, wrong, broken) in KNOWN.items():
-        about = next(
-            (_about(each) for each in wrong.values() if callable(each) and _about(each)),
-            f"It is not so that {broken}",
+def _patched() -> Iterator[CorpusEntry]:
+    for number, (target, wrong, rule) in PATCHES.items():
+        description = next(
+            (_description(value) for value in wrong.values() if callable(value) and _description(value)),
+            f"Breaks the rule that {rule}",
         )
         protocol = CLASSIC.get(number, "etcd-election")
-        yield Bug(number, protocol, about, patch.multiple(target, **wrong))
+        yield CorpusEntry(number, protocol, description, patch.multiple(target, **wrong))
 
 
-def _zookeeper() -> Iterator[Bug]:
-    wrong = {number: (each.module, each.name, each.wrong) for number, each in test_zookeeper.UNSAFE.items()}
+def _zookeeper() -> Iterator[CorpusEntry]:
+    wrong = {
+        number: (unsafe.module, unsafe.name, unsafe.wrong) for number, unsafe in test_zookeeper.UNSAFE.items()
+    }
     wrong |= {
         "Z11": (history, "DataTree", test_zookeeper.Undead),
         "Z11b": (history, "DataTree", test_zookeeper.TakesAnother),
@@ -120,15 +128,15 @@ def _zookeeper() -> Iterator[Bug]:
     }
     for number, (module, name, mutant) in wrong.items():
         served = "zookeeper-election" if module is service or name == "DataTree" else "zookeeper-ensemble"
-        yield Bug(number, served, _about(mutant), patch.object(module, name, mutant))
-    for number, mistake in test_zookeeper.MISTAKES.items():
-        about = _about(mistake.wrong)
-        if mistake.right is election.FastLeaderElection:
-            planted = patch.object(server, "FastLeaderElection", mistake.wrong)
-            yield Bug(number, "zookeeper-ensemble", about, planted)
+        yield CorpusEntry(number, served, _description(mutant), patch.object(module, name, mutant))
+    for number, scripted in test_zookeeper.SCRIPTED.items():
+        description = _description(scripted.wrong)
+        if scripted.right is election.FastLeaderElection:
+            patched = patch.object(server, "FastLeaderElection", scripted.wrong)
+            yield CorpusEntry(number, "zookeeper-ensemble", description, patched)
             continue
         spec = zookeeper.with_clients(
-            f"zookeeper-{number}", about, partial(recipes.Contender, recipe=mistake.wrong)
+            f"zookeeper-{number}", description, partial(recipes.Contender, recipe=scripted.wrong)
         )
         registry.register(spec)
-        yield Bug(number, spec.name, about, nullcontext())
+        yield CorpusEntry(number, spec.name, description, nullcontext())
