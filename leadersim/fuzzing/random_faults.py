@@ -178,8 +178,8 @@ def _slow(rng: Stream, context: FaultContext, target: str) -> Entry:
 
 def _transfer(rng: Stream, context: FaultContext, target: str) -> Entry:
     command = rng.choice([name for name in context.admin_commands if name.startswith("transfer ")])
-    target: Entry = {"to": "a follower"} if command == "transfer leader" and rng.chance(0.3) else {}
-    return {"transfer": command.removeprefix("transfer "), **target}
+    successor: Entry = {"to": "a follower"} if command == "transfer leader" and rng.chance(0.3) else {}
+    return {"transfer": command.removeprefix("transfer "), **successor}
 
 
 def _members(rng: Stream, context: FaultContext, target: str) -> Entry:
