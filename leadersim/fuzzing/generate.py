@@ -125,10 +125,8 @@ class CaseGenerator:
         """Return a test case with faults at random times, or one of the `OPENING_CASES`."""
         recovers = quiescent or rng.chance(0.35)
         config = self.sample_config(rng, quiescent, recovers, is_opening)
-        durations = config.phase_durations(
-            rng, max(STEPS) if recovers else STEPS[number % len(STEPS)], quiescent, recovers
-        )
-        failover, span, within, steady = durations
+        steps = max(STEPS) if recovers else STEPS[number % len(STEPS)]
+        failover, span, within, steady = config.phase_durations(rng, steps, quiescent, recovers)
         context = self._context(config, failover, span)
         count = 0 if is_opening else rng.randrange(0, 2) if quiescent else round(log_uniform(rng, 1, 10))
         ending = rng.choice(self._endings(config)) if steady and not is_opening else {}

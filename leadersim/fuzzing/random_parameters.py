@@ -71,20 +71,15 @@ class ParameterSampler:
             refused = []
             for field in waiting:
                 new = self._changed(current, field, values)
+                if new is None:
+                    refused.append(field)
+                    continue
                 # Avoid settings that give up a guarantee: they leave less to check.
-                if (
-                    new is not None
-                    and self._lost_guarantees(new) > self._lost_guarantees(current)
-                    and rng.chance(0.4)
-                ):
+                lost = self._lost_guarantees(current)
+                if self._lost_guarantees(new) > lost and rng.chance(0.4):
                     new = self.with_most_guarantees(new)
-                loses = (
-                    new is not None
-                    and self._lost_guarantees(new) > self._lost_guarantees(current)
-                    and not rng.chance(0.15)
-                )
-                refused += [field] if new is None else []
-                current = current if new is None or loses else new
+                if self._lost_guarantees(new) <= lost or rng.chance(0.15):
+                    current = new
             waiting = refused
         return current
 

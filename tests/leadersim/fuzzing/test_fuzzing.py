@@ -30,6 +30,7 @@ from sim.errors import UserError
 from sim.schema.quantities import duration
 from sim.trace.records import Crashed
 from tests.support.faults import scenario
+from tests.support.paths import ROOT
 from tests.tools.corpus.alarms import FIRST, fuzz_further
 from tests.tools.corpus.chance import RandomTarget
 from tests.tools.corpus.mutants import corpus
@@ -229,13 +230,14 @@ def test_a_node_that_is_there_once_or_not_at_all_is_tried() -> None:
 
 def test_linearizability_is_checked_if_a_scenario_expects_it() -> None:
     """etcd's lease reads: a leader that is cut off answers with what others have replaced."""
+    file = ROOT / "tests/data/scenarios/calibration/stale-lease-read.yaml"
     expected = "detail.violations.linearizability"
-    stale = leadersim.run("stale-lease-read", overrides=[f"expect={{{expected}: 0}}"])
-    safe = leadersim.run("stale-lease-read", overrides=[f"expect={{{expected}: 0}}", "protocol.reads=log"])
+    stale = leadersim.run(file, overrides=[f"expect={{{expected}: 0}}"])
+    safe = leadersim.run(file, overrides=[f"expect={{{expected}: 0}}", "protocol.reads=log"])
 
     assert (stale.verdict.status, safe.verdict.status) == ("fail", "pass")
     assert "fits no order" in stale.verdict.reasons[0]
-    assert leadersim.run("stale-lease-read").violations == []
+    assert leadersim.run(file).violations == []
 
 
 # Shrinking ------------------------------------------------------------------------------------------
