@@ -1,4 +1,4 @@
-"""The base class and the field types for writing a fault.
+"""The built-in faults, and the base class and field types for writing your own.
 
 Subclass `Fault`, declare the fault's scenario keys as fields, and implement `begin`. A scenario refers to the
 class as `name: "module:Class"`. The field types parse what a scenario file writes:
@@ -20,8 +20,36 @@ Example:
 
 from __future__ import annotations
 
+from sim.faults.admin import Campaign, Members, Transfer
 from sim.faults.base import ActiveFault, Fault
+from sim.faults.disk_and_clock import ClockFault, DiskFault
+from sim.faults.network import Bridge, Cut, Degrade, Flap, Heal, Isolate, Partition, Ring
+from sim.faults.process import Crash, Pause, Restart, Slow, Stop
 from sim.schema.base import Duration, PositiveDuration
 from sim.schema.selectors import Targets
 
-__all__ = ["ActiveFault", "Duration", "Fault", "PositiveDuration", "Targets"]
+__all__ = [
+    "ActiveFault",
+    "Bridge",
+    "Campaign",
+    "ClockFault",
+    "Crash",
+    "Cut",
+    "Degrade",
+    "DiskFault",
+    "Duration",
+    "Fault",
+    "Flap",
+    "Heal",
+    "Isolate",
+    "Members",
+    "Partition",
+    "Pause",
+    "PositiveDuration",
+    "Restart",
+    "Ring",
+    "Slow",
+    "Stop",
+    "Targets",
+    "Transfer",
+]

@@ -62,14 +62,14 @@ def causes_of(scenario: Scenario) -> tuple[Cause, ...]:
     group = topology_of(scenario).group
     found: list[Cause] = []
     for index, fault in enumerate(scenario.faults):
-        often, wrong = fault.often(group), _wrong(fault)
+        often, wrong = fault.cluster_rate(group), _wrong(fault)
         if often is None or wrong:
             raise UserError(f"{scenario.source}: faults.{index}: {wrong}")
         # Of each contender so many were seen: of all of them together more.
         counted = (
             round(fault.seen.events * often.per_second / fault.seen.rate.per_second) if fault.seen else None
         )
-        length = fault.length_ns if fault.lasts and fault.length_ns is not None else 0
+        length = fault.duration_ns if fault.lasts and fault.duration_ns is not None else 0
         name = fault.description or fault.name
         same = sum(each.name.startswith(name) for each in found)
         found.append(Cause(index, f"{name} {same + 1}" if same else name, often.per_second, counted, length))
@@ -82,8 +82,8 @@ def _wrong(fault: Fault) -> str:
         return f"found `{timing}`, expected how often it happens, such as `rate: 2/year`"
     if fault.from_ is not None or fault.until is not None:
         return "found `from` or `until`; leave it out, since faults come all through the year"
-    if fault.lasts and fault.length_ns is None:
-        key = "for" if not fault.no_length() else "restart_after"
+    if fault.lasts and fault.duration_ns is None:
+        key = "for" if not fault.why_no_duration() else "restart_after"
         return f"found a {fault.name} without an end, expected its length, such as `{key}: 5min`"
     return ""
 

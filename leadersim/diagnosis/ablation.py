@@ -1,7 +1,7 @@
-"""Says why a run went wrong: which faults were necessary, and what prevents it.
+"""Explains a failure by ablation: which faults are necessary for it, and which settings prevent it.
 
-All by trying: the same scenario without a fault, without two of them, without a hardship, and with another
-setting, under the same seeds as the scenario itself.
+Every answer comes from simulation. The scenario is rerun, under the same seeds, without each fault, without
+pairs of faults, without each fault class, and with each candidate mitigation.
 """
 
 from __future__ import annotations
@@ -10,204 +10,230 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import combinations, islice
-from typing import Any
 
 from analysis.confidence import is_rarer
 from analysis.measures.metrics import Metrics
-from leadersim.diagnosis.failure import Symptom
-from leadersim.diagnosis.fault_classes import HARDSHIPS, Hardship
+from leadersim.diagnosis.failure import FailureSignature
+from leadersim.diagnosis.fault_classes import FAULT_CLASSES, FaultClass
 from leadersim.diagnosis.mitigations import Mitigation, mitigations
-from leadersim.fuzzing.shrink import put, shrink, without_faults
+from leadersim.fuzzing.shrink import Case, put, shrink, without_faults
 from leadersim.loading import from_dict
 from leadersim.runner.single import simulate
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
 from sim.trace.records import Violated
 
-World = dict[str, Any]
-
-ENOUGH = 12
-"""So many failing runs are looked for."""
-FEWEST, SEEDS_MAX = 4, 240
-"""So few runs are tried unless each alone would use the budget up, and so many at most."""
+FAILURES_WANTED = 12
+"""The search for failing seeds stops when it has found this many."""
+SEEDS_MIN, SEEDS_MAX = 4, 240
+"""The range of the number of seeds. Fewer are tried only if the runs far exceed the budget."""
 PAIRS_MAX = 15
-LEFT_OVER = 5
-"""Without what is necessary, one of so many failures may be left."""
-HARMFUL = ("stale_writes", "lost_writes", "same_term")
+RESIDUAL_RATIO = 5
+"""A fault still counts as necessary if, without it, up to one in this many failures remains."""
+SAFETY_METRICS = ("stale_writes", "lost_writes", "same_term")
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
-    """One fault, or several together: how many of the runs fail without them.
+class Ablation:
+    """The result of removing one fault, or a pair of faults, from the scenario.
 
-    `faults` are numbers in `faults:`, from 0.
+    Attributes:
+        faults: Their indexes in `faults:`, from 0.
+        failures_without: How many runs still fail.
+        necessary: Whether the failures are gone, or nearly so.
+        irrelevant: Whether more than half of the failures remain, and the decrease is not significant.
     """
 
     faults: tuple[int, ...]
-    without: int
+    failures_without: int
     necessary: bool
     irrelevant: bool
 
 
 @dataclass(frozen=True, slots=True)
 class Explanation:
-    """Why a run goes wrong. `wrong` of `runs` runs do; `parts` are single faults, then pairs.
+    """What causes a failure, and what prevents it.
 
-    sure: it goes wrong so often that a variant without a failure is no accident.
+    Attributes:
+        signature: The failure that is explained.
+        runs: How many seeds were used.
+        failures: How many of them fail with the unchanged scenario.
+        significant: Whether they are so many that a variant without failures is unlikely to be chance.
+        ablations: The result for each single fault, followed by the necessary pairs.
+        fault_classes: Up to two fault classes without which the failure does not occur.
+        mitigations: Up to two settings that prevent the failure, the cheapest first.
+        tried: How many candidate mitigations were tried.
+        minimal: The shrunk test case.
     """
 
-    symptom: Symptom
+    signature: FailureSignature
     runs: int
-    wrong: int
-    sure: bool
-    parts: tuple[Part, ...]
-    hardships: tuple[Hardship, ...]  # that it needs
-    remedies: tuple[Mitigation, ...]
-    tried: int  # remedies
-    smallest: World
+    failures: int
+    significant: bool
+    ablations: tuple[Ablation, ...]
+    fault_classes: tuple[FaultClass, ...]
+    mitigations: tuple[Mitigation, ...]
+    tried: int
+    minimal: Case
 
     @property
-    def necessary(self) -> tuple[Part, ...]:
-        """What had to happen: faults, or pairs of which either one is enough."""
-        return tuple(part for part in self.parts if part.necessary)
+    def necessary(self) -> tuple[Ablation, ...]:
+        """The necessary faults, or else the pairs of which either fault is enough to cause the failure."""
+        return tuple(ablation for ablation in self.ablations if ablation.necessary)
 
 
-def explain(world: World, symptom: Symptom, budget_s: float = 12.0) -> Explanation:
-    """Explain a run that shows the symptom; it takes about so much work (`sim.engine.run_limits.work_s`).
+def explain(case: Case, signature: FailureSignature, budget_s: float = 12.0) -> Explanation:
+    """Explain why a test case fails with the given signature.
+
+    `budget_s` is the approximate effort, in the seconds of `sim.engine.run_limits.work_s`.
 
     Raises:
-        UserError: the scenario cannot be run.
+        UserError: The scenario cannot be run.
     """
     end_s = work_s() + budget_s
-    trials = _Trials(world, symptom, budget_s * 2 / 3)
-    faults = _faults(trials, world, end_s)
-    # Where a fault broke an assumption, that fault is the answer.
-    is_open = symptom.is_bug or not any(part.necessary for part in faults)
-    hardships = tuple(islice(_hardships(trials, world, end_s), 2)) if is_open and trials.sure else ()
-    # A rare failure takes many clean runs to rule out: remedies also get what the faults have left.
-    found, tried = _remedies(trials, world, max(budget_s / 3, end_s - work_s()))
-    least = shrink(world, symptom.shown_at, budget_s / 3)
+    trials = _Trials(case, signature, budget_s * 2 / 3)
+    faults = _faults(trials, case, end_s)
+    # If a necessary fault broke an assumption of the protocol, that fault is explanation enough.
+    unexplained = signature.is_bug or not any(ablation.necessary for ablation in faults)
+    fault_classes = (
+        tuple(islice(_fault_classes(trials, case, end_s), 2)) if unexplained and trials.significant else ()
+    )
+    # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
+    effective, tried = _mitigations(trials, case, max(budget_s / 3, end_s - work_s()))
+    minimal = shrink(case, signature.occurs_at, budget_s / 3)
     return Explanation(
-        symptom, len(trials.seeds), len(trials.failing), trials.sure, faults, hardships, found, tried, least
+        signature,
+        len(trials.seeds),
+        len(trials.failing),
+        trials.significant,
+        faults,
+        fault_classes,
+        effective,
+        tried,
+        minimal,
     )
 
 
 class _Trials:
-    """Seeds, and those under which it goes wrong. Every variant is tried under all of them.
+    """A set of seeds, and the subset that fails. Every variant is run with all of them.
 
-    The failing ones alone would not do. Any change moves what is drawn later, and so moves a rare failure to
-    other seeds.
+    The failing seeds alone are not enough: any change shifts later random draws, which moves a rare failure
+    to other seeds.
     """
 
-    def __init__(self, world: World, symptom: Symptom, budget_s: float) -> None:
-        self.symptom = symptom
-        begun, variants = work_s(), 3 + len(world.get("faults", ()))  # also two hardships
+    def __init__(self, case: Case, signature: FailureSignature, budget_s: float) -> None:
+        self.signature = signature
+        start_s, variants = work_s(), 3 + len(case.get("faults", ()))  # baseline and two fault classes
         self.failing: list[int] = []
         self.seeds: list[int] = []
-        for seed in dict.fromkeys((world["seed"], *range(1, SEEDS_MAX))):
-            spent = variants * (work_s() - begun)
-            if len(self.failing) == ENOUGH or spent > budget_s * (FEWEST if len(self.seeds) < FEWEST else 1):
+        for seed in dict.fromkeys((case["seed"], *range(1, SEEDS_MAX))):
+            spent = variants * (work_s() - start_s)
+            if len(self.failing) == FAILURES_WANTED or spent > budget_s * (
+                SEEDS_MIN if len(self.seeds) < SEEDS_MIN else 1
+            ):
                 break
             self.seeds.append(seed)
-            if symptom.shown_at({**world, "seed": seed}) is not None:
+            if signature.occurs_at({**case, "seed": seed}) is not None:
                 self.failing.append(seed)
-        self.seeds.sort(key=lambda seed: seed not in self.failing)  # these end a count soonest
-        self.sure = self.are_fewer(0)
+        self.seeds.sort(key=lambda seed: seed not in self.failing)  # failing seeds first, to stop early
+        self.significant = self.are_fewer(0)
 
-    def left(self, world: World, most: int | None = None) -> int:
-        """Return under how many seeds a variant goes wrong; the count ends at `most`."""
-        wrong = (seed for seed in self.seeds if self.symptom.shown_at({**world, "seed": seed}) is not None)
-        return len([*islice(wrong, most)])
+    def count_failures(self, case: Case, limit: int | None = None) -> int:
+        """Return how many seeds fail with a variant. Counting stops at `limit`."""
+        failing = (
+            seed for seed in self.seeds if self.signature.occurs_at({**case, "seed": seed}) is not None
+        )
+        return len([*islice(failing, limit)])
 
     def are_fewer(self, left: int) -> bool:
-        """Return whether chance would hardly leave so few failures."""
+        """Return whether `left` failures are significantly fewer than those of the unchanged scenario."""
         return is_rarer(left, len(self.failing), len(self.seeds))
 
     def are_gone(self, left: int) -> bool:
-        """Return whether no failure is left, or hardly any."""
-        return not left or (left * LEFT_OVER <= len(self.failing) and self.are_fewer(left))
+        """Return whether no failures remain, or only a small and significantly lower number."""
+        return not left or (left * RESIDUAL_RATIO <= len(self.failing) and self.are_fewer(left))
 
     @property
     def too_many(self) -> int:
-        """So many failures show that they are not gone."""
-        return len(self.failing) // LEFT_OVER + 1
+        """The smallest number of failures for which `are_gone` is certainly false."""
+        return len(self.failing) // RESIDUAL_RATIO + 1
 
-    def prevented(self, world: World, end: float) -> bool:
-        """Return whether no run of a variant goes wrong, in this way or another, and somebody leads in each.
+    def prevented(self, case: Case, end: float) -> bool:
+        """Return whether every run of a variant is free of this failure, is safe, and has a working leader.
 
-        So many runs are tried that chance alone would hardly spare them all.
+        Enough seeds are run that this is unlikely to be chance. The result is False if the budget ends first.
         """
-        needed = -(-3 * len(self.seeds) // max(1, len(self.failing)))  # the rule of three
+        needed = -(-3 * len(self.seeds) // max(1, len(self.failing)))  # rule of three: 95 % confidence
         others = (seed for seed in range(1, SEEDS_MAX * needed) if seed not in self.failing)
         for tried, seed in enumerate((*self.failing, *islice(others, needed)), start=1):
-            if work_s() > end or not self._is_well({**world, "seed": seed}):
+            if work_s() > end or not self._is_healthy({**case, "seed": seed}):
                 return False
             if tried >= max(needed, len(self.failing)):
                 break
         return True
 
-    def _is_well(self, world: World) -> bool:
-        if self.symptom.shown_at(world) is not None:
+    def _is_healthy(self, case: Case) -> bool:
+        if self.signature.occurs_at(case) is not None:
             return False
-        run = simulate(from_dict(world), world["seed"], digest=False)
+        run = simulate(from_dict(case), case["seed"], digest=False)
         measured = Metrics(run)
         broken = any(type(record) is Violated and not record.broken_assumption for record in run.records)
-        harm = any(measured[name] for name in HARMFUL)
-        return not broken and not harm and measured.facts.first_worked_ns is not None
+        unsafe = any(measured[name] for name in SAFETY_METRICS)
+        return not broken and not unsafe and measured.facts.first_worked_ns is not None
 
 
-def _faults(trials: _Trials, world: World, end_s: float) -> tuple[Part, ...]:
-    """Return each fault and, if none is necessary by itself, the pairs that are."""
+def _faults(trials: _Trials, case: Case, end_s: float) -> tuple[Ablation, ...]:
+    """Ablate each fault. If none is necessary by itself, also return the pairs that are."""
 
-    def part(*faults: int, most: int | None = None) -> Part:
-        left = trials.left(without_faults(world, *faults), most)
-        alike = 2 * left > len(trials.failing) and not trials.are_fewer(left)
-        return Part(faults, left, trials.are_gone(left), alike)
+    def ablate(*faults: int, limit: int | None = None) -> Ablation:
+        left = trials.count_failures(without_faults(case, *faults), limit)
+        unchanged = 2 * left > len(trials.failing) and not trials.are_fewer(left)
+        return Ablation(faults, left, trials.are_gone(left), unchanged)
 
-    numbers = range(len(world.get("faults", ())))
-    singles = [part(number) for number in numbers]
-    if any(each.necessary for each in singles):
+    indexes = range(len(case.get("faults", ())))
+    singles = [ablate(index) for index in indexes]
+    if any(single.necessary for single in singles):
         return tuple(singles)
-    twos = (two for two in islice(combinations(numbers, 2), PAIRS_MAX) if work_s() < end_s)
-    tried = (part(*two, most=trials.too_many) for two in twos)
+    candidates = (pair for pair in islice(combinations(indexes, 2), PAIRS_MAX) if work_s() < end_s)
+    tried = (ablate(*pair, limit=trials.too_many) for pair in candidates)
     pairs = [pair for pair in tried if pair.necessary]
     for pair in pairs:
-        for number in pair.faults:
-            singles[number] = replace(singles[number], irrelevant=False)
+        for index in pair.faults:
+            singles[index] = replace(singles[index], irrelevant=False)
     return (*singles, *pairs)
 
 
-def _hardships(trials: _Trials, world: World, end_s: float) -> Iterator[Hardship]:
-    """Yield those without which it happens in no run."""
-    for hardship in HARDSHIPS:
-        eased = hardship.eased(world)
-        with suppress(UserError):  # what is left makes no scenario
-            if eased != world and work_s() < end_s and not trials.left(eased, 1):
-                yield hardship
+def _fault_classes(trials: _Trials, case: Case, end_s: float) -> Iterator[FaultClass]:
+    """Yield each fault class without which no run fails."""
+    for fault_class in FAULT_CLASSES:
+        variant = fault_class.remove(case)
+        with suppress(UserError):  # the variant is not a valid scenario
+            if variant != case and work_s() < end_s and not trials.count_failures(variant, 1):
+                yield fault_class
 
 
-def _remedies(trials: _Trials, world: World, budget_s: float) -> tuple[tuple[Mitigation, ...], int]:
-    """Return the cheapest settings that prevent it, at most two, and how many were tried."""
+def _mitigations(trials: _Trials, case: Case, budget_s: float) -> tuple[tuple[Mitigation, ...], int]:
+    """Return up to two of the cheapest settings that prevent the failure, and how many were tried."""
     end = work_s() + budget_s
-    found: list[Mitigation] = []
+    effective: list[Mitigation] = []
     tried = 0
-    for remedy in mitigations(from_dict(world)):
-        if work_s() > end or len(found) == 2:
+    for mitigation in mitigations(from_dict(case)):
+        if work_s() > end or len(effective) == 2:
             break
         tried += 1
         try:
-            if trials.prevented(changed(world, remedy.setting), end):
-                found.append(remedy)
-        except Exception:  # the setting is refused, or the protocol breaks with it
+            if trials.prevented(changed(case, mitigation.setting), end):
+                effective.append(mitigation)
+        except Exception:  # the setting is refused, or the protocol raises with it
             continue
-    return tuple(found), tried
+    return tuple(effective), tried
 
 
-def changed(world: World, setting: str) -> World:
-    """Return the world with a setting as `--set` takes it."""
+def changed(case: Case, setting: str) -> Case:
+    """Return the test case with one setting applied, given as `--set` takes it."""
     from sim.schema.yaml_document import Document, parse_value
 
     dotted, _, written = setting.partition("=")
     value = parse_value(written, Document(setting, {}))
-    found: World = put(world, tuple(dotted.split(".")), value)
-    return found
+    updated: Case = put(case, tuple(dotted.split(".")), value)
+    return updated

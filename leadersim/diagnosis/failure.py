@@ -1,4 +1,4 @@
-"""What is wrong with a run, said so that it can be looked for in other runs."""
+"""Failure signatures: what went wrong in a run, in a form that can be looked for in other runs."""
 
 from __future__ import annotations
 
@@ -16,8 +16,7 @@ from sim.scenario import Scenario
 from sim.trace.expectation import Condition
 from sim.trace.records import Violated
 
-World = Mapping[str, Any]
-MEANING = {
+PHRASES = {
     "stale_write": "stale writes",
     "election_safety": "two leaders in one term",
     "exclusive_leadership": "two leaders at once",
@@ -25,16 +24,16 @@ MEANING = {
     "convergence": "no leader after everything was healed",
     "lasting_split": "two leaders long after everything was healed",
     "left_behind": "a member that does not catch up",
-    "unfinished_change": "a change of members that never ends",
-    "step_down": "a leader that goes on alone",
-    "stability": "a loss of the leader without a reason",
-    "linearizability": "answers that no order explains",
+    "unfinished_change": "a membership change that never completes",
+    "step_down": "an isolated leader that does not step down",
+    "stability": "a leader change without a fault",
+    "linearizability": "a history that is not linearizable",
     EXCEPTION: "an exception",
 }
-"""Properties in words, as what their violation brings; others are said by name."""
+"""A phrase for the violation of each property. Other properties are reported by name."""
 
 
-HARMS = (
+ANOMALY_METRICS = (
     "lost_writes",
     "detail.anomalies.updates_overwritten",
     "detail.anomalies.jobs_run_twice",
@@ -43,15 +42,18 @@ HARMS = (
     "detail.anomalies.older_after_newer",
     "detail.anomalies.admitted_over_limit",
 )
-"""Metrics of what two leaders do; what no leader costs is not among them."""
+"""Metrics that count anomalies caused by split brain. Those caused by an outage are not included."""
 
 
 @dataclass(frozen=True, slots=True)
-class Symptom:
-    """A property that is violated, or a metric that is not as it should be.
+class FailureSignature:
+    """A violated property, or a metric that fails a condition.
 
-    excused: also after an assumption of the protocol was broken.
-    loops: the exception is that of a busy loop.
+    Attributes:
+        name: The name of the property or metric.
+        condition: The condition that the metric fails; None for a property.
+        excused: Whether violations count even after an assumption of the protocol was broken.
+        loops: Whether the failure is the exception that ends a busy loop.
     """
 
     name: str
@@ -61,54 +63,58 @@ class Symptom:
 
     @property
     def is_bug(self) -> bool:
-        """Whether a promise was broken though all that the protocol assumes was kept."""
+        """Whether a guarantee was violated although all assumptions of the protocol held."""
         return not self.excused and self.condition is None
 
     @property
-    def meaning(self) -> str:
-        """What is wrong, in words."""
+    def phrase(self) -> str:
+        """The failure as a noun phrase, such as "stale writes"."""
         if self.loops:
             return "a busy loop"
-        if self.name in HARMS:
+        if self.name in ANOMALY_METRICS:
             return self.name.rpartition(".")[2].replace("_", " ")
         if self.condition is not None:
             return f"{self.name} that is not {self.condition.text}"
-        return MEANING.get(self.name, self.name.replace("_", " "))
+        return PHRASES.get(self.name, self.name.replace("_", " "))
 
-    def shown_at(self, world: World) -> int | None:
-        """Return when a run of this world shows it, in ns; None if it does not."""
+    def occurs_at(self, case: Mapping[str, Any]) -> int | None:
+        """Run a test case, and return when this failure occurs, in nanoseconds; None if it does not."""
         if self.condition is None and not self.excused:
-            found = check_case(world, loops=self.loops)
-            return found.at_ns if found is not None and found.property == self.name else None
-        scenario = from_dict(world)
-        run = simulate(scenario, world["seed"], digest=False)
+            finding = check_case(case, loops=self.loops)
+            return finding.at_ns if finding is not None and finding.property == self.name else None
+        scenario = from_dict(case)
+        run = simulate(scenario, case["seed"], digest=False)
         if self.condition is not None:
             measured = Metrics(run)[self.condition.metric]
-            wrong = measured is not None and not self.condition.holds(measured)
-            return run.records[-1].at_ns if wrong else None
+            failed = measured is not None and not self.condition.holds(measured)
+            return run.records[-1].at_ns if failed else None
         times = (r.at_ns for r in run.records if type(r) is Violated and r.property == self.name)
         return next(times, None)
 
 
-def symptom_of(scenario: Scenario, seed: int) -> Symptom | None:
-    """Return the gravest thing that is wrong in a run: what fails it, or the damage that it shows."""
+def signature_of(scenario: Scenario, seed: int) -> FailureSignature | None:
+    """Run a scenario, and return its most serious failure; None if there is none.
+
+    In order: an exception, a violation within the protocol's assumptions, a stale write, another anomaly, a
+    failed expectation, and any other violation.
+    """
     try:
         run = simulate(scenario, seed, digest=False)
     except UserError:
         raise
     except Exception as error:
-        return Symptom(EXCEPTION, loops=isinstance(error, BusyLoop))
+        return FailureSignature(EXCEPTION, loops=isinstance(error, BusyLoop))
     measured = Metrics(run)
     verdict = judge(run, scenario.preconditions, scenario.expect, measured)
-    unexcused = [each for each in verdict.violations if not each.broken_assumption]
+    unexcused = [violation for violation in verdict.violations if not violation.broken_assumption]
     if unexcused:
-        return Symptom(unexcused[0].property)
-    if any(each.property == "stale_write" for each in verdict.violations):
-        return Symptom("stale_write", excused=True)
-    for metric in HARMS:
+        return FailureSignature(unexcused[0].property)
+    if any(violation.property == "stale_write" for violation in verdict.violations):
+        return FailureSignature("stale_write", excused=True)
+    for metric in ANOMALY_METRICS:
         if measured[metric]:
-            return Symptom(metric, Condition(metric, "==", 0, "0", 0))
+            return FailureSignature(metric, Condition(metric, "==", 0, "0", 0))
     for outcome in verdict.expectations:
         if outcome.ok is False:
-            return Symptom(outcome.condition.metric, outcome.condition)
-    return Symptom(verdict.violations[0].property, excused=True) if verdict.violations else None
+            return FailureSignature(outcome.condition.metric, outcome.condition)
+    return FailureSignature(verdict.violations[0].property, excused=True) if verdict.violations else None

@@ -1,7 +1,6 @@
-"""What a failure may need, whichever fault or block brings it: restarts, wrong clocks, late messages.
+"""Fault classes for ablation. `explain` disables one at a time and checks whether the failure remains.
 
-Each comes with the same world without it, which `explain` tries, and with what code commonly gets wrong
-about it.
+A class covers both the faults of a category and the scenario blocks with the same effect, such as `clocks:`.
 """
 
 from __future__ import annotations
@@ -14,111 +13,116 @@ from leadersim.fuzzing.shrink import Case, is_duration, put, walk, without, with
 from sim.faults import Fault, fault_type
 from sim.schema.quantities import duration, written_duration
 
-FASTER = 20
+SPEEDUP = 20
 
 
 @dataclass(frozen=True, slots=True)
-class Hardship:
-    """Something that protocols have to cope with. `eased` returns a world without it; `instead` says how."""
+class FaultClass:
+    """A kind of adverse condition that a failure may depend on.
+
+    Attributes:
+        name: Its name in the JSON output of `explain`.
+        instead: What holds without it, as a clause that completes "It does not happen if ...".
+        advice: The usual fix for bugs that depend on it.
+        remove: A function that returns a test case without it.
+    """
 
     name: str
     instead: str
     advice: str
-    eased: Callable[[Case], Case]
+    remove: Callable[[Case], Case]
 
 
-def _cut_off_instead(category: str, world: Case) -> Case:
-    """Return the world in which those nodes run on, and are cut off for as long."""
+def _isolate_instead(category: str, case: Case) -> Case:
+    """Replace each fault of a category that has a duration by an isolation of the same nodes."""
     common = {field.alias or name for name, field in Fault.model_fields.items()}
-    for index, fault in enumerate(world.get("faults", ())):
+    for index, fault in enumerate(case.get("faults", ())):
         kind = fault_type(fault)
-        length = fault.get("for", fault.get("restart_after"))
-        if kind.category == category and kind.main_key() in fault and length:
+        lasts = fault.get("for", fault.get("restart_after"))
+        if kind.category == category and kind.main_key() in fault and lasts:
             timing = {key: value for key, value in fault.items() if key in common}
-            world = put(
-                world, ("faults", index), {**timing, "isolate": fault[kind.main_key()], "for": length}
-            )
-    return world
+            case = put(case, ("faults", index), {**timing, "isolate": fault[kind.main_key()], "for": lasts})
+    return case
 
 
-def _without_faults(category: str, world: Case) -> Case:
-    faults = enumerate(world.get("faults", ()))
-    numbers = [index for index, fault in faults if fault_type(fault).category == category]
-    return without_faults(world, *numbers) if numbers else world
+def _without_category(category: str, case: Case) -> Case:
+    faults = enumerate(case.get("faults", ()))
+    indexes = [index for index, fault in faults if fault_type(fault).category == category]
+    return without_faults(case, *indexes) if indexes else case
 
 
-def _perfect(block: str, category: str, world: Case) -> Case:
-    """Return the world without that block, and without faults of that kind."""
-    return _without_faults(category, without(world, (block,)) if world.get(block) else world)
+def _perfect(block: str, category: str, case: Case) -> Case:
+    """Return the test case without a top-level block and without the faults of a category."""
+    return _without_category(category, without(case, (block,)) if case.get(block) else case)
 
 
-def _never(key: str, world: Case) -> Case:
-    """Return the world in which that happens to no message."""
-    for path, _ in walk(world):
+def _never(key: str, case: Case) -> Case:
+    """Return the test case with a probability of the network, such as `loss`, set to 0 everywhere."""
+    for path, _ in walk(case):
         if path[-1] == key and path[0] in ("network", "faults"):
-            world = put(world, path, "0%")
-    return world
+            case = put(case, path, "0%")
+    return case
 
 
-def _lossless(world: Case) -> Case:
-    return _without_faults("partition", _never("loss", world))
+def _lossless(case: Case) -> Case:
+    return _without_category("partition", _never("loss", case))
 
 
-def _faster(world: Case) -> Case:
-    for path, value in walk(world):
+def _faster(case: Case) -> Case:
+    for path, value in walk(case):
         if "latency" in path and is_duration(value):
-            world = put(world, path, written_duration(duration(value) // FASTER))
-    return world
+            case = put(case, path, written_duration(duration(value) // SPEEDUP))
+    return case
 
 
-HARDSHIPS = (
-    # The most telling ones first: nearly every race needs some latency.
-    Hardship(
+FAULT_CLASSES = (
+    # The most specific classes come first. Latency is last, because nearly every race needs some.
+    FaultClass(
         "restarts",
-        "nodes that restart are only cut off for as long",
-        "Look for what a restart forgets. Save it before others rely on it, or wait until it has run out.",
-        partial(_cut_off_instead, "crash"),
+        "nodes that restart are isolated for the same time instead",
+        "Look for state that a restart loses. Persist it before others rely on it, or wait until it expires.",
+        partial(_isolate_instead, "crash"),
     ),
-    Hardship(
+    FaultClass(
         "clocks",
-        "all clocks are right",
-        "Leave a margin for clocks that drift, and compare no times of different clocks.",
+        "all clocks are accurate",
+        "Leave a margin for clock drift, and never compare timestamps from different clocks.",
         partial(_perfect, "clocks", "clock"),
     ),
-    Hardship(
+    FaultClass(
         "disks",
-        "saves take no time",
+        "disk writes take no time",
         "Rely on a record only when it is durable: save first, then send.",
         partial(_perfect, "disk", "disk"),
     ),
-    Hardship(
+    FaultClass(
         "pauses",
-        "nodes that stand still are only cut off for as long",
-        "Time passes between a check and the act. Read the clock again, or let the receiver check the term.",
-        partial(_cut_off_instead, "pause"),
+        "nodes that are paused are isolated for the same time instead",
+        "A pause can follow any check. Read the clock again, or let the receiver check the term.",
+        partial(_isolate_instead, "pause"),
     ),
-    Hardship(
+    FaultClass(
         "duplicates",
-        "no message comes twice",
-        "Make a second copy harmless. Count senders, not messages.",
+        "no message is duplicated",
+        "Make message handling idempotent. Count senders, not messages.",
         partial(_never, "duplicate"),
     ),
-    Hardship(
+    FaultClass(
         "reordering",
-        "no message is held back",
-        "Tell a late message from a fresh one, by its term or by the request that it answers.",
+        "no message is reordered",
+        "Recognise a stale message by its term, or by the request that it answers.",
         partial(_never, "reorder"),
     ),
-    Hardship(
+    FaultClass(
         "loss",
         "no message is lost",
-        "Look at what a node does when it hears nothing. It has to ask again, and to give up in time.",
+        "Check what a node does when it gets no reply. It has to retry, and to time out.",
         _lossless,
     ),
-    Hardship(
+    FaultClass(
         "latency",
-        f"the network is {FASTER} times as fast",
-        "A message is old when it arrives. Count time from the request, and check that the news still holds.",
+        f"the network is {SPEEDUP} times as fast",
+        "A reply may be stale on arrival. Count time from the request, and check that the reply still holds.",
         _faster,
     ),
 )

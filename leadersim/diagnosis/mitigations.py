@@ -115,7 +115,7 @@ def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:
     if field is None or tolerated is None:  # there is no such parameter, or it has no effect
         return
     longest = max(
-        (_longest_ns(fault.length_ns) for fault in scenario.faults if isinstance(fault, Pause)), default=0
+        (_longest_ns(fault.duration_ns) for fault in scenario.faults if isinstance(fault, Pause)), default=0
     )
     parts = (longest // part for part in (1, 2, 4))
     bound = next((part for part in parts if part > tolerated and _is_allowed(protocol, field, part)), None)

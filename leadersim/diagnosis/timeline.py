@@ -1,4 +1,4 @@
-"""The moment at which a run went wrong: what happened to those involved, and the messages they heard last."""
+"""A short trace excerpt: the events before a failure, and the last messages of the nodes involved."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 from analysis.formatting import format_duration
 from analysis.measures.state_history import started
-from leadersim.diagnosis.failure import Symptom
+from leadersim.diagnosis.failure import FailureSignature
 from leadersim.fuzzing.oracle import EXCEPTION, run_case
 from leadersim.loading import from_dict
 from leadersim.runner.single import simulate
@@ -27,51 +27,51 @@ from sim.trace.records import (
 )
 from sim.trace.run_data import Run
 
-LINES = 10
-HEARD = 2
-"""So many messages are shown for each node involved: the last ones that it heard."""
+MAX_LINES = 10
+MESSAGES_PER_NODE = 2
+"""How many of the last received messages are shown for each node involved."""
 SHOWN_BY_NODE = ("crash", "pause")
 """Categories of faults that need no line of their own, because each affected node gets one."""
-FIELDS, SMALL = 3, 100_000
+MAX_FIELDS, MAX_VALUE = 3, 100_000
 
 Line = tuple[int, str]
-"""When it happened, in ns, and what."""
+"""A line of the excerpt: the time in nanoseconds, and the text."""
 
 
-def moment(world: Mapping[str, Any], symptom: Symptom) -> list[Line]:
-    """Return what led to the first violation, or to the end of a run without one; the last is the gravest."""
-    run = traced(world, symptom)
-    broken = next((r for r in run.records if type(r) is Violated and r.property == symptom.name), None)
-    if broken is None:
-        return [*_events(run.records, run.records[-1].at_ns)][-LINES:]
-    begun = started(run.records)
-    members = {*begun.contenders, *begun.servers}
+def trace_excerpt(case: Mapping[str, Any], signature: FailureSignature) -> list[Line]:
+    """Return the events up to and including the first violation, or the last events if there is none."""
+    run = full_trace(case, signature)
+    violation = next((r for r in run.records if type(r) is Violated and r.property == signature.name), None)
+    if violation is None:
+        return [*_events(run.records, run.records[-1].at_ns)][-MAX_LINES:]
+    start = started(run.records)
+    members = {*start.contenders, *start.servers}
     messages = [r for r in run.details if type(r) is Message and {r.source, r.target} <= members]
-    before = [*reversed([*_heard(messages, broken)]), *_events(run.records, broken.at_ns)]
-    return [*sorted(before, key=lambda line: line[0])[1 - LINES :], (broken.at_ns, broken.evidence)]
+    before = [*reversed([*_last_received(messages, violation)]), *_events(run.records, violation.at_ns)]
+    return [*sorted(before, key=lambda line: line[0])[1 - MAX_LINES :], (violation.at_ns, violation.evidence)]
 
 
-def traced(world: Mapping[str, Any], symptom: Symptom) -> Run:
-    """Return the run with every message. An exception that ends it stands there as a violation."""
-    if symptom.name != EXCEPTION:
-        return simulate(from_dict(world), world["seed"], "full", digest=False)
-    tried = run_case(world, trace="full", loops=symptom.loops)
-    if tried.error:
-        records = tried.run.records
-        records.insert(-1, Violated(records[-1].at_ns, EXCEPTION, (), tried.error, ""))
-    return tried.run
+def full_trace(case: Mapping[str, Any], signature: FailureSignature) -> Run:
+    """Run a test case and record every message. An exception that ends it is added as a violation."""
+    if signature.name != EXCEPTION:
+        return simulate(from_dict(case), case["seed"], "full", digest=False)
+    outcome = run_case(case, trace="full", loops=signature.loops)
+    if outcome.error:
+        records = outcome.run.records
+        records.insert(-1, Violated(records[-1].at_ns, EXCEPTION, (), outcome.error, ""))
+    return outcome.run
 
 
 def _events(records: Sequence[Any], until_ns: int) -> Iterator[Line]:
     started_faults = {record.fault: record for record in records if type(record) is FaultStarted}
     for record in records:
-        text = _told(record, started_faults) if record.at_ns <= until_ns else ""
+        text = _describe(record, started_faults) if record.at_ns <= until_ns else ""
         if text:
             yield record.at_ns, text
 
 
-def _told(record: Any, faults: Mapping[int, FaultStarted]) -> str:
-    """Return what a record says in a few words; "" if it is of no interest here."""
+def _describe(record: Any, faults: Mapping[int, FaultStarted]) -> str:
+    """Return a trace event as a short sentence; "" if the excerpt omits it."""
     match record:
         case Led() | ServiceLed():
             return f"{record.node} leads in term {record.term}"
@@ -94,22 +94,29 @@ def _told(record: Any, faults: Mapping[int, FaultStarted]) -> str:
     return ""
 
 
-def _heard(messages: Sequence[Message], broken: Violated) -> Iterator[Line]:
-    """Yield the last messages that the nodes involved heard from others."""
-    left = dict.fromkeys(broken.nodes, HEARD)
-    for each in reversed(messages):
-        heard = each.outcome == "delivered" and each.at_ns <= broken.at_ns and each.source != each.target
-        if heard and left.get(each.target, 0):
-            left[each.target] -= 1
-            age = format_duration(each.at_ns - each.sent_at_ns)
-            yield each.at_ns, f"{each.target} hears {_content(each)} from {each.source}, {age} old"
+def _last_received(messages: Sequence[Message], violation: Violated) -> Iterator[Line]:
+    """Yield the last messages that the nodes involved received from other nodes, the newest first."""
+    remaining = dict.fromkeys(violation.nodes, MESSAGES_PER_NODE)
+    for message in reversed(messages):
+        received = (
+            message.outcome == "delivered"
+            and message.at_ns <= violation.at_ns
+            and message.source != message.target
+        )
+        if received and remaining.get(message.target, 0):
+            remaining[message.target] -= 1
+            age = format_duration(message.at_ns - message.sent_at_ns)
+            yield (
+                message.at_ns,
+                f"{message.target} receives {_content(message)} from {message.source}, {age} old",
+            )
 
 
 def _content(message: Message) -> str:
-    """Return a message with its first small numbers and flags. Large numbers are readings of a clock."""
-    said = [
+    """Format a message with its first flags and small numbers. Large ones are usually timestamps."""
+    shown = [
         f"{name}={value}"
         for name, value in message.fields.items()
-        if isinstance(value, int) and abs(value) < SMALL
+        if isinstance(value, int) and abs(value) < MAX_VALUE
     ]
-    return f"{message.type}({', '.join(said[:FIELDS])})" if said else message.type
+    return f"{message.type}({', '.join(shown[:MAX_FIELDS])})" if shown else message.type

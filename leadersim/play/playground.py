@@ -232,7 +232,7 @@ def _aimed(kind: str, before: Any, who: list[str]) -> Any:
 
 def _by_hand(place: int, fault: Fault, entry: Mapping[str, Any]) -> dict[str, Any]:
     """Return a fault of the file as the page holds it; what is null there cannot be said in its terms."""
-    moves, length = fault.at is not None, fault.length_ns
+    moves, length = fault.at is not None, fault.duration_ns
     return {
         "of": place,
         "kind": fault.name,

@@ -1,6 +1,7 @@
-"""The `faults:` of a scenario: each kind of fault is one class.
+"""The faults of a scenario, and the parsing of the entries of `faults:`.
 
-To add one, write its class in the file where it belongs. A new file belongs into `FAULTS`.
+To add a fault, write a subclass of `Fault` in one of the modules that `FAULTS` scans, or in a new module that
+you add there. The class declares its keys, its wording, its category and how the fuzzer draws it.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from pydantic_core import CoreSchema, core_schema
 from protocols.api import Group
 from protocols.registry import imported
 from sim.faults import admin, disk_and_clock, network, process
-from sim.faults.base import BESIDE, TIMINGS
+from sim.faults.base import TIMING_OPTIONS, TIMINGS
 from sim.faults.base import Fault as Fault
 from sim.schema.base import SHARED, Context, mistake, mistakes, nearest
 from sim.schema.quantities import DURATION_MAX_NS, found, written_duration
@@ -26,34 +27,34 @@ FAULTS: dict[str, type[Fault]] = {
     for kind in vars(module).values()
     if isinstance(kind, type) and issubclass(kind, Fault) and kind is not Fault
 }
-"""Every kind of fault, by its key."""
+"""The built-in faults, by their key in `faults:`."""
 
 NAME = "name"
-"""The key that names a fault of the user's own: `name: my_faults:RollingRestart`."""
+"""The key that names a user-defined fault: `name: my_faults:RollingRestart`."""
 
 OCCURRENCES_MAX = 1_000_000
-"""How often the faults of one run may be scheduled in all. Each occurrence leaves records in the trace."""
+"""The limit on scheduled occurrences of all faults in a run. Each adds records to the trace."""
 
 Mistake = tuple[tuple[str, ...], str]
 
 
 class _Entry:
-    """Metadata of an annotation: one entry of `faults:`."""
+    """Pydantic metadata that parses one entry of `faults:`."""
 
     def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
-        """Return a schema that reads it. So a kind of fault is built when the first one of it is read."""
+        """Return a plain validator, so that the schema of a fault class is only built on first use."""
         return core_schema.with_info_plain_validator_function(lambda value, info: _read(value, info.context))
 
     def __get_pydantic_json_schema__(
         self, schema: CoreSchema, handler: GetJsonSchemaHandler
     ) -> dict[str, Any]:
-        """Return one alternative for each kind, and an open one for those of users."""
+        """Return one alternative for each built-in fault, and an open one for user-defined faults."""
         kinds: list[dict[str, Any]] = []
         for kind in FAULTS.values():
             kind.model_rebuild()
             content = handler.resolve_ref_schema(handler(kind.__pydantic_core_schema__))
             kinds.append({SHARED: [kind.__name__, content]})
-        text = "a fault of your own, as module:Class; its keys stand beside it"
+        text = "a user-defined fault, as module:Class; its keys go in the same mapping"
         named = {"type": "string", "pattern": ":", "description": text}
         return {"oneOf": [*kinds, {"type": "object", "properties": {NAME: named}, "required": [NAME]}]}
 
@@ -78,28 +79,28 @@ def _read(value: Any, context: Context) -> Fault:
     if not isinstance(value, Mapping):
         raise mistake(f"found {found(value)}, expected a mapping such as {{at: 10s, crash: leader}}")
     actions = [key for key in value if key in FAULTS or key == NAME]
-    wrong = _wrong_timing(value)
+    errors = _timing_errors(value)
     if len(actions) != 1:
-        raise mistakes([((), _not_one("action", actions, FAULTS, value)), *wrong])
+        raise mistakes([((), _not_one("action", actions, FAULTS, value)), *errors])
     kind = _named(value[NAME], context) if actions == [NAME] else FAULTS[actions[0]]
-    if "for" in value and kind.no_length():
-        wrong.append((("for",), f"found a length of {kind.name}, {kind.no_length()}"))
-    if wrong:
-        raise mistakes(wrong)
+    if "for" in value and kind.why_no_duration():
+        errors.append((("for",), f"found a duration for {kind.name}, {kind.why_no_duration()}"))
+    if errors:
+        raise mistakes(errors)
     fault = kind.model_validate({key: value[key] for key in value if key != NAME}, context=context)
-    wrong = _too_late(fault, context)
+    errors = _time_errors(fault, context)
     if fault.when is None and any("that node" in words_of(selector) for selector in fault.selectors):
-        wrong.append(((actions[0],), "'that node' needs `when:`, whose event has a node"))
-    each = next((word for selector in fault.selectors for word in words_of(selector) if word in EACH), "")
-    if each and not (fault.rate or fault.seen):
-        wrong.append(((actions[0],), f"'{each}' needs `rate` or `seen`: how often it happens to each"))
-    if wrong:
-        raise mistakes(wrong)
+        errors.append(((actions[0],), "'that node' needs `when:`, whose event has a node"))
+    per_node = next((word for selector in fault.selectors for word in words_of(selector) if word in EACH), "")
+    if per_node and not (fault.rate or fault.seen):
+        errors.append(((actions[0],), f"'{per_node}' needs `rate` or `seen`: how often it happens to each"))
+    if errors:
+        raise mistakes(errors)
     return fault
 
 
 def _named(target: Any, context: Context) -> type[Fault]:
-    """Return the class of a fault of the user's own."""
+    """Import and check the class of a user-defined fault."""
     if not isinstance(target, str) or ":" not in target:
         text = f"found {found(target)}, expected the class of a fault, such as my_faults:RollingRestart"
         raise mistakes([((NAME,), text)])
@@ -119,14 +120,14 @@ def _named(target: Any, context: Context) -> type[Fault]:
     return kind
 
 
-def _wrong_timing(value: Mapping[str, Any]) -> list[Mistake]:
-    """Refuse anything but one timing with what goes with it."""
+def _timing_errors(value: Mapping[str, Any]) -> list[Mistake]:
+    """Return errors unless the entry has exactly one timing, and only options of that timing."""
     timings = [key for key in value if key in TIMINGS]
     if len(timings) != 1:
         return [((), _not_one("timing", timings, TIMINGS, value))]
     return [
         ((key,), f"found '{key}' with '{timings[0]}'; it goes with {' or '.join(partners)}")
-        for key, partners in BESIDE.items()
+        for key, partners in TIMING_OPTIONS.items()
         if key in value and timings[0] not in partners
     ]
 
@@ -139,27 +140,27 @@ def _not_one(what: str, given: list[str], known: Iterable[str], value: Mapping[s
     return f"found no {what}, expected one of {', '.join(known)}{near}"
 
 
-def _too_late(fault: Fault, context: Context) -> list[Mistake]:
-    """Return what is wrong with a fault that would never happen."""
+def _time_errors(fault: Fault, context: Context) -> list[Mistake]:
+    """Return errors for a fault whose times mean that it would never occur."""
     limit, name = context.duration_ns or DURATION_MAX_NS, "the end of the run"
     if context.heal_at_ns is not None and context.heal_at_ns < limit:
         limit, name = context.heal_at_ns, "liveness.heal_at, when all faults end"
     key, start = fault.first_time
-    wrong: list[Mistake] = []
+    errors: list[Mistake] = []
     if start >= limit:
         written = f"found {written_duration(start)}, expected a time before {written_duration(limit)}"
-        wrong.append(((key,), f"{written}, {name}"))
+        errors.append(((key,), f"{written}, {name}"))
     if fault.until is not None and fault.until <= start:
         text = f"found a time that is not after the first one, {written_duration(start)}"
-        wrong.append((("until",), text))
-    return wrong
+        errors.append((("until",), text))
+    return errors
 
 
 def check_occurrences(faults: tuple[Fault, ...], context: Context) -> None:
-    """Refuse faults that together occur more than `OCCURRENCES_MAX` times.
+    """Reject faults that together occur more than `OCCURRENCES_MAX` times.
 
     Raises:
-        ValidationError: with the place of the most frequent one.
+        ValidationError: It points to the most frequent fault.
     """
     if context.names is None or context.duration_ns is None:
         return

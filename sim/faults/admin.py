@@ -1,6 +1,6 @@
 """Admin commands as faults: campaign, transfer leadership, change the membership.
 
-Each is a message to the process from its own machine, so a paused process receives it late.
+A transfer or membership change is a message from the node to itself, so a paused process receives it late.
 """
 
 from __future__ import annotations
@@ -17,15 +17,15 @@ from sim.schema.selectors import Nodes, Targets
 
 
 class Campaign(Fault):
-    """Processes are told to stand for election."""
+    """Make a node start an election now, without waiting for its timeout."""
 
     example = "{at: 10s, campaign: a follower}"
     past, category = "was challenged", "admin"
     at_once, command = True, "campaign"
-    campaign: Targets = Field(description="processes that campaign at once, without waiting for their timers")
+    campaign: Targets = Field(description="nodes that start an election")
 
     def begin(self, on: ActiveFault) -> None:
-        """Tell the running ones; a process that leads goes on leading."""
+        """Send the command to the running targets. A leader stays leader."""
         for node in on.nodes:
             if node.process is not None and not node.paused:
                 _check(on, node.process)
@@ -33,17 +33,17 @@ class Campaign(Fault):
 
 
 class Transfer(Fault):
-    """Leadership is handed over on order."""
+    """Ask a leader to hand its leadership over to another node."""
 
     example = "{at: 10s, transfer: leader, to: a follower}"
     noun, past, category, planned = "handover", "handed over", "admin", True
     at_once, command = True, api.TransferLeadership
     hint = " (Raft: leadership_transfer)"
     transfer: Targets = Field(description="node that hands over: leader, or service leader")
-    to: Targets | None = Field(None, description="next leader (default: the node that is best fit)")
+    to: Targets | None = Field(None, description="next leader (default: the leader chooses)")
 
     def begin(self, on: ActiveFault) -> None:
-        """Tell the leader, unless `to` means nobody just now."""
+        """Send the command, unless `to` currently selects no node."""
         if self.to is None:
             _send(on, api.TransferLeadership(None))
         elif on.groups[1]:
@@ -51,16 +51,20 @@ class Transfer(Fault):
 
 
 class _Membership(Model):
-    """A change of the members: at least one of these."""
+    """A membership change. At least one of voters, learners and remove is required."""
 
-    of: Targets = Field("leader", validate_default=True, description="node that is told (default leader)")
-    voters: Targets | None = Field(None, description="nodes that get a vote")
-    learners: Targets | None = Field(None, description="nodes that get entries and no vote")
-    remove: Targets | None = Field(None, description="nodes that are no members any more")
+    of: Targets = Field(
+        "leader", validate_default=True, description="node that gets the command (default leader)"
+    )
+    voters: Targets | None = Field(None, description="nodes that become voters")
+    learners: Targets | None = Field(
+        None, description="nodes that become learners: they get entries, but no vote"
+    )
+    remove: Targets | None = Field(None, description="nodes that are removed")
 
 
 class Members(Fault):
-    """Members are added, promoted or removed."""
+    """Ask a leader to add, promote or remove members."""
 
     example = "{at: 10s, members: {remove: a follower}}"
     noun, past, category, planned = "membership change", "lost its seat", "admin", True
@@ -76,7 +80,7 @@ class Members(Fault):
         return self
 
     def begin(self, on: ActiveFault) -> None:
-        """Tell the leader."""
+        """Send the command to the nodes of `of`."""
         change, groups = self.members, iter(on.groups[1:])
         parts: list[Nodes] = [
             () if part is None else next(groups) for part in (change.voters, change.learners, change.remove)
@@ -85,7 +89,7 @@ class Members(Fault):
 
 
 def _send(on: ActiveFault, command: Any) -> None:
-    """Give an order to the nodes that are to hear it."""
+    """Send an admin command to each target that is up."""
     for node in on.nodes:
         if node.process is None:
             continue
@@ -94,7 +98,7 @@ def _send(on: ActiveFault, command: Any) -> None:
 
 
 def _check(on: ActiveFault, process: api.Process) -> None:
-    """Refuse an order to a process that only the run could find, such as "that node"."""
+    """Reject an unsupported command whose target is only known at run time, such as "that node"."""
     if not supports(process, on.fault.command):
         protocol = on.world.protocol.name
         raise UserError(
@@ -103,5 +107,5 @@ def _check(on: ActiveFault, process: api.Process) -> None:
 
 
 def supports(process: api.Process, command: Any) -> bool:
-    """Return whether a process supports an order: a class of message, or the name of a method."""
+    """Return whether a process supports an admin command, given as a message class or a method name."""
     return hasattr(process, command) if isinstance(command, str) else command in process.handlers

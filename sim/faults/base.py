@@ -1,8 +1,4 @@
-"""What every fault is: when it begins, how long it lasts, on what it acts, and how it is undone.
-
-Each kind of fault is one class, a subclass of `Fault`. Its fields are the keys of its entry in `faults:`,
-and `begin` does it. The class also says whether `heal` ends it and which other faults contradict it.
-"""
+"""The base class of all faults, and the handle through which a fault acts on a running simulation."""
 
 from __future__ import annotations
 
@@ -14,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
 
 from pydantic import ConfigDict, Field
 
-from sim.faults.rates import Often
+from sim.faults.rates import FaultRate
 from sim.faults.triggers import Trigger
 from sim.rng.distributions import Distribution
 from sim.schema.base import Duration, Model, PositiveDuration
@@ -31,7 +27,7 @@ if TYPE_CHECKING:
     from sim.rng.streams import Stream
 
 TIMINGS = ("at", "every", "rate", "seen", "when")
-BESIDE = {  # each key that refines a timing, and the timings that it goes with
+TIMING_OPTIONS = {  # each key that refines a timing, and the timings that accept it
     "first": ("every",),
     "jitter": ("every", "when"),
     "until": ("every", "rate", "seen"),
@@ -41,22 +37,23 @@ BESIDE = {  # each key that refines a timing, and the timings that it goes with
 }
 
 NETWORK = "shape of the network"
-"""What faults act on that divide the whole network: of two at once nobody can say which groups there are."""
+"""`acts_on` of faults that divide the whole network. Two at once would leave the groups undefined."""
 
 
 def _in_schema(schema: dict[str, Any], kind: type[Fault]) -> None:
-    """Tell editors that there is one timing, what goes with which, and whether there is a length."""
+    """Add to the JSON schema the rules for timings, and remove `for` where it is not allowed."""
     schema["oneOf"] = [{"required": [timing]} for timing in TIMINGS]
     schema["dependentSchemas"] = {
-        key: {"anyOf": [{"required": [timing]} for timing in timings]} for key, timings in BESIDE.items()
+        key: {"anyOf": [{"required": [timing]} for timing in timings]}
+        for key, timings in TIMING_OPTIONS.items()
     }
-    if kind.no_length():
+    if kind.why_no_duration():
         del schema["properties"]["for"]
 
 
 @dataclass(frozen=True, slots=True)
-class Between:
-    """A time that each run draws, all from `earliest` to `latest` alike: `20s..25s`."""
+class TimeRange:
+    """A time that each run draws uniformly from `earliest` to `latest`, written `20s..25s`."""
 
     earliest: int
     latest: int
@@ -66,21 +63,21 @@ class Between:
         return stream.randrange(self.earliest, self.latest + 1)
 
 
-def _time(written: Any, _: Any) -> int | Between:
-    """Read a time, or two with dots between them."""
+def _time(written: Any, _: Any) -> int | TimeRange:
+    """Parse a time, or a range of times such as `20s..25s`."""
     if not isinstance(written, str) or ".." not in written:
         return duration(written)
     earliest, latest = (duration(end.strip()) for end in written.split("..", 1))
     if earliest >= latest:
         raise ValueError(f"found {written!r}, expected the earlier time first, such as 20s..25s")
-    return Between(earliest, latest)
+    return TimeRange(earliest, latest)
 
 
 def _time_schema() -> dict[str, Any]:
-    one = duration.pattern.strip("^$")
+    single = duration.pattern.strip("^$")
     return {
         "type": "string",
-        "pattern": rf"^{one}(?: *\.\. *{one})?$",
+        "pattern": rf"^{single}(?: *\.\. *{single})?$",
         "description": "a duration such as 20s, or a range such as 20s..25s",
     }
 
@@ -105,34 +102,74 @@ def in_words(value: Any) -> str:
 
 
 class Fault(Model):
-    """An entry of `faults:`."""
+    """The base class of faults. An instance is one entry of `faults:` in a scenario.
+
+    To write a fault, subclass it, declare the keys of the entry as fields with the targets first, and
+    implement `begin`. Every fault inherits the timing keys (`at`, `every`, `rate`, `seen`, `when` and their
+    options), `for`, `stream` and `description`. Times are stored as integer nanoseconds.
+
+    The following class attributes are all optional.
+
+    Attributes:
+        name: The key in `faults:` and the name in traces. It is always derived from the class name:
+            `RollingRestart` gives "rolling_restart", and `DiskFault` gives "disk".
+        noun: How a sentence names the fault, such as "isolation". Default: the words of the class name.
+        past: What happened to a target, such as "was paused". Default: "was hit by a" and the noun.
+        category: The kind of effect. `explain` disables the categories "crash", "pause", "partition",
+            "disk" and "clock" one at a time. Default: that of the parent class, or else `name`.
+        planned: Whether it asks a leader to give up, so that the failover counts as planned.
+        acts_on: What it changes, such as "process". A scenario is rejected if two faults with the same
+            value certainly overlap on the same node or link. Default: it conflicts with nothing.
+        heals: Whether the `heal` fault ends it.
+        at_once: Whether it is instantaneous. Then it accepts no `for` and is never undone.
+        command: For an admin command, the message class or method name that targets must support.
+        hint: Text to append to the error for a protocol that does not support `command`.
+        example: An entry of `faults:` in YAML, which `leadersim show` prints.
+
+    Example:
+        >>> from leadersim.faults import Fault, Targets
+        >>> class VmMigration(Fault):
+        ...     past, category = "was migrated", "pause"
+        ...     nodes: Targets
+        ...
+        ...     def begin(self, on):
+        ...         for node in on.nodes:
+        ...             node.pause()
+        ...             on.at_end(lambda node=node: node.resume(timers_first=True))
+        >>> VmMigration.describe({"nodes": "leader", "for": "2s"})
+        'vm migration of the leader'
+    """
 
     model_config = ConfigDict(json_schema_extra=_in_schema)
 
-    at: Annotated[int | Between, Written(_time, _time_schema, "time")] | None = Field(
-        None, description="once, at this time; 20s..25s: each run draws a time between them"
+    at: Annotated[int | TimeRange, Written(_time, _time_schema, "time")] | None = Field(
+        None, description="once, at this time; with a range such as 20s..25s, each run draws the time"
     )
-    every: PositiveDuration | None = Field(None, description="periodically")
-    first: Duration | None = Field(None, description="with every: the first time (default: after one period)")
+    every: PositiveDuration | None = Field(None, description="periodically, with this period")
+    first: Duration | None = Field(
+        None, description="with every: the time of the first occurrence (default: one period)"
+    )
     jitter: Duration | None = Field(
-        None, description="with every or when: each time is up to this much later"
+        None, description="with every or when: the maximum random delay of each occurrence"
     )
-    rate: Often | None = Field(None, description="at random, so often on average (exponential gaps)")
-    seen: Counted | None = Field(None, description="at random, as often as it was counted: 4 in 18 months")
+    rate: FaultRate | None = Field(None, description="at random, at this mean rate (a Poisson process)")
+    seen: Counted | None = Field(None, description="at random, at an observed rate, such as 4 in 18 months")
     from_: Duration | None = Field(
-        None, alias="from", description="with rate or seen: not before (default 0s)"
+        None, alias="from", description="with rate or seen: the earliest time (default 0s)"
     )
-    until: Duration | None = Field(None, description="with every, rate or seen: not from then on")
-    when: Trigger | None = Field(None, description="when something happens")
-    delay: Duration | None = Field(None, description="with when: so much later")
+    until: Duration | None = Field(
+        None, description="with every, rate or seen: no occurrence from this time on"
+    )
+    when: Trigger | None = Field(None, description="when an event occurs")
+    delay: Duration | None = Field(None, description="with when: the time from the event to the fault")
     times: Annotated[int, Field(ge=1, le=10**6)] | None = Field(
-        None, description="with when: how many times at most (default 1)"
+        None, description="with when: the maximum number of occurrences (default 1)"
     )
     stream: Annotated[int, Field(ge=0, le=10**6)] | None = Field(
-        None, description="which random numbers it draws (default: its place in the list, from 0)"
+        None, description="the number of its random stream (default: its index in the list)"
     )
-    description: str = Field("", description="why; shown in results")
-    for_: Lasting | None = Field(None, alias="for", description="for how long (default: until healed)")
+    description: str = Field("", description="a note that is shown in results")
+    for_: Lasting | None = Field(None, alias="for", description="the duration (default: until healed)")
 
     name: ClassVar[str]
     noun: ClassVar[str]
@@ -144,7 +181,7 @@ class Fault(Model):
     at_once: ClassVar[bool] = False
     command: ClassVar[Any] = None
     hint: ClassVar[str] = ""
-    example: ClassVar[str] = ""  # an entry of `faults:` in YAML, for `leadersim show` and the reference
+    example: ClassVar[str] = ""
 
     def __init_subclass__(cls, **kwargs: Any) -> None:
         super().__init_subclass__(**kwargs)
@@ -175,7 +212,7 @@ class Fault(Model):
 
     @classmethod
     def fuzz_weight(cls, tolerated: Assumptions) -> int:
-        """Return how often the fuzzer draws `random_entry`, relative to other faults.
+        """Return how cluster_rate the fuzzer draws `random_entry`, relative to other faults.
 
         The default, 0, means never. The built-in faults have weights from 1 to 5, which the fuzzer sets
         itself. Only faults that are registered under their `name` are asked.
@@ -206,94 +243,102 @@ class Fault(Model):
         return FaultStarted(at_ns, index, cls.name, targets, description, *traits)
 
     def begin(self, on: ActiveFault) -> Steps | None:
-        """Do it, and tell `on` how to undo it.
+        """Apply the fault, and register with `on.at_end` how to undo it.
 
-        With a `yield` in it, this is a SimPy process: the fault is over when it returns. If the fault ends
-        before, the process is closed where it waits, and its `finally` blocks run.
+        Args:
+            on: This occurrence of the fault: its targets, its random stream and the simulation.
+
+        Returns:
+            None, or a generator, which runs as a SimPy process. The fault then ends when the generator
+            returns. If the fault ends earlier, the generator is closed and its `finally` blocks run.
         """
         raise NotImplementedError
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
-        """Return what it acts on, as pairs of `acts_on` and a node, or a link where it has two selectors.
+        """Return what the fault acts on, for detecting conflicts.
 
-        `groups` are the nodes that its selectors mean.
+        Args:
+            groups: The nodes that each of its selectors resolves to.
+
+        Returns:
+            Pairs of `acts_on` and a node, or of `acts_on` and a link if there are several selectors.
         """
         if not (self.acts_on and groups):
             return frozenset()
         links = ((a, b) for a in groups[0] for b in groups[-1] if a != b)
-        return frozenset((self.acts_on, each) for each in (groups[0] if len(groups) == 1 else links))
+        return frozenset((self.acts_on, target) for target in (groups[0] if len(groups) == 1 else links))
 
     def stream_at(self, index: int) -> int:
-        """Return the number in the names of its random streams, if it stands at that place in `faults:`."""
+        """Return the number of its random streams, given its index in `faults:`."""
         return index if self.stream is None else self.stream
 
     def ends(self, other: Fault) -> bool:
-        """Return whether it ends `other`, if that is on."""
+        """Return whether this fault ends `other`, if that is active."""
         return False
 
     @property
     def classes(self) -> dict[tuple[str, ...], str]:
-        """The classes of message or record that it names, by their keys."""
+        """The message or record classes that the entry names, by the path of their key."""
         return {("when", *keys): name for keys, name in self.when.classes.items()} if self.when else {}
 
     @property
     def duplicates(self) -> bool:
-        """Whether messages may arrive twice while it is on."""
+        """Whether messages may be duplicated while the fault is active."""
         return False
 
     @property
     def lasts(self) -> bool:
-        """Whether anything is left that could end."""
+        """Whether the fault stays active after it began, and can be ended."""
         return not self.at_once
 
     @classmethod
-    def no_length(cls) -> str:
-        """Return why `for` cannot be said; "" if it can."""
+    def why_no_duration(cls) -> str:
+        """Return why `for` is not allowed, as the end of an error message; "" if it is allowed."""
         if "restart_after" in cls.model_fields:
             return "expected restart_after, which is when the process starts again"
         return "which happens at once" if cls.at_once else ""
 
     @property
-    def length_ns(self) -> int | Distribution | None:
-        """How long it lasts, or what draws that each time; None: until healed, or to the end of the run."""
-        length_ns: int | Distribution | None = getattr(self, "restart_after", self.for_)
-        return length_ns
+    def duration_ns(self) -> int | Distribution | None:
+        """The duration, or its distribution; None if it lasts until healed or to the end of the run."""
+        value: int | Distribution | None = getattr(self, "restart_after", self.for_)
+        return value
 
-    def often(self, group: Group) -> Rate | None:
-        """Return how often it comes at random in the whole cluster; None: at times of its own."""
-        one = self.seen.rate if self.seen else self.rate
+    def cluster_rate(self, group: Group) -> Rate | None:
+        """Return the rate of a random fault, summed over the cluster; None for other timings."""
+        rate = self.seen.rate if self.seen else self.rate
         named = set[str]().union(*map(words_of, self.selectors))
-        many = prod(len(getattr(group, role)) for word, role in EACH.items() if word in named)
-        return one and Rate(one.per_second * many, max(1, one.period_ns // many))
+        nodes = prod(len(getattr(group, role)) for word, role in EACH.items() if word in named)
+        return rate and Rate(rate.per_second * nodes, max(1, rate.period_ns // nodes))
 
     def occurrences(self, group: Group, duration_ns: int) -> int:
-        """Return how often it is scheduled in a run: on average if at random, and 0 if it is triggered."""
+        """Return how many times it is scheduled in a run: the mean if random, and 0 if event-triggered."""
         span_ns = max(0, min(duration_ns, self.until or duration_ns) - self.first_time[1])
         if self.every is not None:
             return -(-span_ns // self.every)
-        rate = self.often(group)
+        rate = self.cluster_rate(group)
         return int(self.at is not None) if rate is None else span_ns // rate.period_ns
 
     @property
     def fixed_at(self) -> int | None:
-        """When it begins, if that is one time in every run."""
-        return None if isinstance(self.at, Between) else self.at
+        """The start time in nanoseconds, if it is the same in every run; otherwise None."""
+        return None if isinstance(self.at, TimeRange) else self.at
 
     @property
     def first_time(self) -> tuple[str, int]:
-        """The key that says when it first begins, and that time; with `when`, how long after the event.
+        """The key that sets the first start time, and that time in nanoseconds.
 
-        Of a range it is the end.
+        For a range this is its upper end. With `when` it is the delay after the event.
         """
         if self.at is not None:
-            return "at", self.at.latest if isinstance(self.at, Between) else self.at
+            return "at", self.at.latest if isinstance(self.at, TimeRange) else self.at
         if self.every is not None:
             return "first", self.every if self.first is None else self.first
         return ("from", self.from_ or 0) if self.when is None else ("delay", self.delay or 0)
 
     @cached_property
     def selectors(self) -> tuple[Selector, ...]:
-        """Every selector in it, in the order of its fields."""
+        """All node selectors of the entry, in the order of its fields."""
         common = Fault.model_fields
         own = (value for name, value in self if name not in common)
         return tuple(_selectors(tuple(own)))
@@ -310,29 +355,40 @@ def _selectors(value: Any) -> Iterator[Selector]:
 
 
 Mode = Annotated[
-    Literal["drop", "hold"], Field(description="messages are lost, or wait until it is healed (default drop)")
+    Literal["drop", "hold"],
+    Field(description="drop: messages are lost (default); hold: they arrive after healing"),
 ]
-Needed = Annotated[Lasting, Field(alias="for", description="for how long")]
-"""The length of a fault that must have one: `for_: Needed`."""
+RequiredDuration = Annotated[Lasting, Field(alias="for", description="the duration")]
+"""The type of `for` in a fault that requires it: `for_: RequiredDuration`."""
 
 
-# In the run -------------------------------------------------------------------------------------
+# At run time ------------------------------------------------------------------------------------
 
 Held = dict[Hashable, dict["ActiveFault | None", Any]]
-"""What faults hold: for each thing, such as ("down", "n1"), the faults that hold it, the newest last."""
+"""For each resource, such as ("down", "n1"), the active faults that hold it, the newest last."""
 
 
 @dataclass(eq=False, slots=True)
 class ActiveFault:
-    """A fault that has begun: where it acts, and how it is undone."""
+    """One occurrence of a fault in a running simulation. `Fault.begin` receives it as `on`.
+
+    Attributes:
+        fault: The entry of `faults:`.
+        index: The index of that entry, from 0.
+        world: The running simulation, with its nodes and network.
+        stream: The fault's own random stream. Draw only from it, so that runs stay reproducible.
+        groups: For each selector of the fault, the names of the nodes that it resolved to.
+        held: The state behind `hold` and `replace`, shared by all faults of the run.
+        end_all: A function that ends every active fault for which a given predicate is true.
+    """
 
     fault: Fault
-    index: int  # in `faults:`, from 0
+    index: int
     world: World
-    stream: Stream  # the fault's own randomness
-    groups: tuple[Nodes, ...]  # the nodes of each selector
+    stream: Stream
+    groups: tuple[Nodes, ...]
     held: Held
-    end_all: Callable[[Callable[[Fault], bool]], None]  # ends the other faults that are on and chosen
+    end_all: Callable[[Callable[[Fault], bool]], None]
     _undo: list[Callable[[], Any]] = field(default_factory=list)
 
     @property
@@ -342,31 +398,36 @@ class ActiveFault:
 
     @property
     def stream_number(self) -> int:
-        """For the names of further streams."""
+        """The number that identifies this fault in the names of additional random streams."""
         return self.fault.stream_at(self.index)
 
     @property
     def nodes(self) -> list[Node]:
-        """The machines of the first selector."""
+        """The nodes that the first selector resolved to."""
         return [self.world.nodes[name] for name in self.groups[0]]
 
     @property
     def targets(self) -> Nodes:
-        """The names of all nodes that the fault names."""
+        """The names of the nodes of all selectors, without duplicates."""
         return tuple(dict.fromkeys(node for group in self.groups for node in group))
 
     def at_end(self, undo: Callable[[], Any]) -> None:
-        """Call `undo` when the fault ends; what came last is undone first."""
+        """Call `undo` when the fault ends. Callbacks run in reverse order of registration."""
         self._undo.append(undo)
 
     def end(self) -> None:
-        """Undo everything."""
+        """Run all undo callbacks."""
         while self._undo:
             self._undo.pop()()
 
-    def hold(self, thing: Hashable, undo: Callable[[], Any]) -> None:
-        """Hold something that several faults may hold; the last one to end calls its `undo`."""
-        holders = self.held.setdefault(thing, {})
+    def hold(self, resource: Hashable, undo: Callable[[], Any]) -> None:
+        """Hold a condition that overlapping faults share, and undo it when the last of them ends.
+
+        Args:
+            resource: A key for the condition, such as `("down", "n1")`.
+            undo: Called when this fault ends, unless another active fault holds the same key.
+        """
+        holders = self.held.setdefault(resource, {})
         holders[self] = None
 
         def release() -> None:
@@ -377,27 +438,40 @@ class ActiveFault:
 
         self.at_end(release)
 
-    def replace(self, thing: Hashable, value: Any, again: Callable[[Any], Any], usual: Any = None) -> None:
-        """Hold something that has a value, of which the newest counts.
+    def replace(
+        self, resource: Hashable, value: Any, apply: Callable[[Any], Any], default: Any = None
+    ) -> None:
+        """Override a value that overlapping faults may also override. The newest override is in effect.
 
-        When the fault that counts ends, its `again` gets the newest value left, at last the usual one.
+        The caller applies `value` itself; this method only arranges for restoring the previous one.
+
+        Args:
+            resource: A key for the value, such as `("rate", "n1")`.
+            value: The value that this fault sets.
+            apply: Called if this fault ends as the newest one, with the newest remaining value.
+            default: The value to restore when no override remains.
         """
-        holders = self.held.setdefault(thing, {})
+        holders = self.held.setdefault(resource, {})
         if not holders:
-            holders[None] = usual
+            holders[None] = default
         holders[self] = value
 
         def release() -> None:
-            counts = next(reversed(holders)) is self
+            is_newest = next(reversed(holders)) is self
             del holders[self]
-            if counts:
-                again(next(reversed(holders.values())))
+            if is_newest:
+                apply(next(reversed(holders.values())))
             if len(holders) == 1:
                 holders.clear()
 
         self.at_end(release)
 
     def cut(self, pairs: list[tuple[str, str]], mode: Literal["drop", "hold"]) -> None:
-        """Cut links until the fault ends."""
+        """Cut directed links until the fault ends.
+
+        Args:
+            pairs: The links, as (source, target) names.
+            mode: "drop" loses their messages; "hold" delivers them when the links are healed.
+        """
         self.world.network.cut(self, pairs, mode)
         self.at_end(lambda: self.world.network.heal(self))

@@ -1,7 +1,7 @@
-"""Faults that contradict each other: which of the two would win is not for a reader to guess.
+"""Rejects faults that conflict, because it would be unclear which of the two takes effect.
 
-Only what is certain is refused: faults at fixed times, on nodes that do not depend on the run (`crash:
-leader` twice hits two leaders). What is periodic, random or triggered is left alone.
+Only certain conflicts are rejected: faults at fixed times, on nodes that do not depend on the run (`crash:
+leader` twice may hit two different nodes). Periodic, random and event-triggered faults are not checked.
 """
 
 from __future__ import annotations
@@ -24,15 +24,15 @@ Mistake = tuple[tuple[int | str, ...], str]
 
 
 def check(faults: tuple[Fault, ...], context: Context) -> None:
-    """Refuse faults that contradict each other, and restarts of what has not crashed.
+    """Reject conflicting faults, and restarts of processes that cannot be down.
 
     Raises:
-        ValidationError: with the mistakes, in the order of the file.
+        ValidationError: It lists all errors.
     """
     if context.names is not None:
-        wrong = [*islice(_overlaps(faults, context), _OVERLAPS_SHOWN), *_restarts(faults, context)]
-        if wrong:
-            raise mistakes(sorted(wrong, key=lambda each: str(each[0])))
+        errors = [*islice(_overlaps(faults, context), _OVERLAPS_SHOWN), *_restarts(faults, context)]
+        if errors:
+            raise mistakes(sorted(errors, key=lambda error: str(error[0])))
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +66,7 @@ def _groups(fault: Fault, context: Context) -> tuple[Nodes, ...] | None:
     return known if len(known) == len(groups) else None
 
 
-def _things(fault: Fault, context: Context) -> frozenset[Any] | None:
+def _resources(fault: Fault, context: Context) -> frozenset[Any] | None:
     """Return everything that a fault acts on, or None if that depends on the run."""
     groups = _groups(fault, context)
     return None if groups is None else fault.touches(groups)
@@ -94,10 +94,10 @@ def _shared(first: Fault, second: Fault, context: Context) -> frozenset[Any] | N
 
 def _end(fault: Fault, start: int, enders: tuple[Fault, ...], context: Context) -> int:
     """Return until when a fault is certainly active: its own end, that by one of `enders`, or for ever."""
-    length = fault.length_ns
-    if not isinstance(length, int | None):
+    duration = fault.duration_ns
+    if not isinstance(duration, int | None):
         return start  # its duration is random
-    ends = [_FOREVER if length is None else start + length]
+    ends = [_FOREVER if duration is None else start + duration]
     for other in enders:
         if other.ends(fault) and (other.fixed_at is None or other.fixed_at >= start):
             ended = _shared(fault, other, context) if other.selectors else True
@@ -108,20 +108,20 @@ def _end(fault: Fault, start: int, enders: tuple[Fault, ...], context: Context) 
     return min(ends)
 
 
-def _overlap(earlier: _Span, later: _Span, thing: Any, context: Context) -> Mistake:
+def _overlap(earlier: _Span, later: _Span, resource: Any, context: Context) -> Mistake:
     until = "" if earlier.end == _FOREVER else f" until {written_duration(earlier.end)}"
-    remedy = "; heal it first" if earlier.fault.heals else "; end it first"
-    on = f" on {' to '.join(thing) if isinstance(thing, tuple) else thing}" if thing else ""
+    advice = "; heal it first" if earlier.fault.heals else "; end it first"
+    on = f" on {' to '.join(resource) if isinstance(resource, tuple) else resource}" if resource else ""
     line = context.document.line(("faults", earlier.index))
     message = (
         f"found {later.fault.name} at {written_duration(later.start)} while the {earlier.fault.name} of "
-        f"{f'line {line}' if line else f'faults.{earlier.index}'} is still on{on}{until}{remedy}"
+        f"{f'line {line}' if line else f'faults.{earlier.index}'} is still on{on}{until}{advice}"
     )
     return (later.index, later.fault.name), message
 
 
 def _restarts(faults: tuple[Fault, ...], context: Context) -> Iterator[Mistake]:
-    """Yield each restart before which nothing can have crashed."""
+    """Yield an error for each restart whose targets cannot have crashed before."""
     for index, fault in enumerate(faults):
         if not isinstance(fault, Restart) or fault.fixed_at is None:
             continue
@@ -135,7 +135,7 @@ def _may_kill(fault: Fault, restart: Restart, at: int, context: Context) -> bool
     full_disk = isinstance(fault, DiskFault) and fault.disk.full
     if not (restart.ends(fault) or full_disk) or (fault.fixed_at is not None and fault.fixed_at > at):
         return False
-    killed, started = _things(fault, context), _things(restart, context)
+    killed, started = _resources(fault, context), _resources(restart, context)
     return (
         killed is None
         or started is None

@@ -1,4 +1,4 @@
-"""Faults of disks and of clocks."""
+"""Disk faults and clock faults."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class _OneOf(Model):
-    """A mapping with `of`, and with exactly one other key: what happens."""
+    """A mapping with `of` and exactly one other key, which selects the kind of fault."""
 
     @model_validator(mode="after")
     def _exactly_one(self) -> Self:
@@ -33,33 +33,33 @@ class _OneOf(Model):
 
     @property
     def kind(self) -> str:
-        """The other key."""
+        """The key that is set besides `of`."""
         return next(name for name, value in self if name != "of" and value is not None)
 
 
 class _ToDisks(_OneOf):
-    """What happens to disks: one of these."""
+    """The affected disks, and exactly one kind of fault."""
 
-    of: Targets = Field(description="nodes whose disks are meant")
-    stall: Literal[True] | None = Field(None, description="it completes nothing")
-    fsync: DurationDistribution | None = Field(None, description="synchronising takes this long")
-    full: Literal[True] | None = Field(None, description="there is no room; a process that saves dies")
-    lying: Literal[True] | None = Field(None, description="it says durable, and is not")
+    of: Targets = Field(description="nodes whose disks are affected")
+    stall: Literal[True] | None = Field(None, description="no write or fsync completes")
+    fsync: DurationDistribution | None = Field(None, description="the duration of an fsync")
+    full: Literal[True] | None = Field(None, description="the disk is full; a process that writes crashes")
+    lying: Literal[True] | None = Field(None, description="fsync succeeds without making data durable")
     corrupt: Literal[True] | None = Field(
-        None, description="what was saved is damaged, as a checksum finds out"
+        None, description="stored data is corrupt, which a checksum detects"
     )
-    torn: Literal[True] | None = Field(None, description="a crash leaves a part of the unsynced records")
+    torn: Literal[True] | None = Field(None, description="torn writes: some unsynced records survive a crash")
 
 
 class DiskFault(Fault):
-    """Something happens to disks."""
+    """Make a disk stall, sync slowly, fill up, lie about fsync, corrupt data or tear writes."""
 
     example = "{at: 10s, disk: {of: leader, stall: true}, for: 5s}"
     past = "had a bad disk"
-    disk: _ToDisks = Field(description="which ones, and what")
+    disk: _ToDisks = Field(description="the nodes and the kind of fault")
 
     def begin(self, on: ActiveFault) -> None:
-        """Let it happen to each disk."""
+        """Apply the fault to the disk of each target."""
         for node in on.nodes:
             disk, name = node.disk, node.name
             match self.disk.kind:
@@ -67,12 +67,12 @@ class DiskFault(Fault):
                     disk.stall()
                     on.at_end(disk.release)
                 case "fsync":
-                    again = partial(self._synchronise, on, node, "after fault")
-                    on.replace(("fsync", name), self.disk.fsync, again)
-                    self._synchronise(on, node, "fault", self.disk.fsync)
+                    restore = partial(self._set_fsync, on, node, "after fault")
+                    on.replace(("fsync", name), self.disk.fsync, restore)
+                    self._set_fsync(on, node, "fault", self.disk.fsync)
                 case "lying":
                     disk.lying = True
-                    # From here on, not from the crash that exposes it: what commits now is on no disk.
+                    # Broken now, not at the crash that exposes it: new commits are not durable.
                     on.world.break_assumption(f"stable storage (the disk of {name} lies)")
                     on.hold(("lying", name), disk.tell_truth)
                 case "torn":
@@ -87,8 +87,8 @@ class DiskFault(Fault):
             disk.assess()
 
     @staticmethod
-    def _synchronise(on: ActiveFault, node: Node, when: str, fsync: Distribution | None) -> None:
-        """Let synchronising take so long; None: as long as usual. Draws come from streams of their own."""
+    def _set_fsync(on: ActiveFault, node: Node, when: str, fsync: Distribution | None) -> None:
+        """Set the fsync duration, or restore it if `fsync` is None. Each call uses a new random stream."""
         world = on.world
         stream = f"{node.name} {when} {on.stream_number} at {world.now}"
         if fsync is None:
@@ -102,40 +102,40 @@ class DiskFault(Fault):
         disk.assess()
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
-        """Different things may happen to one disk at once."""
+        """Return the disks with the kind of fault, since different kinds do not conflict."""
         return frozenset((self.disk.kind, node) for node in groups[0])
 
 
 class _ToClocks(_OneOf):
-    """What happens to clocks: one of these."""
+    """The affected clocks, and exactly one kind of fault."""
 
-    of: Targets = Field(description="nodes whose clocks are meant")
-    step: SignedDuration | None = Field(None, description="the wall clock jumps, such as -5s")
-    rate: RateError | None = Field(None, description="the rate error becomes this, such as 5%")
-    freeze: Literal[True] | None = Field(None, description="the clocks stand still")
+    of: Targets = Field(description="nodes whose clocks are affected")
+    step: SignedDuration | None = Field(None, description="the wall clock jumps by this much, such as -5s")
+    rate: RateError | None = Field(None, description="the new rate error, such as 5%")
+    freeze: Literal[True] | None = Field(None, description="the clocks stop")
 
 
 class ClockFault(Fault):
-    """Something happens to clocks."""
+    """Step a node's wall clock, change the rate of its clocks, or freeze them."""
 
     example = "{at: 10s, clock: {of: leader, step: -5s}}"
     past = "had a wrong clock"
     acts_on = "rate"
-    clock: _ToClocks = Field(description="which ones, and what")
+    clock: _ToClocks = Field(description="the nodes and the kind of fault")
 
     @model_validator(mode="after")
-    def _a_step_has_no_length(self) -> Self:
+    def _a_step_has_no_duration(self) -> Self:
         if self.clock.step is not None and self.for_ is not None:
-            raise mistakes([(("for",), "a step happens at once and has no length")])
+            raise mistakes([(("for",), "a step happens at once and has no duration")])
         return self
 
     @property
     def lasts(self) -> bool:
-        """A clock that was stepped stays so."""
+        """False for a step, which is never undone."""
         return self.clock.step is None
 
     def begin(self, on: ActiveFault) -> None:
-        """Let it happen to each clock."""
+        """Apply the fault to the clocks of each target."""
         for node in on.nodes:
             clock, name = node.clock, node.name
             if self.clock.step is not None:
@@ -143,7 +143,7 @@ class ClockFault(Fault):
                 self._record(on, node, self.clock.step)
             elif self.clock.rate is not None:
                 set_rate = partial(self._set_rate, on, node)
-                on.replace(("rate", name), self.clock.rate, set_rate, usual=clock.own_ppb)
+                on.replace(("rate", name), self.clock.rate, set_rate, default=clock.own_ppb)
                 set_rate(self.clock.rate)
             else:
                 clock.freeze()

@@ -1,4 +1,4 @@
-"""The nemesis: begins the faults of a scenario when their time comes, and ends them."""
+"""The nemesis, which starts and ends the faults of a scenario during a run."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from functools import partial
 from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults import Fault
-from sim.faults.base import ActiveFault, Between, Held
+from sim.faults.base import ActiveFault, Held, TimeRange
 from sim.rng.distributions import Distribution, Exponential
 from sim.rng.sampling import Draws, Sampler
 from sim.rng.streams import Stream
@@ -17,7 +17,7 @@ from sim.trace.records import FaultEnded
 
 
 class Nemesis:
-    """Applies the faults of one run. Each fault draws from a stream of its own."""
+    """Applies the faults of one run. Each fault has its own random stream."""
 
     def __init__(self, world: World, faults: Sequence[Fault], heal_at_ns: int | None) -> None:
         """Schedule `faults`. None of them begins at or after `heal_at_ns`."""
@@ -25,9 +25,9 @@ class Nemesis:
         self._env = world.kernel
         self._scenario = world.scenario
         self._heal_at_ns = heal_at_ns
-        self._ongoing: dict[ActiveFault, None] = {}  # in the order in which they began
+        self._active: dict[ActiveFault, None] = {}  # in the order in which they began
         self._held: Held = {}
-        self._lengths: dict[int, Draws] = {}  # of faults that draw them, by their index
+        self._durations: dict[int, Draws] = {}  # by index, for faults with a random duration
         for index, fault in enumerate(faults):
             self._schedule(index, fault, world.seed.stream(f"fault {fault.stream_at(index)}"))
 
@@ -40,13 +40,13 @@ class Nemesis:
             keys = self._world.reserve_keys(sum(1 for _ in self._times(index, fault, stream)))
             self._env.call_each(((time_ns, "") for time_ns in times), keys, begin, fault.jitter or 0)
             return
-        left = fault.times or 1
+        remaining = fault.times or 1
 
         def triggered(node: str) -> None:
-            nonlocal left
-            if left > 0:
-                left -= 1
-                # As an event of its own: the step in which the trigger happened ends first.
+            nonlocal remaining
+            if remaining > 0:
+                remaining -= 1
+                # Schedule a separate event, so that the step that caused the trigger finishes first.
                 self._env.call_at(self._world.now + (fault.delay or 0) + _jitter(fault, stream), begin, node)
 
         fault.when.watch(self._world, stream, triggered)
@@ -57,11 +57,11 @@ class Nemesis:
         duration_ns = self._scenario.duration_ns
         until = duration_ns if fault.until is None else min(fault.until, duration_ns + 1)
         if fault.at is not None:
-            yield fault.at.draw(stream) if isinstance(fault.at, Between) else fault.at
+            yield fault.at.draw(stream) if isinstance(fault.at, TimeRange) else fault.at
         elif fault.every is not None:
             for time_ns in range(first, until, fault.every):
                 yield time_ns + _jitter(fault, stream)
-        elif (rate := fault.often(self._world.group)) is not None:
+        elif (rate := fault.cluster_rate(self._world.group)) is not None:
             key = self._world.seed.key(f"fault {fault.stream_at(index)} gaps")
             gaps = Draws(Sampler(Exponential(rate.period_ns), key))
             time_ns = first + gaps.draw()
@@ -69,13 +69,13 @@ class Nemesis:
                 yield time_ns
                 time_ns += gaps.draw()
 
-    # One fault, once ---------------------------------------------------------------------------
+    # One occurrence ----------------------------------------------------------------------------
 
     def _begin(self, index: int, fault: Fault, stream: Stream, event_node: str) -> None:
         self._env.task(self._apply(index, fault, stream, event_node))
 
     def _apply(self, index: int, fault: Fault, stream: Stream, event_node: str) -> Steps:
-        """Begin a fault, and end it when its time is over."""
+        """Start one occurrence of a fault, and end it after its duration."""
         world, heal_at_ns = self._world, self._heal_at_ns
         if world.now > self._scenario.duration_ns or (heal_at_ns is not None and world.now >= heal_at_ns):
             return
@@ -83,38 +83,38 @@ class Nemesis:
         on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all)
         world.trace.milestone(fault.start_record(world.now, index, on.targets, fault.description))
         if fault.lasts:
-            self._ongoing[on] = None
+            self._active[on] = None
         steps = fault.begin(on)
         if steps is not None:
             process = self._env.task(self._follow(on, steps))
             on.at_end(process.cancel)
-            world.finalizers.append(process.cancel)  # else it would clean up whenever Python collects it
-        if fault.lasts and fault.length_ns is not None:
-            yield self._env.timeout(self._length_ns(on, fault.length_ns))
+            world.finalizers.append(process.cancel)  # do not leave cleanup to garbage collection
+        if fault.lasts and fault.duration_ns is not None:
+            yield self._env.timeout(self._draw_duration_ns(on, fault.duration_ns))
             self._end(on)
 
-    def _length_ns(self, on: ActiveFault, length: int | Distribution) -> int:
-        """Return how long a fault lasts this time."""
-        if isinstance(length, int):
-            return length
-        if on.index not in self._lengths:
+    def _draw_duration_ns(self, on: ActiveFault, duration: int | Distribution) -> int:
+        """Return the duration of this occurrence."""
+        if isinstance(duration, int):
+            return duration
+        if on.index not in self._durations:
             key = self._world.seed.key(f"fault {on.stream_number} lengths")
-            self._lengths[on.index] = Draws(Sampler(length, key))
-        return max(1, self._lengths[on.index].draw())
+            self._durations[on.index] = Draws(Sampler(duration, key))
+        return max(1, self._durations[on.index].draw())
 
     def _follow(self, on: ActiveFault, steps: Steps) -> Steps:
-        """Go through the steps of a fault that is a process; it is over after the last one."""
+        """Run a fault whose `begin` is a generator, and end the fault when it returns."""
         yield from steps
         self._end(on)
 
     def _end(self, on: ActiveFault) -> None:
-        if on in self._ongoing:
-            del self._ongoing[on]
+        if on in self._active:
+            del self._active[on]
             on.end()
             self._world.trace.milestone(FaultEnded(self._world.now, on.index, on.fault.name, on.targets))
 
     def _end_all(self, chosen: Callable[[Fault], bool]) -> None:
-        for on in [each for each in self._ongoing if chosen(each.fault)]:
+        for on in [active for active in self._active if chosen(active.fault)]:
             self._end(on)
 
     def heal(self) -> None:

@@ -1,4 +1,4 @@
-"""Faults of the network: cuts of every shape, links that come and go, and links that get worse."""
+"""Network faults: partitions of several shapes, flapping links and degraded links."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
 
 from pydantic import Field, model_validator
 
-from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, Needed, in_words
+from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration, in_words
 from sim.faults.triggers import ClassName
 from sim.schema.base import Model, PositiveDuration, mistakes
 from sim.schema.links import LinkChanges
@@ -22,7 +22,10 @@ Pair = tuple[str, str]
 
 
 class Partition(Fault):
-    """Groups of nodes do not reach each other; nodes in no group keep all links."""
+    """Partition the network into groups that cannot reach each other.
+
+    Nodes that are in no group keep all their links.
+    """
 
     example = "{at: 10s, partition: [[leader], [others]], for: 5s}"
     past = "was partitioned"
@@ -43,7 +46,7 @@ class Partition(Fault):
 
 
 def between_groups(groups: Sequence[Sequence[str]]) -> list[Pair]:
-    """Return the links between different groups. A node in several groups is cut off from none of them."""
+    """Return the links between nodes that have no group in common."""
     of: dict[str, set[int]] = {}  # node -> its groups
     for number, group in enumerate(groups):
         for node in group:
@@ -61,16 +64,16 @@ class _FromTo(Model):
 
 
 class Cut(Fault):
-    """Links carry nothing in one direction."""
+    """Cut links in one direction only (an asymmetric partition)."""
 
     example = "{at: 10s, cut: {from: leader, to: a follower}, for: 5s}"
     noun, past, category = "link cut", "was partitioned in one direction", "partition"
     acts_on, heals = "cut", True
-    cut: _FromTo = Field(description="the links that carry nothing")
+    cut: _FromTo = Field(description="the links to cut")
     mode: Mode = "drop"
 
     def begin(self, on: ActiveFault) -> None:
-        """Cut the links; the other direction works."""
+        """Cut the links from `from` to `to`."""
         on.cut(between(*on.groups), self.mode)
 
 
@@ -84,19 +87,19 @@ def between(sources: Sequence[str], targets: Sequence[str]) -> list[Pair]:
 
 
 class Isolate(Fault):
-    """Nodes are cut off from all others."""
+    """Isolate nodes from all other nodes, and from each other."""
 
     example = "{at: 10s, isolate: leader, for: 5s}"
     noun, past, category = "isolation", "was isolated", "partition"
     acts_on, heals = "isolation", True
-    isolate: Targets = Field(description="nodes that are cut off")
+    isolate: Targets = Field(description="nodes that are isolated")
     direction: Literal["both", "in", "out"] = Field(
-        "both", description="in: they hear nothing; out: they are not heard"
+        "both", description="in: they receive nothing; out: nothing that they send arrives"
     )
     silent_after: PositiveDuration | None = Field(
         None,
-        description="so long after, the other direction is cut too: over TCP nothing new is sent while "
-        "nothing is acknowledged",
+        description="time until the other direction is cut too, as TCP stops sending without "
+        "acknowledgements",
     )
     mode: Mode = "drop"
 
@@ -108,7 +111,7 @@ class Isolate(Fault):
         return self
 
     def begin(self, on: ActiveFault) -> None:
-        """Cut each node off from all others, the isolated ones too."""
+        """Cut the links of each target in the given direction."""
         nodes, everyone = on.groups[0], tuple(on.world.nodes)
         on.cut(around(nodes, everyone, self.direction), self.mode)
         if self.silent_after is not None:
@@ -128,12 +131,12 @@ def around(nodes: Sequence[str], everyone: Sequence[str], direction: str) -> lis
 
 
 class Bridge(Fault):
-    """Two halves of the servers see each other through some nodes only."""
+    """Partition the servers into two halves that only the bridge nodes both reach."""
 
     example = "{at: 10s, bridge: a follower, for: 5s}"
     noun, past, category = "bridge partition", "was partitioned", "partition"
     acts_on, heals = NETWORK, True
-    bridge: Targets = Field(description="nodes that see both halves")
+    bridge: Targets = Field(description="nodes that reach both halves")
     mode: Mode = "drop"
 
     def begin(self, on: ActiveFault) -> None:
@@ -152,13 +155,16 @@ def between_halves(middle: Sequence[str], servers: Sequence[str]) -> list[Pair]:
     return both_ways(rest[:half], rest[half:])
 
 
-def both_ways(ones: Sequence[str], others: Sequence[str]) -> list[Pair]:
+def both_ways(left: Sequence[str], right: Sequence[str]) -> list[Pair]:
     """Return the links between two sides, in both directions."""
-    return between(ones, others) + between(others, ones)
+    return between(left, right) + between(right, left)
 
 
 class Ring(Fault):
-    """Every server sees a majority, and no two see the same."""
+    """Partition the servers so that each reaches a different majority.
+
+    This is Jepsen's majorities-ring. It has no effect on three servers or fewer.
+    """
 
     example = "{at: 10s, ring: true, for: 5s}"
     noun, past, category = "ring partition", "was partitioned", "partition"
@@ -167,7 +173,7 @@ class Ring(Fault):
     mode: Mode = "drop"
 
     def begin(self, on: ActiveFault) -> None:
-        """Leave each server its nearest neighbours in a ring."""
+        """Cut each server's links to all servers but its nearest neighbours in a ring."""
         on.cut(majorities_ring(on.world.servers), self.mode)
 
 
@@ -187,25 +193,25 @@ def majorities_ring(servers: Sequence[str]) -> list[Pair]:
 
 
 class _Flapping(Model):
-    """Links that come and go."""
+    """The links that flap, and their up and down times."""
 
     between: tuple[Targets, Targets] = Field(description="the two sides")
     up: PositiveDuration = Field(description="how long the links work each time")
-    down: PositiveDuration = Field(description="how long they do not")
+    down: PositiveDuration = Field(description="how long they are cut each time")
 
 
 class Flap(Fault):
-    """Links come and go."""
+    """Cut and restore links in turns."""
 
     example = "{at: 10s, flap: {between: [leader, others], up: 1s, down: 1s}, for: 5s}"
     noun, past, category = "flapping link", "had a flapping link", "partition"
     acts_on, heals = "flapping", True
-    flap: _Flapping = Field(description="which links, and how")
+    flap: _Flapping = Field(description="the links and their rhythm")
     mode: Mode = "drop"
-    for_: Needed
+    for_: RequiredDuration
 
     def begin(self, on: ActiveFault) -> Steps:
-        """Cut and heal the links between two sides in turns, cut first."""
+        """Alternate between down and up, starting with down."""
         network, pairs = on.world.network, both_ways(*on.groups)
         on.at_end(lambda: network.heal(on))
         while True:
@@ -215,28 +221,28 @@ class Flap(Fault):
             yield on.env.timeout(self.flap.up)
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
-        """It acts on the links in both directions."""
+        """Return the links in both directions."""
         return super().touches(groups) | super().touches(groups[::-1])
 
 
 class _Degrading(LinkChanges):
-    """How links behave instead."""
+    """The links to degrade, and the properties that they have meanwhile."""
 
     from_: Targets = Field(
         "all", alias="from", validate_default=True, description="links from these (default all)"
     )
     to: Targets = Field("all", validate_default=True, description="links to these (default all)")
-    message: ClassName | None = Field(None, description="this class of message only, such as request_vote")
+    message: ClassName | None = Field(None, description="affect only this message type, such as request_vote")
 
 
 class Degrade(Fault):
-    """Links get worse."""
+    """Degrade links: change their latency, loss, duplication, reordering or bandwidth."""
 
     example = "{at: 10s, degrade: {loss: 20%, latency: 50ms}, for: 5s}"
     noun, past = "network degradation", "had a bad network"
     acts_on, heals = "degradation", True
-    degrade: _Degrading = Field(description="which links, and how")
-    for_: Needed
+    degrade: _Degrading = Field(description="the links and their new properties")
+    for_: RequiredDuration
 
     @model_validator(mode="after")
     def _changes_something(self) -> Self:
@@ -246,7 +252,7 @@ class Degrade(Fault):
         return self
 
     def begin(self, on: ActiveFault) -> None:
-        """Let the links behave differently."""
+        """Override the properties of the links until the fault ends."""
         network, changes = on.world.network, {**self.degrade.changes(), "only": self.degrade.message}
         specs = {pair: replace(network.spec(*pair), **changes) for pair in between(*on.groups)}
         network.degrade(on, specs, f"fault {on.stream_number} at {on.env.now}")
@@ -260,25 +266,25 @@ class Degrade(Fault):
         return f"{cls.noun} with {in_words(changes)}{only}"
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
-        """Return its links; degradations of different classes of message do not contradict each other."""
+        """Return its links. Degradations of different message types do not conflict."""
         only = f" of {self.degrade.message}" if self.degrade.message else ""
         return frozenset((what + only, link) for what, link in super().touches(groups))
 
     @property
     def classes(self) -> dict[tuple[str, ...], str]:
-        """With that of the messages which it is about."""
+        """The classes that the entry names, including the message type that is affected."""
         return super().classes | (
             {("degrade", "message"): self.degrade.message} if self.degrade.message else {}
         )
 
     @property
     def duplicates(self) -> bool:
-        """Clients must know: a copy of a request may be taken while another one is refused."""
+        """Whether it duplicates messages, so that a refused request may still take effect as a copy."""
         return bool(self.degrade.duplicate)
 
 
 class Heal(Fault):
-    """All partitions, cuts and degradations end."""
+    """End all partitions, cuts and degradations."""
 
     example = "{at: 10s, heal: true}"
     past = "was reconnected"
@@ -286,9 +292,9 @@ class Heal(Fault):
     heal: Literal[True] = Field(description="true")
 
     def begin(self, on: ActiveFault) -> None:
-        """End them."""
+        """End every active fault whose class sets `heals`."""
         on.end_all(self.ends)
 
     def ends(self, other: Fault) -> bool:
-        """It ends every fault that says so."""
+        """Return whether the class of `other` sets `heals`."""
         return other.heals

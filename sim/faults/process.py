@@ -1,4 +1,4 @@
-"""Faults of processes: they die, stand still, get slow, or are told something by an administrator."""
+"""Process faults: crash, stop, restart, pause and slowdown."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Literal
 from pydantic import Field
 
 from protocols import api
-from sim.faults.base import ActiveFault, Fault, Needed
+from sim.faults.base import ActiveFault, Fault, RequiredDuration
 from sim.rng.distributions import Constant
 from sim.schema.base import Factor
 from sim.schema.distributions import Lasting
@@ -22,22 +22,27 @@ SLOW_BASE_NS = 10_000
 
 
 class Crash(Fault):
-    """Processes die."""
+    """Kill the process (SIGKILL).
+
+    Unsynced writes are lost. `restart_after` restarts the process from its disk.
+    """
 
     example = "{at: 10s, crash: leader, restart_after: 5s}"
     past = "crashed"
     acts_on = "process"
-    crash: Targets = Field(description="processes that die")
+    crash: Targets = Field(description="nodes whose process is killed")
     restart_after: Lasting | None = Field(
-        None, description="they start again so long after (default: never by themselves)"
+        None, description="time until the process restarts (default: it stays down)"
     )
-    host: Literal["up", "down"] = Field("up", description="up: the machine answers that nobody listens")
+    host: Literal["up", "down"] = Field(
+        "up", description="up: the host refuses connections; down: it does not answer"
+    )
 
     def begin(self, on: ActiveFault) -> None:
-        """Kill them. Each starts again when the last crash that hit it is over."""
+        """Kill the targets. Each restarts when the last crash that affects it ends."""
         world = on.world
         for node in on.nodes:
-            # In a share of crashes a part of what was not synchronised survives.
+            # Torn write: some of the unsynced records survive the crash.
             torn = on.stream.chance(world.scenario.disk.torn_writes) or node.name in world.torn_write_nodes
             survivors = on.stream.randrange(0, len(node.disk.unsynced) + 1)
             if node.crash("crash", self.host == "up", survivors if torn else 0):
@@ -46,18 +51,21 @@ class Crash(Fault):
 
 
 class Stop(Fault):
-    """Processes are told to end (SIGTERM): a leader may hand its leadership over first."""
+    """Shut the process down gracefully (SIGTERM).
+
+    A leader may hand over its leadership first. `restart_after` restarts the process from its disk.
+    """
 
     example = "{at: 10s, stop: leader, restart_after: 5s}"
     past, category, planned = "was stopped", "crash", True
     acts_on = "process"
-    stop: Targets = Field(description="processes that are told to end")
+    stop: Targets = Field(description="nodes whose process is stopped")
     restart_after: Lasting | None = Field(
-        None, description="they start again so long after (default: never by themselves)"
+        None, description="time until the process restarts (default: it stays down)"
     )
 
     def begin(self, on: ActiveFault) -> None:
-        """Tell them; a process that has not ended when it should start again is killed."""
+        """Ask the targets to exit. A process that is still running at its restart time is killed."""
         for node in on.nodes:
             if node.process is None:
                 continue
@@ -80,35 +88,38 @@ class Stop(Fault):
 
 
 class Restart(Fault):
-    """Processes that are down start again."""
+    """Restart a process that is down."""
 
     example = "{at: 10s, restart: n1}"
     past = "was restarted"
     acts_on, at_once = "process", True
-    restart: Targets = Field(description="processes that start")
+    restart: Targets = Field(description="nodes whose process is restarted")
 
     def begin(self, on: ActiveFault) -> None:
-        """Start them; the crashes that they were down from have nothing left to end."""
+        """Start the targets, and cancel the restarts that earlier faults scheduled for them."""
         for node in on.nodes:
             on.held.get(("down", node.name), {}).clear()
             node.start()
 
     def ends(self, other: Fault) -> bool:
-        """It ends what keeps processes down."""
+        """Return whether `other` keeps processes down."""
         return isinstance(other, Crash | Stop)
 
 
 class Pause(Fault):
-    """Processes stand still, as in a garbage collection; their clocks go on."""
+    """Pause the process, as SIGSTOP or a garbage collection does.
+
+    Its clocks keep running. It handles queued messages and expired timers when it resumes.
+    """
 
     example = "{at: 10s, pause: leader, for: 5s}"
     past = "was paused"
     acts_on = "process"
-    pause: Targets = Field(description="processes that stand still")
-    for_: Needed
+    pause: Targets = Field(description="nodes whose process is paused")
+    for_: RequiredDuration
 
     def begin(self, on: ActiveFault) -> None:
-        """Pause them; a process that crashes meanwhile, and starts again, runs."""
+        """Pause the targets. A process that crashes and restarts during the pause is no longer paused."""
         for node in on.nodes:
             node.pause()
             on.hold(("paused", node.name, node.incarnation), partial(self._resume, on, node))
@@ -119,17 +130,17 @@ class Pause(Fault):
 
 
 class Slow(Fault):
-    """Processes get slow."""
+    """Slow down the process, so that it takes longer to handle each message."""
 
     example = "{at: 10s, slow: leader, factor: 10x, for: 5s}"
     noun, past = "slowdown", "was slowed down"
     acts_on = "speed"
-    slow: Targets = Field(description="processes that get slow")
-    factor: Factor = Field(description="how many times as slow, such as 10x")
-    for_: Needed
+    slow: Targets = Field(description="nodes that are slowed down")
+    factor: Factor = Field(description="the factor on the time per message, such as 10x")
+    for_: RequiredDuration
 
     def begin(self, on: ActiveFault) -> None:
-        """Slow their processors down."""
+        """Multiply the service time of the targets by `factor`."""
         for node in on.nodes:
             set_speed = partial(self._set_speed, on, node)
             on.replace(("slow", node.name), self.factor, set_speed)
@@ -140,9 +151,9 @@ class Slow(Fault):
         if factor is None:
             on.world.reset_service_time(node)
             return
-        from sim.rng.sampling import Draws, Sampler  # loads numpy, which reading a scenario does without
+        from sim.rng.sampling import Draws, Sampler  # late, since it imports numpy
 
-        usual = on.world.scenario.nodes.service_time
-        base = Constant(SLOW_BASE_NS) if usual == Constant(0) else usual
+        normal = on.world.scenario.nodes.service_time
+        base = Constant(SLOW_BASE_NS) if normal == Constant(0) else normal
         key = on.world.seed.key(f"{node.name} service fault {on.stream_number}")
         node.set_service_time(Draws(Sampler(base, key)), factor)

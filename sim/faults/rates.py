@@ -1,4 +1,4 @@
-"""How often faults come: `24/year`, or the name of a rate that somebody has published."""
+"""Fault rates, written as `24/year` or as the name of a published rate."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from sim.schema.quantities import Rate, Written
 
 
 class Published(NamedTuple):
-    """A rate for each machine, what it is of, and where it stands."""
+    """A published rate, the event that it counts, and its source. Most are per machine."""
 
     rate: str
     about: str
@@ -41,4 +41,4 @@ def _schema() -> dict[str, Any]:
     return {"anyOf": [quantities.rate.schema(), {"enum": [*PUBLISHED], "description": "a published rate"}]}
 
 
-Often = Annotated[Rate, Written(_read, _schema, "often")]
+FaultRate = Annotated[Rate, Written(_read, _schema, "often")]

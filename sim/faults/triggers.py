@@ -1,4 +1,7 @@
-"""Events at which a fault begins or the run ends: `when: {event: leader_elected, term: ">= 3"}`."""
+"""Triggers: events that start a fault or stop the run.
+
+For example: `when: {event: leader_elected, term: ">= 3"}`.
+"""
 
 from __future__ import annotations
 
@@ -23,8 +26,8 @@ if TYPE_CHECKING:
     from sim.rng.streams import Stream
 
 EVENTS: dict[str, str] = {
-    "leader_elected": "led",  # a node begins to think that it leads
-    "leader_lost": "followed",  # it no longer thinks so, or crashed while it did
+    "leader_elected": "led",  # a node starts to act as leader
+    "leader_lost": "followed",  # it steps down, or crashes as leader
     "leader_serves": "served",  # a new leader has committed, or written to a store, for the first time
     "service_leader_elected": "service_led",  # a member of a coordination service leads the others
     "service_leader_lost": "service_followed",
@@ -37,7 +40,7 @@ EVENTS: dict[str, str] = {
     "received": "received",  # a message of another node reached the process
     **{kind: kind for kind in NOTES},  # what protocols report
 }
-"""The events of scenarios, and what `sim.engine.recorder` calls them."""
+"""The event names in scenarios, and what `sim.engine.recorder` calls them."""
 
 ClassName = Annotated[str, Field(pattern=r"^[a-z][a-z0-9_]*$")]
 """How a scenario writes a class of record or message: RequestVote is request_vote."""
@@ -53,7 +56,7 @@ _TERM = re.compile(r"(==|!=|<=|>=|<|>)?\s*(0|[1-9][0-9]{0,17})")
 
 @dataclass(frozen=True, slots=True)
 class TermCondition:
-    """What the term of an event must be, such as `>= 3`; `operator` is a key of `OPERATORS`."""
+    """A condition on the term of an event, such as `>= 3`. `operator` is a key of `OPERATORS`."""
 
     operator: str
     value: int
@@ -69,7 +72,7 @@ class TermCondition:
 
     @classmethod
     def __get_pydantic_json_schema__(cls, schema: CoreSchema, handler: Any) -> dict[str, Any]:
-        """Return what editors know of it."""
+        """Return the JSON schema."""
         return {
             "anyOf": [{"type": "integer", "minimum": 0}, {"type": "string", "pattern": f"^{_TERM.pattern}$"}]
         }
@@ -84,59 +87,57 @@ class TermCondition:
 
 
 class Trigger(Model):
-    """Something that happens in the run. Only events that match every key count."""
+    """An event in the run. Only events that match every given key count."""
 
-    event: str = Field(description="what happens", json_schema_extra={"enum": list(EVENTS)})
-    node: Someone | None = Field(None, description="at one of these nodes only")
-    term: TermCondition | None = Field(None, description="in such a term only")
-    nth: Annotated[int, Field(ge=1, le=10**9)] = Field(
-        1, description="every how many of these (1: every one)"
-    )
+    event: str = Field(description="the name of the event", json_schema_extra={"enum": list(EVENTS)})
+    node: Someone | None = Field(None, description="count only events at these nodes")
+    term: TermCondition | None = Field(None, description="count only events whose term meets this condition")
+    nth: Annotated[int, Field(ge=1, le=10**9)] = Field(1, description="trigger on every nth matching event")
     record: ClassName | None = Field(
-        None, description="with saving and saved: this class of record only, such as hard_state"
+        None, description="with saving and saved: only this record type, such as hard_state"
     )
     message: ClassName | None = Field(
-        None, description="with received: this class of message only, such as request_vote"
+        None, description="with received: only this message type, such as request_vote"
     )
     lasting: PositiveDuration | None = Field(
         None,
-        description="with leader_elected and leader_serves: so much later, if that node has led all the time",
+        description="with leader_elected and leader_serves: trigger once the node has led for this long",
     )
 
     @model_validator(mode="after")
     def _keys_fit_the_event(self) -> Self:
-        wrong: list[tuple[tuple[str, ...], str]] = []
+        errors: list[tuple[tuple[str, ...], str]] = []
         if self.event not in EVENTS:
-            wrong.append((("event",), f"unknown event '{self.event}'{nearest(self.event, EVENTS)}"))
+            errors.append((("event",), f"unknown event '{self.event}'{nearest(self.event, EVENTS)}"))
         if self.record is not None and self.event not in _WITH_RECORD:
-            wrong.append((("record",), f"only {' and '.join(_WITH_RECORD)} have a record, not {self.event}"))
+            errors.append((("record",), f"only {' and '.join(_WITH_RECORD)} have a record, not {self.event}"))
         if self.message is not None and self.event != "received":
-            wrong.append((("message",), f"only received has a message, not {self.event}"))
+            errors.append((("message",), f"only received has a message, not {self.event}"))
         if self.term is not None and self.event in _WITHOUT_TERM:
-            wrong.append((("term",), f"the event {self.event} has no term"))
+            errors.append((("term",), f"the event {self.event} has no term"))
         if self.lasting is not None and self.event not in _MAY_LAST:
             text = f"only {' and '.join(_MAY_LAST)} begin something that lasts, not {self.event}"
-            wrong.append((("lasting",), text))
-        if wrong:
-            raise mistakes(wrong)
+            errors.append((("lasting",), text))
+        if errors:
+            raise mistakes(errors)
         return self
 
     @property
     def classes(self) -> dict[tuple[str, ...], str]:
-        """The class of message or record that it names, by its key."""
+        """The message or record class that the trigger names, by the path of its key."""
         return {(key,): name for key in ("record", "message") if (name := getattr(self, key))}
 
-    # In the run ---------------------------------------------------------------------------------
+    # At run time --------------------------------------------------------------------------------
 
-    def watch(self, world: World, stream: Stream, then: Callable[[str], None]) -> None:
-        """Call `then(node)` each time that it happens; `stream` is for selectors that draw."""
+    def watch(self, world: World, stream: Stream, callback: Callable[[str], None]) -> None:
+        """Call `callback(node)` whenever the trigger fires. Random selectors draw from `stream`."""
         seen = 0
 
         def count(node: str) -> None:
             nonlocal seen
             seen += 1
             if seen % self.nth == 0:
-                then(node)
+                callback(node)
 
         def happened(node: str, *values: Any) -> None:
             if not self._matches(node, values, world, stream):
@@ -144,7 +145,7 @@ class Trigger(Model):
             if self.lasting is None:
                 count(node)
             else:
-                _if_it_lasts(world, node, values[0], self.lasting, count)
+                _if_still_leader(world, node, values[0], self.lasting, count)
 
         if self.event == "saved":
             _each_record(world, happened)
@@ -166,16 +167,18 @@ class Trigger(Model):
         return NOTES[self.event].index("term") if self.event in NOTES else 0
 
 
-def _if_it_lasts(world: World, node: str, term: int, length_ns: int, then: Callable[[str], None]) -> None:
-    """Call `then(node)` so much later, if the node has led in that term without a break."""
+def _if_still_leader(
+    world: World, node: str, term: int, duration_ns: int, callback: Callable[[str], None]
+) -> None:
+    """Call `callback(node)` after `duration_ns`, if the node has led in that term without interruption."""
     leader = world.nodes[node]
     incarnation = leader.incarnation
 
-    def look(_: Any) -> None:
+    def check(_: Any) -> None:
         if leader.leading_term == term and leader.incarnation == incarnation:
-            then(node)
+            callback(node)
 
-    world.kernel.call_at(world.now + length_ns, look)
+    world.kernel.call_at(world.now + duration_ns, check)
 
 
 def _each_record(world: World, happened: Callable[[str, Any], None]) -> None:

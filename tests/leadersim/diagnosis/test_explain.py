@@ -14,7 +14,7 @@ from leadersim import run
 from leadersim.cli import status
 from leadersim.cli.output.wording import phrase
 from leadersim.diagnosis.ablation import explain
-from leadersim.diagnosis.failure import Symptom
+from leadersim.diagnosis.failure import FailureSignature
 from leadersim.diagnosis.mitigations import Mitigation
 from protocols import registry
 from protocols.api import ProtocolSpec
@@ -50,14 +50,14 @@ def test_the_pause_was_necessary_and_the_cut_was_not(
 ) -> None:
     """The fence that it names is tried by the reader, and works."""
     assert status(["explain", incident, "--json"]) == 0
-    told = json.loads(capsys.readouterr().out)
+    output = json.loads(capsys.readouterr().out)
 
-    assert [(part["necessary"], part["irrelevant"]) for part in told["faults"]] == [
+    assert [(part["necessary"], part["irrelevant"]) for part in output["faults"]] == [
         (True, False),
         (False, True),
     ]
-    assert len(told["smallest"]["faults"]) == 1
-    setting = told["remedies"][0]["set"]
+    assert len(output["minimal"]["faults"]) == 1
+    setting = output["mitigations"][0]["set"]
     assert status(["run", incident, "--set", setting]) == 0
 
 
@@ -89,19 +89,19 @@ def explained(text: str, capsys: pytest.CaptureFixture[str]) -> dict[str, Any]:
     Path("it.yaml").write_text(text)
     seed = next(seed for seed in range(100) if run("it.yaml", seed=seed).verdict.status == "fail")
     assert status(["explain", "it.yaml", "--seed", str(seed), "--json"]) == 0
-    told: dict[str, Any] = json.loads(capsys.readouterr().out)
-    return told
+    output: dict[str, Any] = json.loads(capsys.readouterr().out)
+    return output
 
 
 @pytest.mark.usefixtures("incident")
 def test_a_fault_that_only_moves_a_rare_failure_to_other_seeds_is_irrelevant(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    told = explained(SPLIT_VOTE, capsys)
+    output = explained(SPLIT_VOTE, capsys)
 
-    assert told["wrong"] < told["runs"] / 4
-    assert told["sure"]
-    assert [(part["necessary"], part["irrelevant"]) for part in told["faults"]] == [
+    assert output["failures"] < output["runs"] / 4
+    assert output["significant"]
+    assert [(part["necessary"], part["irrelevant"]) for part in output["faults"]] == [
         (False, True),
         (True, False),
     ]
@@ -111,11 +111,11 @@ def test_a_fault_that_only_moves_a_rare_failure_to_other_seeds_is_irrelevant(
 def test_too_few_failures_prove_nothing(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("leadersim.diagnosis.ablation.ENOUGH", 2)
-    told = explained(SPLIT_VOTE, capsys)
+    monkeypatch.setattr("leadersim.diagnosis.ablation.FAILURES_WANTED", 2)
+    output = explained(SPLIT_VOTE, capsys)
 
-    assert not told["sure"]
-    assert "too few to rule chance out" in told["paragraph"]
+    assert not output["significant"]
+    assert "too few failures to rule out chance" in output["paragraph"]
 
 
 class ForgetsItsRound(Bully):
@@ -131,7 +131,7 @@ def with_contender(protocol: str, process: Any) -> ProtocolSpec:
 
 
 @pytest.mark.parametrize(
-    ("spec", "world", "needs"),
+    ("spec", "blocks", "needs"),
     [
         # A restart forgets the term. Nodes that are cut off instead keep it in memory.
         (
@@ -148,21 +148,21 @@ def with_contender(protocol: str, process: Any) -> ProtocolSpec:
     ],
 )
 @pytest.mark.usefixtures("incident")
-def test_a_bug_is_told_with_what_it_needs(
+def test_a_bug_is_reported_with_its_fault_class(
     capsys: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,
     spec: ProtocolSpec,
-    world: str,
+    blocks: str,
     needs: str,
 ) -> None:
     monkeypatch.setitem(registry._registered, "slip", spec)
     head = "schema: 2\nname: slip\ndescription: A slip.\nduration: 5s\nprotocol: {name: slip, nodes: 3}\n"
     idle = "network: {duplicate: 10%}\n"
 
-    assert [each["name"] for each in explained(head + idle + world, capsys)["needs"]] == [needs]
+    assert [each["name"] for each in explained(head + idle + blocks, capsys)["fault_classes"]] == [needs]
 
 
-def test_a_fault_of_the_fuzzer_is_told_in_words() -> None:
+def test_a_fault_of_the_fuzzer_is_described_in_words() -> None:
     when = {"event": "received", "nth": 3, "message": "renew_reply"}
     fault = {"when": when, "pause": "leader", "for": {"uniform": ["1s", "2s"]}, "stream": 4}
 
@@ -189,10 +189,12 @@ def test_either_of_two_faults_is_enough(incident: str, capsys: pytest.CaptureFix
 def test_without_a_budget_each_fault_is_left_out_once_and_no_pair() -> None:
     """Runs may take long. What one run shows is called uncertain."""
     text = INCIDENT.replace("isolate: leader, for: 12s", "pause: leader, for: 40s").replace("160s", "200s")
-    found = explain({**yaml.safe_load(text), "seed": 1}, Symptom("stale_write", excused=True), budget_s=0)
+    found = explain(
+        {**yaml.safe_load(text), "seed": 1}, FailureSignature("stale_write", excused=True), budget_s=0
+    )
 
-    assert (found.runs, found.sure) == (1, False)
-    assert [part.faults for part in found.parts] == [(0,), (1,)]
+    assert (found.runs, found.significant) == (1, False)
+    assert [part.faults for part in found.ablations] == [(0,), (1,)]
 
 
 def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
@@ -228,7 +230,7 @@ class Loops(Raises):
 
 
 @pytest.mark.parametrize(
-    ("process", "told"),
+    ("process", "output"),
     [(Raises, "not written yet"), (CannotRestart, "no way back"), (Loops, "time does not advance")],
 )
 def test_a_run_that_cannot_end_fails_and_is_explained(
@@ -236,7 +238,7 @@ def test_a_run_that_cannot_end_fails_and_is_explained(
     capsys: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,
     process: type[Raft],
-    told: str,
+    output: str,
 ) -> None:
     """Like any other counterexample: exit code 1, the command that explains it, and a page."""
     monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", 1000)
@@ -252,20 +254,22 @@ def test_a_run_that_cannot_end_fails_and_is_explained(
     assert status(["run", incident, "--seed", "4"]) == 1
     assert capsys.readouterr().err.splitlines()[-1] == "why:    leadersim explain frozen.yaml --seed 4"
     assert status(["explain", incident, "-o", "page.html"]) == 0
-    assert told in capsys.readouterr().out
-    assert told in Path("page.html").read_text("utf-8")
+    assert output in capsys.readouterr().out
+    assert output in Path("page.html").read_text("utf-8")
 
 
-def test_a_setting_that_ends_in_an_exception_is_no_remedy(
+def test_a_setting_that_ends_in_an_exception_is_no_mitigation(
     incident: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The fence is still named."""
     monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=Raises))
     offered = [Mitigation("protocol.name=slip", "none"), Mitigation("workload.fenced=true", "a check")]
-    monkeypatch.setattr("leadersim.diagnosis.ablation.remedies", lambda scenario: offered)
+    monkeypatch.setattr("leadersim.diagnosis.ablation.mitigations", lambda scenario: offered)
 
     assert status(["explain", incident, "--json"]) == 0
-    assert [each["set"] for each in json.loads(capsys.readouterr().out)["remedies"]] == [offered[1].setting]
+    assert [each["set"] for each in json.loads(capsys.readouterr().out)["mitigations"]] == [
+        offered[1].setting
+    ]
 
 
 def test_a_run_that_went_well_has_nothing_to_explain(

@@ -1,4 +1,4 @@
-"""A world without a hardship has none of it, and keeps all others."""
+"""A test case without a fault class has none of it, and keeps all others."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from leadersim.diagnosis.fault_classes import HARDSHIPS, Hardship
+from leadersim.diagnosis.fault_classes import FAULT_CLASSES, FaultClass
 from leadersim.loading import from_dict
 from protocols.api import MS
 from sim.run import simulate
@@ -16,7 +16,7 @@ from sim.trace.records import ClockChanged, Crashed, Message, Paused, Saved, Syn
 ROUGH: dict[str, Any] = {
     "schema": 2,
     "name": "rough",
-    "description": "Every hardship, as a block and as a fault.",
+    "description": "Every fault class, as a block and as a fault.",
     "duration": "4s",
     "protocol": {"name": "raft", "nodes": 3},
     "network": {
@@ -39,9 +39,9 @@ ROUGH: dict[str, Any] = {
 }
 
 
-def seen(world: dict[str, Any]) -> set[str]:
+def seen(case: dict[str, Any]) -> set[str]:
     """Return the hardships that the records of a run show."""
-    run = simulate(from_dict(world), 1, "full")
+    run = simulate(from_dict(case), 1, "full")
     kinds = {type(record) for record in run.records}
     messages = [record for record in run.details if type(record) is Message]
     arrived = [each for each in messages if each.outcome == "delivered" and each.target != "n3"]  # n3 pauses
@@ -63,14 +63,14 @@ def seen(world: dict[str, Any]) -> set[str]:
     return {name for name, is_shown in shown.items() if is_shown}
 
 
-@pytest.mark.parametrize("hardship", HARDSHIPS, ids=lambda hardship: hardship.name)
-def test_only_that_hardship_is_taken_away(hardship: Hardship) -> None:
-    assert seen(hardship.eased(ROUGH)) == {each.name for each in HARDSHIPS} - {hardship.name}
+@pytest.mark.parametrize("fault_class", FAULT_CLASSES, ids=lambda fault_class: fault_class.name)
+def test_only_that_fault_class_is_removed(fault_class: FaultClass) -> None:
+    assert seen(fault_class.remove(ROUGH)) == {each.name for each in FAULT_CLASSES} - {fault_class.name}
 
 
-@pytest.mark.parametrize("hardship", HARDSHIPS, ids=lambda hardship: hardship.name)
-def test_a_world_without_it_stays_as_it_is(hardship: Hardship) -> None:
+@pytest.mark.parametrize("fault_class", FAULT_CLASSES, ids=lambda fault_class: fault_class.name)
+def test_a_case_without_it_stays_as_it_is(fault_class: FaultClass) -> None:
     """Then nothing has to be tried. A crash for good is no restart."""
     calm = {"protocol": {"name": "raft"}, "clocks": {}, "faults": ({"at": "1s", "crash": "leader"},)}
 
-    assert hardship.eased(calm) == calm
+    assert fault_class.remove(calm) == calm

@@ -1,4 +1,4 @@
-"""Remedies: what is offered can be typed, changes one thing, is accepted, and is no less safe."""
+"""Mitigations: what is offered can be typed, changes one thing, is accepted, and is no less safe."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def values(of: Scenario) -> dict[str, Any]:
 
 
 def settings(found: list[Mitigation]) -> list[str]:
-    return [remedy.setting for remedy in found]
+    return [mitigation.setting for mitigation in found]
 
 
 @pytest.mark.parametrize(("name", "preset"), PRESETS)
@@ -67,11 +67,13 @@ def test_each_can_be_typed_and_changes_one_value(name: str, preset: str) -> None
     before = scenario(workload=name != "raft", **protocol)
     found = mitigations(before)
     assert len(set(settings(found))) == len(found)
-    for remedy in found:
-        after = scenario((remedy.setting,), workload=name != "raft", **protocol)  # it raises what is refused
+    for mitigation in found:
+        after = scenario(
+            (mitigation.setting,), workload=name != "raft", **protocol
+        )  # it raises what is refused
         old, new = map(values, (before, after))
-        assert [key for key in old if old[key] != new[key]] == [remedy.setting.partition("=")[0]]
-        assert remedy.cost
+        assert [key for key in old if old[key] != new[key]] == [mitigation.setting.partition("=")[0]]
+        assert mitigation.cost
 
 
 def test_a_fence_is_the_dearest_and_only_offered_where_there_is_none() -> None:

@@ -10,7 +10,7 @@ import pytest
 import leadersim
 from leadersim.cli.output.console import find_modules_here
 from leadersim.diagnosis.ablation import explain
-from leadersim.diagnosis.failure import Symptom
+from leadersim.diagnosis.failure import FailureSignature
 from leadersim.fuzzing.oracle import check_case
 from leadersim.fuzzing.search import Block, FuzzTarget, search
 from leadersim.fuzzing.shrink import shrink
@@ -18,7 +18,7 @@ from sim.engine.run_limits import RunLimits, work_s
 from sim.errors import UserError
 from tests.sim.hosted.test_locks import CUT, scenario
 
-TWO = Symptom("exclusive_leadership")
+TWO = FailureSignature("exclusive_leadership")
 
 
 def test_the_cut_explains_two_leaders() -> None:
@@ -27,8 +27,8 @@ def test_the_cut_explains_two_leaders() -> None:
     begun = work_s()
     found = explain(case, TWO, budget_s=0.5)
 
-    assert found.wrong == found.runs
-    assert [(part.necessary, part.irrelevant) for part in found.parts] == [(False, True), (True, False)]
+    assert found.failures == found.runs
+    assert [(part.necessary, part.irrelevant) for part in found.ablations] == [(False, True), (True, False)]
     assert work_s() - begun > 0.5
 
 

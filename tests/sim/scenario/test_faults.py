@@ -12,7 +12,7 @@ from protocols.api import MS, NOTES, Group
 from sim.engine.network.spec import Loss
 from sim.errors import ScenarioError
 from sim.faults import FAULTS, Fault
-from sim.faults.base import Between
+from sim.faults.base import TimeRange
 from sim.faults.triggers import EVENTS, TermCondition
 from sim.rng.distributions import Constant, Exponential, Uniform
 from sim.schema.quantities import Seen, rate
@@ -57,7 +57,7 @@ def check(fault: Fault, expected: dict[str, Any]) -> None:
     [
         ("at: 10s", {"at": 10 * S, "first_time": ("at", 10 * S)}),
         ("at: 0s", {"at": 0}),
-        ("at: 5s..10s", {"at": Between(5 * S, 10 * S), "fixed_at": None, "first_time": ("at", 10 * S)}),
+        ("at: 5s..10s", {"at": TimeRange(5 * S, 10 * S), "fixed_at": None, "first_time": ("at", 10 * S)}),
         ("every: 5s", {"every": 5 * S, "first_time": ("first", 5 * S), "until": None}),
         (
             "every: 5s, first: 0s, until: 20s, jitter: 1s",
@@ -97,18 +97,18 @@ def test_term_condition() -> None:
 @pytest.mark.parametrize(
     ("written", "expected"),
     [
-        ("crash: leader", {"crash": LEADER, "length_ns": None, "host": "up"}),
+        ("crash: leader", {"crash": LEADER, "duration_ns": None, "host": "up"}),
         (
             "crash: [n1, n2], restart_after: 5s, host: down",
-            {"crash": Several((Node("n1"), Node("n2"))), "length_ns": 5 * S, "host": "down"},
+            {"crash": Several((Node("n1"), Node("n2"))), "duration_ns": 5 * S, "host": "down"},
         ),
-        ("stop: leader, restart_after: 5s", {"stop": LEADER, "length_ns": 5 * S}),
+        ("stop: leader, restart_after: 5s", {"stop": LEADER, "duration_ns": 5 * S}),
         ("campaign: n1", {"campaign": Node("n1")}),
         ("transfer: leader, to: n1", {"selectors": (LEADER, Node("n1"))}),
         ("members: {voters: n1, remove: n2}", {"selectors": (LEADER, Node("n1"), Node("n2"))}),
-        ("pause: n1, for: 2s", {"pause": Node("n1"), "length_ns": 2 * S}),
-        ("pause: n1, for: {uniform: [5s, 40s]}", {"length_ns": Uniform(5 * S, 40 * S)}),
-        ("crash: n1, restart_after: {exponential: {mean: 1min}}", {"length_ns": Exponential(60 * S)}),
+        ("pause: n1, for: 2s", {"pause": Node("n1"), "duration_ns": 2 * S}),
+        ("pause: n1, for: {uniform: [5s, 40s]}", {"duration_ns": Uniform(5 * S, 40 * S)}),
+        ("crash: n1, restart_after: {exponential: {mean: 1min}}", {"duration_ns": Exponential(60 * S)}),
         ("slow: servers, factor: 10x, for: 2s", {"slow": Role("servers"), "factor": 10.0}),
         (
             "partition: [[leader, n1], others]",
@@ -121,8 +121,8 @@ def test_term_condition() -> None:
         ("cut: {from: leader, to: followers}", {"selectors": (LEADER, FOLLOWERS)}),
         ("isolate: region eu, direction: in", {"isolate": Region("eu"), "direction": "in"}),
         ("isolate: n1, direction: out, silent_after: 400ms", {"silent_after": 400 * MS}),
-        ("bridge: n3", {"bridge": Node("n3"), "length_ns": None}),
-        ("ring: true, for: 5s", {"ring": True, "selectors": (), "length_ns": 5 * S}),
+        ("bridge: n3", {"bridge": Node("n3"), "duration_ns": None}),
+        ("ring: true, for: 5s", {"ring": True, "selectors": (), "duration_ns": 5 * S}),
         (
             "flap: {between: [leader, a follower], up: 100ms, down: 50ms}, for: 5s",
             {"selectors": (LEADER, Word("a follower")), "flap.up": 100 * MS, "flap.down": 50 * MS},
@@ -197,6 +197,6 @@ def test_each_node_has_a_rate_of_its_own() -> None:
         "at: 2s, crash: n1",
     )
 
-    often = [fault.often(group) for fault in found]
+    often = [fault.cluster_rate(group) for fault in found]
 
     assert [rate and round(rate.per_second * 365 * 24 * 3600, 6) for rate in often] == [120, 24, 18, None]

@@ -53,7 +53,7 @@ from tests.sim.scenario.test_faults import SMALL, faults, wrong
             "faults.0.until: found 'until' with 'at'; it goes with every or rate",
         ),
         ("every: 1s, times: 2, crash: n1", "faults.0.times: found 'times' with 'every'; it goes with when"),
-        ("at: 1s, crash: n1, for: 5s", "faults.0.for: found a length of crash, expected restart_after"),
+        ("at: 1s, crash: n1, for: 5s", "faults.0.for: found a duration for crash, expected restart_after"),
         ("at: 1s, pause: n1", "x.yaml:10:5: faults.0.for: this key is missing"),
         ("at: 1s, pause: n1, for: 0s", "faults.0.for: found '0s', expected a duration above zero"),
         ("at: , crash: n1", "x.yaml:10:6: faults.0.at: found nothing after this key"),
