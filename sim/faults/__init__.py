@@ -17,7 +17,7 @@ from protocols.registry import imported
 from sim.faults import admin, disk_and_clock, network, process
 from sim.faults.base import TIMING_OPTIONS, TIMINGS
 from sim.faults.base import Fault as Fault
-from sim.schema.base import SHARED, Context, mistake, mistakes, nearest
+from sim.schema.base import SHARED, Context, mistakes, nearest
 from sim.schema.quantities import DURATION_MAX_NS, found, written_duration
 from sim.schema.selectors import EACH, words_of
 
@@ -77,7 +77,7 @@ def _imported(target: str) -> type[Fault]:
 
 def _read(value: Any, context: Context) -> Fault:
     if not isinstance(value, Mapping):
-        raise mistake(f"found {found(value)}, expected a mapping such as {{at: 10s, crash: leader}}")
+        raise ValueError(f"found {found(value)}, expected a mapping such as {{at: 10s, crash: leader}}")
     actions = [key for key in value if key in FAULTS or key == NAME]
     errors = _timing_errors(value)
     if len(actions) != 1:

@@ -9,7 +9,7 @@ from pydantic import Field, model_validator
 
 from sim.faults.base import ActiveFault, Fault
 from sim.rng.distributions import Distribution
-from sim.schema.base import Model, RateError, SignedDuration, mistake, mistakes
+from sim.schema.base import Model, RateError, SignedDuration, mistakes
 from sim.schema.distributions import DurationDistribution
 from sim.schema.selectors import Nodes, Targets
 from sim.trace.records import ClockChanged
@@ -28,7 +28,7 @@ class _OneOf(Model):
         given = [name for name in keys if getattr(self, name) is not None]
         if len(given) != 1:
             found_keys = " and ".join(given) or "nothing"
-            raise mistake(f"found {found_keys}, expected exactly one of {', '.join(keys)}")
+            raise ValueError(f"found {found_keys}, expected exactly one of {', '.join(keys)}")
         return self
 
     @property

@@ -15,7 +15,7 @@ from pydantic import Field, GetCoreSchemaHandler, model_validator
 from pydantic_core import CoreSchema, core_schema
 
 from protocols.api import NOTES
-from sim.schema.base import Model, PositiveDuration, mistake, mistakes, nearest
+from sim.schema.base import Model, PositiveDuration, mistakes, nearest
 from sim.schema.quantities import found
 from sim.schema.selectors import Moment, Someone, resolve
 from sim.trace.expectation import OPERATORS
@@ -82,7 +82,9 @@ class TermCondition:
         text = str(value) if isinstance(value, int) and not isinstance(value, bool) else value
         match = _TERM.fullmatch(text) if isinstance(text, str) else None
         if match is None:
-            raise mistake(f'found {found(value)}, expected a term such as 3, or a condition such as ">= 3"')
+            raise ValueError(
+                f'found {found(value)}, expected a term such as 3, or a condition such as ">= 3"'
+            )
         return cls(match[1] or "==", int(match[2]))
 
 

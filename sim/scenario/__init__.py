@@ -1,9 +1,8 @@
-"""Scenario files: YAML -> a validated `Scenario`, or every mistake with its line and column.
+"""The scenario format: validation of a YAML document into a `Scenario`, and the shipped scenarios.
 
-The only package that imports pydantic and the YAML library. `leadersim.loading` loads scenarios;
-`find` and `library` say where scenarios are. What the engine reads
-are the attributes of `Scenario`, which are integers, strings, and the frozen classes of `faults`,
-`selectors`, `network`, `machines` and `sim.rng.distributions`.
+`model` defines the top-level keys, and `components`, `hardware` and `expectations` define the blocks below
+them. `loading` applies overrides and reports every error with its line and column. `upgrade` converts schema
+1 files. The engine reads only the attributes of a validated `Scenario`, which are immutable.
 """
 
 from __future__ import annotations

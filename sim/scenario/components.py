@@ -1,4 +1,4 @@
-"""The protocol and the workload of a scenario: a name, and parameters from its own dataclass."""
+"""The `protocol:` and `workload:` blocks: a name, and the fields of that component's parameters dataclass."""
 
 from __future__ import annotations
 
@@ -14,80 +14,114 @@ from sim.schema.trust import Trust
 from sim.workloads import registry as workloads
 
 NODES_MAX = 1000
-COUNT_MAX = 10**6
-TIMES_MAX = 10**9
-"""How often a time may fit into the run: what comes more often keeps any machine busy for days."""
 
-# Registries are imported when they are first asked, so that importing the schema stays cheap.
+COUNT_MAX = 10**6
+
+TIMES_MAX = 10**9
+
+"""The largest ratio of a run's duration to an interval parameter. Beyond it, a run would take days."""
+
+
+# The registries import a component only on its first lookup, so importing this module stays cheap.
+
 _REGISTRIES = {"protocol": protocols, "workload": workloads}
 
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """A protocol or a workload, and an instance of its parameters dataclass.
+    """The protocol or workload that a scenario selects, with its parameters.
 
-    `unsafe`: rules that the parameters break were let pass, and are listed in `broken_rules`.
-    `preset`: the product whose defaults the parameters start from; "" for the protocol's own.
+    Attributes:
+        kind: "protocol" or "workload".
+        name: Its registered name, or `module:Attribute`.
+        parameters: An instance of its parameters dataclass.
+        unsafe: Whether the block says `unsafe: true`, which allows parameters that fail its check.
+        broken_rules: The messages of that check, if it failed.
+        preset: The preset that the parameters start from; "" for the component's own defaults.
     """
 
-    kind: str  # "protocol" or "workload"
+    kind: str
+
     name: str
+
     parameters: Any
+
     unsafe: bool
+
     broken_rules: tuple[str, ...]
+
     preset: str
 
     @property
     def spec(self) -> Any:
-        """The `ProtocolSpec` or `WorkloadSpec` of that name."""
+        """The component's `ProtocolSpec` or `WorkloadSpec`."""
+
         return specification(self.kind, self.name)
 
 
 def specification(kind: str, name: str, trust: Trust | None = None) -> Any:
-    """Return the protocol or workload of that name; ValueError if there is none, or `trust` refuses it."""
+    """Return the spec of a protocol or workload; raise ValueError if it is unknown or not trusted."""
+
     if trust is not None and ":" in name:
         trust.check_module(name)
+
     registry: Any = _REGISTRIES[kind]
+
     try:
         return registry.get(name)
+
     except KeyError as error:
         if kind == "protocol" and name in protocols.AMBIGUOUS:
             raise ValueError(str(error)) from None
+
         reason = f": {error}" if ":" in name else nearest(name, registry.names())
+
         raise ValueError(f"unknown {kind} '{name}'{reason}") from None
+
     except ImportError as error:
         raise ValueError(f"the {kind} '{name}' cannot be imported: {error}") from None
 
 
 def known_keys(spec: Any) -> tuple[str, ...]:
-    """Return the keys that a block may have for that protocol or workload."""
+    """Return the keys that are valid in the block of a protocol or workload."""
+
     preset = ("preset",) if getattr(spec, "presets", ()) else ()
-    return ("name", "unsafe", *preset, *(each.name for each in fields(spec.parameters)))
+
+    return ("name", "unsafe", *preset, *(field.name for field in fields(spec.parameters)))
 
 
 # Parameters -------------------------------------------------------------------------------------
 
 
 def _range(value: object) -> tuple[int, int]:
+
     if not isinstance(value, tuple) or len(value) != 2:
         raise ValueError(f"found {found(value)}, expected a range such as [150ms, 300ms]")
+
     low, high = quantities.duration(value[0]), quantities.duration(value[1])
+
     if low > high:
         raise ValueError(f"found {value[0]} above {value[1]}, expected [lowest, highest]")
+
     return low, high
 
 
 def _plain(kind: type, expected: str) -> Callable[[Any], Any]:
+
     def read(value: Any) -> Any:
+
         if type(value) is not kind:
             raise ValueError(f"found {found(value)}, expected {expected}")
+
         return value
 
     return read
 
 
 _DURATION = {"type": "string", "pattern": quantities.duration.pattern}
+
 _RATIO = [{"type": "number", "minimum": 0}, {"type": "string", "pattern": quantities.share.pattern}]
+
 _UNITS: dict[str, tuple[Callable[[Any], Any], dict[str, Any]]] = {
     "duration": (quantities.duration, _DURATION),
     "duration_range": (_range, {"type": "array", "items": _DURATION, "minItems": 2, "maxItems": 2}),
@@ -100,138 +134,209 @@ _UNITS: dict[str, tuple[Callable[[Any], Any], dict[str, Any]]] = {
         {"type": "string", "pattern": quantities.rate.pattern},
     ),
 }
-"""How parameters are written, by their unit in `protocols.api.parameter`: the reader and the JSON Schema."""
+
+"""The parser and the JSON Schema for each unit of `protocols.api.parameter`."""
 
 
 def _parameter(field: Field[Any], value: Any) -> Any:
+
     unit, minimum = field.metadata["unit"], field.metadata["minimum"] or 0
-    read = _UNITS[unit][0](value)
-    lowest = read[0] if unit == "duration_range" else read
+
+    parsed = _UNITS[unit][0](value)
+
+    lowest = parsed[0] if unit == "duration_range" else parsed
+
     if unit not in ("flag", "text") and lowest < minimum:
         shown = quantities.written_duration(int(minimum)) if unit.startswith("duration") else minimum
+
         raise ValueError(f"found {found(value)}, less than the minimum of {shown}")
-    if unit == "count" and read > COUNT_MAX:
-        raise ValueError(f"found {read}, more than the limit of {COUNT_MAX}")
-    return read
+
+    if unit == "count" and parsed > COUNT_MAX:
+        raise ValueError(f"found {parsed}, more than the limit of {COUNT_MAX}")
+
+    return parsed
 
 
 # Blocks -----------------------------------------------------------------------------------------
 
 
 def _choice(kind: str, written: Any, context: Context) -> Choice:
+
     if not isinstance(written, Mapping):
         raise ValueError(f"found {found(written)}, expected a name, or a mapping such as {{name: ...}}")
+
     with together() as at, at("name"):
         name = written.get("name")
+
         if not isinstance(name, str):
             raise ValueError(f"found {found(name)}, expected the name of a {kind}")
+
         spec = specification(kind, name, context.trust)
-    declared = [each.name for each in fields(spec.parameters)]
-    others = [key for key in known_keys(spec) if key not in declared]
-    about = {key: written[key] for key in others if key in written}
+
+    declared = [field.name for field in fields(spec.parameters)]
+
+    option_keys = [key for key in known_keys(spec) if key not in declared]
+
+    block_options = {key: written[key] for key in option_keys if key in written}
+
     with together() as at:
         with at("unsafe"):
             unsafe = _plain(bool, "true or false")(written.get("unsafe", False))
-        given: dict[str, Any] = {}
+
+        preset_values: dict[str, Any] = {}
+
         with at("preset"):
-            given = _preset(spec, about["preset"]) if "preset" in about else {}
+            preset_values = _preset(spec, block_options["preset"]) if "preset" in block_options else {}
+
         with at():
-            own = {key: value for key, value in written.items() if key not in about}
-            parameters = read_fields(spec.parameters, own, _parameter, given, others)
-    _check_work(parameters, context.duration_ns)
-    # A parameter of that name excuses what the check would name.
+            parameter_values = {key: value for key, value in written.items() if key not in block_options}
+
+            parameters = read_fields(
+                spec.parameters, parameter_values, _parameter, preset_values, option_keys
+            )
+
+    _check_intervals(parameters, context.duration_ns)
+
+    # A component with its own `unsafe` parameter would skip its check, but the broken rules are needed here.
+
     checked = replace(parameters, unsafe=False) if getattr(parameters, "unsafe", False) else parameters
+
     broken = tuple(spec.check(checked))
+
     if broken and not unsafe:
-        advice = "; `unsafe: true` in this block lets it pass"
+        advice = "; `unsafe: true` in this block allows it"
+
         raise mistakes(((), sentence.rstrip(".") + advice) for sentence in broken)
-    return Choice(kind, name, parameters, unsafe, broken, about.get("preset", ""))
+
+    return Choice(kind, name, parameters, unsafe, broken, block_options.get("preset", ""))
 
 
-def _check_work(parameters: Any, duration_ns: int | None) -> None:
-    """Refuse heartbeats, retries and the like that no machine can serve."""
+def _check_intervals(parameters: Any, duration_ns: int | None) -> None:
+    """Reject intervals so short, relative to the duration of the run, that it would never finish."""
+
     with together() as at:
         for field in fields(parameters):
             value = getattr(parameters, field.name)
-            length_ns = value[0] if field.metadata["unit"] == "duration_range" else value
+
+            interval_ns = value[0] if field.metadata["unit"] == "duration_range" else value
+
             is_time = field.metadata["unit"] in ("duration", "duration_range", "rate")
-            if is_time and length_ns > 0 and duration_ns and duration_ns // length_ns > TIMES_MAX:
+
+            if is_time and interval_ns > 0 and duration_ns and duration_ns // interval_ns > TIMES_MAX:
                 with at(field.name):
-                    run, each = (
+                    run, interval = (
                         quantities.written_duration(duration_ns),
-                        quantities.written_duration(length_ns),
+                        quantities.written_duration(interval_ns),
                     )
-                    raise ValueError(f"found {each}, more than {TIMES_MAX} times in the run of {run}")
+
+                    raise ValueError(f"found {interval}, more than {TIMES_MAX} times in the run of {run}")
 
 
 def _preset(spec: Any, name: Any) -> dict[str, Any]:
     """Return the parameters that a preset sets."""
-    presets = {each.name: each for each in spec.presets}
+
+    presets = {preset.name: preset for preset in spec.presets}
+
     if not isinstance(name, str):
         raise ValueError(f"found {found(name)}, expected one of {', '.join(presets)}")
+
     if name not in presets:
         raise ValueError(f"unknown preset '{name}'{nearest(name, presets)}")
+
     return dict(presets[name].values())
 
 
 def _protocol(written: Any, context: Context) -> Choice:
+
     choice = _choice("protocol", written, context)
+
     roles: dict[str, tuple[str, ...]] = {}
+
     for role in choice.spec.roles:
         count = role.count(choice.parameters)
+
         if not 1 <= count <= NODES_MAX:
             raise ValueError(f"found {count} {role.name}s, expected 1 to {NODES_MAX}")
+
         roles[f"{role.name}s"] = tuple(f"{role.prefix}{i}" for i in range(1, count + 1))
-    # Where one of the two roles is not declared, its nodes are those of the other.
+
+    # If a protocol declares only one of the two roles, the same nodes play both.
+
     contenders = roles.get("contenders") or roles["servers"]
+
     servers = roles.get("servers") or contenders
+
     network = context.document.values.get("network")
-    unknown = isinstance(network, Mapping) and "regions" in network  # until that block is read
+
+    has_regions = isinstance(network, Mapping) and "regions" in network  # until `network:` is validated
+
     context.names = Names(
         {"contenders": contenders, "servers": servers, "clients": (), "resources": ()},
-        None if unknown else (),
+        None if has_regions else (),
     )
+
     context.protocol = choice.spec
+
     return choice
 
 
 def _workload(written: Any, context: Context) -> Choice:
-    names, context.names = context.names, None  # unless it is valid, nobody knows who is there
+
+    names, context.names = context.names, None  # the clients are unknown if the block is invalid
+
     choice = _choice("workload", written, context)
+
     if names is not None:
         clients = tuple(choice.spec.clients(choice.parameters))
+
         resources = tuple(choice.spec.resources(choice.parameters, context.protocol))
+
         if len(clients) + len(resources) > NODES_MAX:
             raise ValueError(
                 f"found {len(clients) + len(resources)} clients and stores, expected at most {NODES_MAX}"
             )
+
         context.names = names._replace(roles={**names.roles, "clients": clients, "resources": resources})
+
     return choice
 
 
 def _schema(kind: str) -> dict[str, Any]:
-    """Return one alternative for each name, and an open one for names that are not installed here."""
+    """Return the JSON Schema of a block: an alternative per installed name, and one for any other name."""
+
     names = sorted(_REGISTRIES[kind].names())
+
     other = {
         "type": "object",
         "properties": {"name": {"type": "string", "not": {"enum": names}}},
         "required": ["name"],
     }
+
     short = {"type": "string", "anyOf": [{"enum": names}, {"pattern": ":"}]}
-    return {"anyOf": [*(_one_schema(specification(kind, name), name) for name in names), other, short]}
+
+    return {"anyOf": [*(_component_schema(specification(kind, name), name) for name in names), other, short]}
 
 
-def _one_schema(spec: Any, name: str) -> dict[str, Any]:
+def _component_schema(spec: Any, name: str) -> dict[str, Any]:
+
     properties: dict[str, Any] = {
-        each.name: {**_UNITS[each.metadata["unit"]][1], "description": each.metadata["doc"]}
-        for each in fields(spec.parameters)
+        declared.name: {**_UNITS[declared.metadata["unit"]][1], "description": declared.metadata["doc"]}
+        for declared in fields(spec.parameters)
     }
-    properties["unsafe"] = {"type": "boolean", "description": "Let parameters pass that break a rule."}
+
+    properties["unsafe"] = {
+        "type": "boolean",
+        "description": "Allow parameters that fail the protocol's or workload's checks.",
+    }
+
     if "preset" in known_keys(spec):
-        text = "A product whose defaults the parameters start from; keys beside it come on top."
-        properties["preset"] = {"enum": [each.name for each in spec.presets], "description": text}
+        text = "Start from the defaults of this product; other keys in the block override them."
+
+        properties["preset"] = {"enum": [declared.name for declared in spec.presets], "description": text}
+
     return mapping({"name": {"const": name}, **properties}, ["name", *needed(spec.parameters)], spec.summary)
 
 
 Protocol = Annotated[Choice, Written(_protocol, lambda: _schema("protocol"))]
+
 Workload = Annotated[Choice, Written(_workload, lambda: _schema("workload"))]

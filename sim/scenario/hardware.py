@@ -1,4 +1,4 @@
-"""The blocks on what a node is made of: `clocks:`, `disk:` and `nodes:`."""
+"""The `clocks:`, `disk:` and `nodes:` blocks, which describe the hardware of each node."""
 
 from __future__ import annotations
 
@@ -28,110 +28,145 @@ from sim.schema.selectors import per_node
 
 
 def _drift(written: Any, context: Context) -> dict[str, Distribution]:
-    """Return node -> distribution; one distribution alone is for all nodes."""
+    """Return the distribution of each node's clock drift. A single distribution applies to all nodes."""
 
     def read(value: Any) -> Distribution:
+
         return distributions.read(value, quantities.rate_error, context)
 
     if isinstance(written, Mapping) and written and not any(key in distributions.NAMES for key in written):
         return per_node(written, context, read)
+
     return dict.fromkeys(context.names.nodes if context.names else (), read(written))
 
 
 def _drift_schema() -> dict[str, Any]:
-    one = {SHARED: ["rateErrors", distributions.schema(quantities.rate_error)]}
+
+    single = {SHARED: ["rateErrors", distributions.schema(quantities.rate_error)]}
+
     names = {"not": {"enum": list(distributions.NAMES)}}
-    many = {"type": "object", "propertyNames": names, "additionalProperties": one, "minProperties": 1}
-    return {"anyOf": [one, many]}
+
+    by_node = {"type": "object", "propertyNames": names, "additionalProperties": single, "minProperties": 1}
+
+    return {"anyOf": [single, by_node]}
 
 
 class RandomWalk(Model):
-    """Every so often the rate error moves by one step up or down, within a limit."""
+    """The rate error moves up or down by one step at regular intervals, within a limit."""
 
-    step_ppb: RateBound = Field(alias="step", description="how far the rate error moves each time")
-    every_ns: PositiveDuration = Field(alias="every", description="how often")
-    limit_ppb: RateBound = Field(alias="limit", description="how far it gets, up or down")
+    step_ppb: RateBound = Field(alias="step", description="size of one step")
+
+    every_ns: PositiveDuration = Field(alias="every", description="interval between steps")
+
+    limit_ppb: RateBound = Field(alias="limit", description="limit of the walk in either direction")
 
 
 class Piece(Model):
-    """From a time on, another rate error."""
+    """A rate error that applies from a given time."""
 
-    at_ns: Duration = Field(alias="at", description="from when on")
-    rate_ppb: RateError = Field(alias="rate", description="the rate error from then on")
+    at_ns: Duration = Field(alias="at", description="time from which the rate applies")
+
+    rate_ppb: RateError = Field(alias="rate", description="the new rate error")
 
 
 class DriftModel(Model):
-    """How rate errors change: one of these."""
+    """How the rate error changes over time. Give exactly one of the keys."""
 
-    random_walk: RandomWalk | None = Field(None, description="every so often a step up or down")
-    piecewise: tuple[Piece, ...] = Field((), description="a rate error from each time on")
+    random_walk: RandomWalk | None = Field(None, description="a random step up or down at regular intervals")
+
+    piecewise: tuple[Piece, ...] = Field(
+        (), description="times, each with the rate error that applies from then"
+    )
 
     @model_validator(mode="after")
-    def _one_of_them(self) -> Self:
+    def _exactly_one(self) -> Self:
+
         if (self.random_walk is None) == (not self.piecewise):
             raise ValueError("expected either random_walk or piecewise")
+
         times = [piece.at_ns for piece in self.piecewise]
+
         if times != sorted(times):
             raise mistakes([(("piecewise",), "found times out of order, expected them ascending")])
+
         return self
 
 
 def _model(model: DriftModel | str, context: Context) -> DriftModel:
+
     return model if isinstance(model, DriftModel) else DriftModel.model_construct()
 
 
 class Ntp(Model):
-    """How wall clocks are corrected."""
+    """Periodic correction of the wall clocks, as by NTP."""
 
-    every_ns: PositiveDuration = Field(alias="every", description="how often a node asks, such as 64s")
-    mode: Literal["slew", "step"] = Field("slew", description="run faster or slower for a while, or jump")
+    every_ns: PositiveDuration = Field(alias="every", description="polling interval, such as 64s")
+
+    mode: Literal["slew", "step"] = Field("slew", description="correct gradually (slew) or at once (step)")
+
     slew_rate_ppb: RateBound = Field(
-        "500ppm", validate_default=True, alias="slew_rate", description="how much faster or slower"
+        "500ppm",
+        validate_default=True,
+        alias="slew_rate",
+        description="change of the clock rate while slewing",
     )
+
     error: OffsetDistribution = Field(
-        "0s", validate_default=True, description="error of the answer (half the asymmetry of the path)"
+        "0s", validate_default=True, description="measurement error (half the asymmetry of the network path)"
     )
 
 
 class Clocks(Model):
-    """The nodes' clocks. Rate errors move timers, offsets only the wall clock."""
+    """The nodes' clocks. A rate error affects timers and the wall clock; an offset only the wall clock."""
 
     drift: Annotated[Mapping[str, Distribution], Written(_drift, _drift_schema)] = Field(
-        "0ppm", validate_default=True, description="rate error: for all nodes, or {n1: 100ppm, clients: ...}"
+        "0ppm", validate_default=True, description="rate error of all nodes, or {n1: 100ppm, clients: ...}"
     )
+
     offset: OffsetDistribution = Field(
-        "0s", validate_default=True, description="of the wall clocks at the start"
+        "0s", validate_default=True, description="initial offset of each wall clock from true time"
     )
+
     drift_model: Annotated[DriftModel, Read(either(Literal["constant"], DriftModel), _model)] = Field(
-        "constant", validate_default=True, description="how rate errors change (default: not)"
+        "constant",
+        validate_default=True,
+        description="how the rate error changes over time (default: constant)",
     )
-    ntp: Ntp | None = Field(None, description="how wall clocks are corrected; without it they are not")
+
+    ntp: Ntp | None = Field(None, description="correction of the wall clocks (default: none)")
 
 
 class Stalls(Model):
-    """Times in which the disk completes nothing."""
+    """Periods in which the disk completes no operation."""
 
-    every: DurationDistribution = Field(description="from the end of one to the start of the next")
-    length: DurationDistribution = Field(description="how long one lasts")
+    every: DurationDistribution = Field(description="time from the end of one stall to the start of the next")
+
+    length: DurationDistribution = Field(description="duration of a stall")
 
 
 class Disk(Model):
     """The nodes' disks."""
 
     write: DurationDistribution = Field("0s", validate_default=True, description="time to write a record")
-    fsync: DurationDistribution = Field("0s", validate_default=True, description="time to make it durable")
-    torn_writes: Share = Field(
-        "0%", validate_default=True, description="share of crashes that leave a part of the unsynced records"
+
+    fsync: DurationDistribution = Field(
+        "0s", validate_default=True, description="time to make written records durable"
     )
-    stalls: Stalls | None = Field(None, description="times in which the disk completes nothing")
+
+    torn_writes: Share = Field(
+        "0%", validate_default=True, description="fraction of crashes that some unsynced records survive"
+    )
+
+    stalls: Stalls | None = Field(None, description="periods in which the disk completes no operation")
 
 
 class Nodes(Model):
-    """The nodes' processors."""
+    """The processing time and start time of the processes."""
 
     service_time: DurationDistribution = Field(
         "0s", validate_default=True, description="time to handle one message"
     )
+
     start: DurationDistribution = Field(
-        "0s", validate_default=True, description="when each process of the protocol starts"
+        "0s", validate_default=True, description="time at which each process of the protocol starts"
     )

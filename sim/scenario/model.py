@@ -1,4 +1,4 @@
-"""The scenario as a whole."""
+"""The `Scenario` model: the top-level keys of a scenario file, and the checks that span several of them."""
 
 from __future__ import annotations
 
@@ -23,54 +23,114 @@ from sim.schema.selectors import Someone
 from sim.trace.expectation import MetricInfo
 
 DEFAULT_NAME = "scenario"
+
 NAME_MAX = 100
+
 INITIAL_ENTRIES_MAX = 10_000_000
 
 
 class Liveness(Model):
-    """The second phase: everything is healed and restarted, and a leader must serve in time."""
+    """A liveness check: all faults are healed, every process runs, and a leader must serve by a deadline."""
 
     within_ns: PositiveDuration = Field(
-        alias="within", description="a leader must serve so soon after heal_at"
+        alias="within", description="deadline for a leader to serve, counted from heal_at + settle"
     )
-    heal_at_ns: Duration = Field(alias="heal_at", description="when every fault ends and every process runs")
+
+    heal_at_ns: Duration = Field(
+        alias="heal_at", description="time at which all faults end and all stopped processes restart"
+    )
+
     settle_ns: Duration = Field(
-        0, alias="settle", description="within, without and cut_off begin so long after heal_at (default 0s)"
+        0,
+        alias="settle",
+        description="delay from heal_at until within, without and cut_off apply (default 0s)",
     )
+
     steady_ns: PositiveDuration | None = Field(
-        None, alias="steady", description="then the same leader must lead for so long without a break"
+        None,
+        alias="steady",
+        description="after the deadline, how long the same leader must lead without interruption",
     )
-    without: Someone | None = Field(None, description="who is dead from heal_at on, such as minority")
-    cut_off: Someone | None = Field(None, description="who runs but is isolated from then on, such as leader")
+
+    without: Someone | None = Field(
+        None, description="nodes that are down during the check, such as minority"
+    )
+
+    cut_off: Someone | None = Field(
+        None, description="nodes that are isolated during the check, such as leader"
+    )
 
 
 class Initial(Model):
-    """What the servers have on their disks when the run begins."""
+    """The logs that the servers have on disk when the run starts."""
 
     log_lengths: tuple[Annotated[int, Field(ge=0, le=100_000)], ...] = Field(
-        description="entries in the log of each server, in their order; all of term 1, uncommitted"
+        description="number of log entries on each server, in order; all are uncommitted and of term 1"
     )
-    shuffle: bool = Field(False, description="which server has which log is drawn from the seed")
+
+    shuffle: bool = Field(False, description="assign the logs to the servers at random")
 
 
 class MustTolerate(Model):
-    """Bounds within which the protocol must be safe, also where it assumes less.
+    """Limits within which the protocol must be safe, even if they exceed its own assumptions.
 
-    A violation beyond them is broken beyond the assumptions, if the protocol assumes less.
+    A violation within these limits fails the run. It is excused only if the run exceeded both the limit given
+    here and the protocol's assumption.
     """
 
-    clock_rate_ppb: RateBound | None = Field(None, alias="clock_rate", description="no clock is more wrong")
+    clock_rate_ppb: RateBound | None = Field(None, alias="clock_rate", description="maximum clock rate error")
+
     clock_error_ns: Duration | None = Field(
-        None, alias="clock_error", description="no wall clock is further from the truth"
+        None, alias="clock_error", description="maximum offset of a wall clock from true time"
     )
-    pause_ns: Duration | None = Field(None, alias="pause", description="no process stands still for longer")
-    delay_ns: Duration | None = Field(None, alias="delay", description="no message takes longer")
+
+    pause_ns: Duration | None = Field(None, alias="pause", description="maximum process pause")
+
+    delay_ns: Duration | None = Field(None, alias="delay", description="maximum message delay")
 
 
 class Scenario(Model):
-    """A leader election scenario: a world, what goes wrong in it, and what is expected."""
+    """A validated, immutable scenario: a cluster, the faults injected into it, and the expected outcome.
 
-    model_config = ConfigDict(title="leadersim scenario")
+    Create one with `leadersim.load`. Attributes are named after the keys of the file, and those that end in
+    `_ns` are in nanoseconds.
+
+    Attributes:
+        schema_version: The version of the format. It is always the current one, also after an upgrade.
+        name: The name in results. It defaults to the stem of the file name.
+        description: What happens in the scenario, and what it demonstrates.
+        duration_ns: The simulated duration of a run.
+        seed: The default seed.
+        protocol: The protocol's `name` and `parameters`.
+        workload: The workload's `name` and `parameters`, or None.
+        network: Latency, loss and other properties of the links.
+        clocks: Drift, offset and NTP correction of the clocks.
+        disk: Write and fsync latency, stalls and torn writes.
+        initial: The logs on disk at the start, or None if they are empty.
+        nodes: Message processing time and start time of the processes.
+        liveness: The liveness check at the end of the run, or None.
+        faults: The faults, in the order of the file.
+        stop_when: The event that ends the run early, or None.
+        client_timeout_ns: How long a write may wait before the cluster counts as unavailable.
+        tie_break: The order of simultaneous events, "fifo" or "seeded".
+        must_tolerate: Limits on clock error, pauses and delays within which the protocol must be safe.
+        preconditions: Conditions on metrics. If one does not hold, the run is inconclusive.
+        expect: Conditions on metrics. If one does not hold, the run fails.
+
+    Example:
+        >>> import leadersim
+        >>> scenario = leadersim.load(leadersim.find(["leader-crash"])[0], ["protocol.nodes=3"])
+        >>> scenario.protocol.name, scenario.protocol.parameters.nodes, scenario.duration_ns
+        ('raft', 3, 10000000000)
+    """
+
+    model_config = ConfigDict(
+        title="leadersim scenario",
+        # Editors and the reference show this instead of the docstring, which is about the Python class.
+        json_schema_extra={
+            "description": "A cluster, the faults injected into it, and the expected outcome."
+        },
+    )
 
     schema_version: int = Field(
         VERSION,
@@ -78,72 +138,116 @@ class Scenario(Model):
         description="version of the file format",
         json_schema_extra={"const": VERSION},
     )
+
     name: str = Field(
         DEFAULT_NAME,
         pattern=r"^[a-z0-9]+(-[a-z0-9]+)*$",
         max_length=NAME_MAX,
-        description="words in lower case, joined by hyphens",
+        description="words in lower case, joined by hyphens (default: the name of the file)",
     )
-    description: str = Field("", description="what happens, and what it shows")
-    duration_ns: PositiveDuration = Field(alias="duration", description="length of the run")
-    seed: Annotated[int, Field(ge=0, lt=1 << 64)] = Field(1, description="what all randomness comes from")
-    protocol: Protocol = Field(description="who elects a leader, and how: a name and its parameters")
-    workload: Workload | None = Field(None, description="what the leader is for: a name and its parameters")
-    network: Network = Field({}, validate_default=True, description="what links are like")
-    clocks: Clocks = Field({}, validate_default=True, description="what clocks are like")
-    disk: Disk = Field({}, validate_default=True, description="what disks are like")
-    initial: Initial | None = Field(None, description="what is on the disks at the start (default: nothing)")
-    nodes: Nodes = Field({}, validate_default=True, description="what processors are like")
-    liveness: Liveness | None = Field(None, description="second phase: heal everything, a leader must serve")
-    faults: tuple[FaultField, ...] = Field((), description="what goes wrong: one timing and one action each")
-    stop_when: Trigger | None = Field(None, description="the run ends when this happens")
+
+    description: str = Field("", description="what happens in the scenario, and what it demonstrates")
+
+    duration_ns: PositiveDuration = Field(alias="duration", description="simulated duration of the run")
+
+    seed: Annotated[int, Field(ge=0, lt=1 << 64)] = Field(
+        1, description="seed of all random choices in the run"
+    )
+
+    protocol: Protocol = Field(description="the election protocol: a name and its parameters")
+
+    workload: Workload | None = Field(
+        None, description="the work that the leader does: a name and its parameters"
+    )
+
+    network: Network = Field({}, validate_default=True, description="latency, loss and other link properties")
+
+    clocks: Clocks = Field({}, validate_default=True, description="clock drift, offset and NTP correction")
+
+    disk: Disk = Field({}, validate_default=True, description="disk latency, stalls and torn writes")
+
+    initial: Initial | None = Field(None, description="logs on disk at the start (default: empty)")
+
+    nodes: Nodes = Field(
+        {}, validate_default=True, description="message processing time and start time of processes"
+    )
+
+    liveness: Liveness | None = Field(
+        None, description="heal all faults, then require a leader to serve by a deadline"
+    )
+
+    faults: tuple[FaultField, ...] = Field(
+        (), description="faults to inject; each has one timing and one action"
+    )
+
+    stop_when: Trigger | None = Field(None, description="event that ends the run early")
+
     client_timeout_ns: PositiveDuration = Field(
         "1s",
         validate_default=True,
         alias="client_timeout",
-        description="the system is available if commands commit in it",
+        description="how long a write may wait before the cluster counts as unavailable",
     )
+
     tie_break: Literal["fifo", "seeded"] = Field(
-        "fifo", description="order of simultaneous events: as they were made, or drawn from the seed"
+        "fifo", description="order of simultaneous events: as scheduled (fifo) or random (seeded)"
     )
+
     must_tolerate: MustTolerate = Field(
-        {}, validate_default=True, description="bounds within which the protocol must be safe"
+        {}, validate_default=True, description="limits within which the protocol must be safe"
     )
+
     preconditions: Preconditions = Field(
-        (), validate_default=True, description="what must happen for the run to mean anything"
+        (), validate_default=True, description="conditions without which the run is inconclusive"
     )
-    expect: Expect = Field({}, validate_default=True, description="what must come out: metric -> condition")
+
+    expect: Expect = Field(
+        {}, validate_default=True, description="conditions without which the run fails, by metric"
+    )
 
     _dropped: tuple[str, ...] = PrivateAttr(())
+
     _source: str = PrivateAttr("")
+
     _needs_trust: bool = PrivateAttr(False)
+
     _upgraded: bool = PrivateAttr(False)
+
     _written: dict[str, Any] = PrivateAttr({})
 
     @field_validator("schema_version")
     @classmethod
     def _known_version(cls, value: int) -> int:
+
         if value > VERSION:
             raise ValueError(
                 f"found version {value}, newer than {VERSION}: this file needs a newer leadersim"
             )
+
         if value < VERSION:
             raise ValueError(f"found version {value}, expected {VERSION}")
+
         return value
 
     @field_validator("duration_ns")
     @classmethod
-    def _tell_duration(cls, value: int, info: ValidationInfo[Context]) -> int:
+    def _record_duration(cls, value: int, info: ValidationInfo[Context]) -> int:
+
         info.context.duration_ns = value
+
         return value
 
     @field_validator("liveness")
     @classmethod
     def _inside_the_run(cls, value: Liveness | None, info: ValidationInfo[Context]) -> Liveness | None:
+
         duration = info.context.duration_ns
+
         if value is None or duration is None:
             return value
+
         end = value.heal_at_ns + value.settle_ns + value.within_ns + (value.steady_ns or 0)
+
         if end > duration:
             parts = (
                 "heal_at"
@@ -151,115 +255,154 @@ class Scenario(Model):
                 + " + within"
                 + " + steady" * bool(value.steady_ns)
             )
-            written = f"found {parts} = {written_duration(end)}"
-            raise ValueError(f"{written}, expected it inside the run of {written_duration(duration)}")
+
+            message = f"found {parts} = {written_duration(end)}"
+
+            raise ValueError(f"{message}, expected it inside the run of {written_duration(duration)}")
+
         info.context.heal_at_ns = value.heal_at_ns
+
         return value
 
     @field_validator("initial")
     @classmethod
-    def _a_log_each(cls, value: Initial | None, info: ValidationInfo[Context]) -> Initial | None:
+    def _one_log_per_server(cls, value: Initial | None, info: ValidationInfo[Context]) -> Initial | None:
+
         if value is not None and (total := sum(value.log_lengths)) > INITIAL_ENTRIES_MAX:
             raise ValueError(
                 f"found {total:,} entries in all, more than the limit of {INITIAL_ENTRIES_MAX:,}"
             )
+
         names, protocol = info.context.names, info.data.get("protocol")
+
         if value is None or names is None or protocol is None:
             return value
+
         servers = names.roles["servers"]
+
         if not all(hasattr(role.storage(), "preload") for role in protocol.spec.roles):
-            raise ValueError(f"the servers of {protocol.name} keep no log that could have entries")
+            raise ValueError(f"the servers of {protocol.name} have no log to preload")
+
         if len(value.log_lengths) != len(servers):
             raise ValueError(
-                f"found {len(value.log_lengths)} lengths of logs, expected {len(servers)}: one a server"
+                f"found {len(value.log_lengths)} log lengths, expected {len(servers)}: one per server"
             )
+
         return value
 
     @field_validator("faults")
     @classmethod
     def _no_contradictions(cls, value: tuple[Fault, ...], info: ValidationInfo[Context]) -> tuple[Fault, ...]:
+
         check_occurrences(value, info.context)
+
         conflicts.check(value, info.context)
+
         if (protocol := info.data.get("protocol")) is not None:
             validation.check_admin_commands(value, protocol, info.context)
-            named = {
-                (at, *keys): name for at, each in enumerate(value) for keys, name in each.classes.items()
+
+            class_names = {
+                (index, *keys): name
+                for index, fault in enumerate(value)
+                for keys, name in fault.classes.items()
             }
-            validation.check_class_names(named, protocol.spec)
+
+            validation.check_class_names(class_names, protocol.spec)
+
         return value
 
     @field_validator("stop_when")
     @classmethod
     def _known_class(cls, value: Trigger | None, info: ValidationInfo[Context]) -> Trigger | None:
+
         if value is not None and (protocol := info.data.get("protocol")) is not None:
             validation.check_class_names(value.classes, protocol.spec)
+
         return value
 
     @property
     def dropped(self) -> tuple[str, ...]:
-        """Parameters of the file's protocol that the one given in its place does not have."""
+        """The parameters in the file that were ignored because the substituted protocol lacks them."""
+
         return self._dropped
 
     @property
     def written(self) -> dict[str, Any]:
-        """What a file of it says, with every change; lists are tuples."""
+        """The scenario as a mapping in the file format, with overrides applied. Lists are tuples."""
+
         return self._written
 
     @property
     def source(self) -> str:
-        """The file that it came from, as it was named."""
+        """The path of the file as it was given, or a placeholder such as `<mapping>`."""
+
         return self._source
 
     @property
     def upgraded(self) -> bool:
         """Whether the source declared `schema: 1` and was converted to the current format on loading."""
+
         return self._upgraded
 
     @property
     def needs_trust(self) -> bool:
-        """Whether it runs code or reads files that a stranger's scenario may not: `--trust`."""
+        """Whether it imports a module or reads a file outside its folder, which requires `--trust`."""
+
         return self._needs_trust
 
 
-# The JSON Schema --------------------------------------------------------------------------------
+# JSON Schema ------------------------------------------------------------------------------------
 
 
 def json_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
     """Return the JSON Schema (draft 2020-12) of a scenario file, for editors.
 
-    It says less than the loader: names of nodes, overlaps and other things that depend on the rest
-    of the file are not in it. The parameters are those of the protocols that are installed.
+    It is less strict than the loader, because it cannot express checks that depend on the rest of the file,
+    such as node names and overlapping faults. It includes the parameters of all installed protocols.
     """
+
     shared: dict[str, Any] = {}
-    schema = _simple(Scenario.model_json_schema(schema_generator=_WithoutNull), shared)
+
+    schema = _simplified(Scenario.model_json_schema(schema_generator=_WithoutNull), shared)
+
     schema["properties"]["expect"] |= expect_schema(metrics)
+
     schema["$defs"] |= dict(sorted(shared.items()))
+
     return {"$schema": "https://json-schema.org/draft/2020-12/schema", **schema}
 
 
 class _WithoutNull(GenerateJsonSchema):
-    """An optional key may be left out, but not be null."""
+    """A schema generator for which an optional key may be omitted but may not be null."""
 
     def nullable_schema(self, schema: core_schema.NullableSchema) -> dict[str, Any]:
+
         return self.generate_inner(schema["schema"])
 
 
-def _simple(schema: Any, shared: dict[str, Any]) -> Any:
-    """Return the schema without titles that are made up from names, and without defaults of null.
+def _simplified(schema: Any, shared: dict[str, Any]) -> Any:
+    """Return the schema without pydantic's generated titles and without null defaults.
 
-    What is `SHARED` goes to `shared`, and is referred to where it was.
+    Parts that are marked `SHARED` are moved to `shared` and replaced by a reference.
     """
+
     if isinstance(schema, list):
-        return [_simple(item, shared) for item in schema]
+        return [_simplified(item, shared) for item in schema]
+
     if not isinstance(schema, dict):
         return schema
+
     plain = {
-        key: _simple(value, shared)
+        key: _simplified(value, shared)
         for key, value in schema.items()
         if not (key == "title" and isinstance(value, str)) and not (key == "default" and value is None)
     }
+
     if SHARED not in plain:
         return plain
+
     name, content = plain.pop(SHARED)
+
     shared[name] = content
+
     return {"$ref": f"#/$defs/{name}", **plain}

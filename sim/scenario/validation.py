@@ -1,7 +1,9 @@
-"""Refuses a misspelt class of message or record. It would match nothing, and the run would pass untried.
+"""Checks of faults and triggers against the protocol: class names and admin commands.
 
-A protocol does not list what it sends and saves. So the name of any class will do that Python has loaded.
-Those of all shipped protocols and workloads count too: one scenario may be run with several.
+A misspelt message or record class would match nothing, so the fault would never fire and the run would pass
+without having tested anything. Protocols do not declare the classes that they send and save, so the name of
+any loaded class is accepted. That includes the classes of all built-in protocols and workloads, because one
+scenario may be run with several of them.
 """
 
 from __future__ import annotations
@@ -21,44 +23,57 @@ from sim.trace.records import kind_of
 from sim.workloads import registry as workloads
 
 _known: dict[str, bool] = {}
-"""The classes that were loaded at the last look, and whether each is a dataclass, as messages mostly are."""
+
+"""The classes found by the last scan, and whether each is a dataclass. Only dataclasses are suggested."""
 
 
 def check_class_names(named: dict[Any, str], protocol: ProtocolSpec) -> None:
-    """Refuse the names that no class has; each stands under the keys that lead to it.
+    """Reject unknown class names. `named` maps the path of each name in the scenario to the name.
 
     Raises:
-        ValidationError: with the place of each.
+        ValidationError: With the path of each unknown name.
     """
-    if protocol.runner is not None:  # its classes are in another process
+
+    if protocol.runner is not None:  # its classes are loaded in another process
         return
-    wrong = [(place, name) for place, name in named.items() if not _exists(name)]
-    if wrong:
+
+    errors = [(place, name) for place, name in named.items() if not _exists(name)]
+
+    if errors:
         likely = sorted(name for name, is_data in _known.items() if is_data)
-        raise mistakes([(at, f"unknown {at[-1]} '{name}'{nearest(name, likely)}") for at, name in wrong])
+
+        raise mistakes([(at, f"unknown {at[-1]} '{name}'{nearest(name, likely)}") for at, name in errors])
 
 
 def _exists(name: str) -> bool:
+
     if name not in _known:
-        _look()
+        _scan_classes()
+
     if name not in _known:
         for registry in (protocols, workloads):
-            for each in registry.BUILT_IN:
-                registry.get(each)
-        _look()
+            for component in registry.BUILT_IN:
+                registry.get(component)
+
+        _scan_classes()
+
     return name in _known
 
 
-def _look() -> None:
-    for cls in _below(object):
+def _scan_classes() -> None:
+
+    for cls in _subclasses(object):
         _known[kind_of(cls)] = _known.get(kind_of(cls)) or is_dataclass(cls)
 
 
-def _below(cls: Any) -> Iterator[type]:
+def _subclasses(cls: Any) -> Iterator[type]:
+
     child: type
+
     for child in type.__subclasses__(cls):
         yield child
-        yield from _below(child)
+
+        yield from _subclasses(child)
 
 
 _ROLES = {
@@ -68,40 +83,49 @@ _ROLES = {
 
 
 def check_admin_commands(faults: tuple[Fault, ...], protocol: Choice, context: Context) -> None:
-    """Refuse orders to processes that, as they are set, do not know them.
+    """Reject admin commands that their target processes do not support with the given parameters.
 
     Raises:
-        ValidationError: with each such order.
+        ValidationError: With the path of each such command.
     """
-    given = {index: fault for index, fault in enumerate(faults) if fault.command is not None}
-    if not given or context.names is None:
+
+    commands = {index: fault for index, fault in enumerate(faults) if fault.command is not None}
+
+    if not commands or context.names is None:
         return
+
     from protocols.testing import Bench
 
     processes = Bench(protocol.spec, protocol.parameters).processes
-    wrong = [
+
+    errors = [
         (
             (index, fault.name),
-            f"a {protocol.name} process, as it is set, does not support this admin command{fault.hint}",
+            f"a {protocol.name} process with these settings does not support this admin command{fault.hint}",
         )
-        for index, fault in given.items()
+        for index, fault in commands.items()
         if not all(
             supports(processes[node], fault.command)
-            for node in _told(fault.selectors[0], context)
+            for node in _possible_targets(fault.selectors[0], context)
             if node in processes
         )
     ]
-    if wrong:
-        raise mistakes(wrong)
+
+    if errors:
+        raise mistakes(errors)
 
 
-def _told(selector: Selector, context: Context) -> tuple[str, ...]:
-    """Return the nodes that may be meant; none where that depends on the run in another way."""
+def _possible_targets(selector: Selector, context: Context) -> tuple[str, ...]:
+    """Return the nodes that a selector may resolve to, or () if their role is not known before the run."""
+
     assert context.names is not None
+
     if isinstance(selector, Several):
-        return tuple(node for part in selector.parts for node in _told(part, context))
+        return tuple(node for part in selector.parts for node in _possible_targets(part, context))
+
     if isinstance(selector, Word):
         for role, words in _ROLES.items():
             if selector.word in words:
                 return context.names.roles[role]
+
     return static_nodes(selector, context.names, context.place) or ()

@@ -1,7 +1,8 @@
-"""What every block of a scenario is made of: strict and frozen models, with mistakes in plain words.
+"""The base class of scenario blocks, and the collection and wording of validation errors.
 
-A block is one class: it says how the block is written, and the engine reads it. A validator raises
-ValueError for a mistake. Several mistakes are collected by `together`, each with its path.
+Each block is one strict, frozen pydantic model, which both defines the syntax and is read by the engine. A
+validator raises ValueError for a single error, and uses `together` or `mistakes` to report several, each
+with its path.
 """
 
 from __future__ import annotations
@@ -34,109 +35,141 @@ from sim.schema.yaml_document import Document, Path
 from sim.trace.expectation import MetricInfo
 
 Duration = Annotated[int, quantities.duration]
+
 PositiveDuration = Annotated[int, quantities.positive_duration]
+
 SignedDuration = Annotated[int, quantities.signed_duration]
+
 Share = Annotated[float, quantities.share]
+
 EventRate = Annotated[quantities.Rate, quantities.rate]
+
 Bandwidth = Annotated[int, quantities.bandwidth]
+
 RateError = Annotated[int, quantities.rate_error]
+
 RateBound = Annotated[int, quantities.positive_rate_error]
+
 Factor = Annotated[float, quantities.factor]
 
 
 class Names(NamedTuple):
-    """The nodes by role, and the regions in which there are any."""
+    """The names of a scenario's nodes by role, and the regions that contain nodes."""
 
     roles: Mapping[str, tuple[str, ...]]  # "contenders", "servers", "clients", "resources"
-    regions: tuple[str, ...] | None = ()  # None: not known, because their block was not valid
+
+    regions: tuple[str, ...] | None = ()  # None while `network.regions` is not validated
 
     @property
     def nodes(self) -> tuple[str, ...]:
-        """Every node, once, in the order of the roles."""
+        """All nodes without duplicates, in the order of the roles."""
+
         return tuple(dict.fromkeys(node for role in self.roles.values() for node in role))
 
 
 @dataclass(slots=True)
 class Context:
-    """What validators know of the rest of the scenario; each part adds to it, in the file's order.
+    """The state that validators share. Each block adds to it, in the order of the fields of `Scenario`.
 
-    None means that the part was not valid: what depends on it is then not checked.
+    An attribute is None if the block that sets it is invalid. Checks that depend on it are then skipped.
     """
 
     document: Document
+
     trust: Trust
+
     metrics: Mapping[str, MetricInfo]
+
     names: Names | None = None
+
     protocol: Any = None  # the protocol's ProtocolSpec
+
     duration_ns: int | None = None
+
     heal_at_ns: int | None = None
+
     place: dict[str, str] = field(default_factory=dict)  # node -> region
+
     columns: dict[tuple[Any, ...], tuple[int, ...]] = field(default_factory=dict)  # read from CSV files
 
 
-# Mistakes ---------------------------------------------------------------------------------------
-
-mistake = ValueError
-"""What a validator raises for one mistake; the message says what was found and what was expected."""
-
-_LISTED = "scenario"  # the type of the errors that `mistakes` makes
+# Errors -----------------------------------------------------------------------------------------
 
 
-def mistakes(listed: Iterable[tuple[Sequence[str | int], str]]) -> ValidationError:
-    """Return the error of several mistakes, each with its path from the value that is validated."""
+_WORDED = "scenario"  # the pydantic error type of messages that are already worded
+
+
+def mistakes(errors: Iterable[tuple[Sequence[str | int], str]]) -> ValidationError:
+    """Return one ValidationError for several (path, message) pairs, relative to the validated value."""
+
     return ValidationError.from_exception_data(
-        _LISTED,
+        _WORDED,
         [
             InitErrorDetails(
-                type=PydanticCustomError(_LISTED, "{text}", {"text": text}), loc=tuple(path), input=None
+                type=PydanticCustomError(_WORDED, "{text}", {"text": text}), loc=tuple(path), input=None
             )
-            for path, text in listed
+            for path, text in errors
         ],
     )
 
 
 class together:
-    """Collect mistakes, so that all of them are told at once.
+    """A context manager that collects errors with their paths, and raises them together when it exits.
 
-    >>> with together() as at:
-    ...     for key, value in {"a": "5s", "b": "5"}.items():
-    ...         with at(key):
-    ...             units.duration(value)
+    >>> try:
+    ...     with together() as at:
+    ...         for key, value in {"a": "5", "b": "5s", "c": "soon"}.items():
+    ...             with at(key):
+    ...                 _ = quantities.duration(value)
+    ... except ValidationError as error:
+    ...     print([detail["loc"] for detail in error.errors()])
+    [('a',), ('c',)]
     """
 
     def __init__(self) -> None:
-        self._listed: list[tuple[Path, str]] = []
+
+        self._errors: list[tuple[Path, str]] = []
 
     def __enter__(self) -> Callable[..., _At]:
-        return lambda *path: _At(self._listed, path)
+
+        return lambda *path: _At(self._errors, path)
 
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
-        if error is None and self._listed:
-            raise mistakes(self._listed)
+
+        if error is None and self._errors:
+            raise mistakes(self._errors)
 
 
 class _At:
-    """Notes what is wrong in a block, at a path."""
+    """A context manager that records a ValueError under a path, and suppresses it."""
 
-    __slots__ = ("_listed", "_path")
+    __slots__ = ("_errors", "_path")
 
-    def __init__(self, listed: list[tuple[Path, str]], path: Path) -> None:
-        self._listed = listed
+    def __init__(self, errors: list[tuple[Path, str]], path: Path) -> None:
+
+        self._errors = errors
+
         self._path = path
 
     def __enter__(self) -> None:
+
         pass
 
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> bool | None:
+
         if isinstance(error, ValidationError):
             inner = error.errors(include_url=False)
-            self._listed.extend(((*self._path, *each["loc"]), each["msg"]) for each in inner)
+
+            self._errors.extend(((*self._path, *detail["loc"]), detail["msg"]) for detail in inner)
+
         elif isinstance(error, ValueError):
-            self._listed.append((self._path, str(error)))
+            self._errors.append((self._path, str(error)))
+
         return isinstance(error, ValueError)
 
 
 # A name of the format -> what people write for it who know other tools. Earlier entries take precedence.
+
 _SYNONYMS = {
     "crash": ("kill", "sigkill", "die", "fail"),
     "stop": ("shutdown", "terminate", "sigterm"),
@@ -162,6 +195,7 @@ _SYNONYMS = {
 
 def synonyms(word: str) -> list[str]:
     """Return the names of the format that `word` is a common guess for, the likeliest first."""
+
     return [name for name, guesses in _SYNONYMS.items() if word in guesses]
 
 
@@ -173,19 +207,24 @@ def nearest(name: str, known: Iterable[str]) -> str:
     >>> nearest("kill", ["crash", "pause"]), nearest("puase", ["crash", "pause"])
     ("; did you mean 'crash'?", "; did you mean 'pause'?")
     """
+
     names = list(known)
+
     matches = [synonym for synonym in synonyms(name) if synonym in names]
+
     matches = matches or difflib.get_close_matches(name, names, n=1, cutoff=0.6)
+
     if matches:
         return f"; did you mean '{matches[0]}'?"
-    return f"; there is {', '.join(names)}" if 0 < len(names) <= 24 else ""
+
+    return f"; choose from {', '.join(names)}" if 0 < len(names) <= 24 else ""
 
 
 # Blocks -----------------------------------------------------------------------------------------
 
 
 class Model(BaseModel):
-    """A mapping of a scenario file: strict, frozen, and nothing but its own keys."""
+    """The base class of every mapping in a scenario file: strictly typed, frozen, and without extra keys."""
 
     model_config = ConfigDict(
         strict=True, frozen=True, extra="forbid", defer_build=True, arbitrary_types_allowed=True
@@ -193,59 +232,87 @@ class Model(BaseModel):
 
     @model_validator(mode="wrap")
     @classmethod
-    def _in_plain_words(cls, data: Any, handler: ModelWrapValidatorHandler[Self]) -> Self:
-        # No key has a meaning without a value; pydantic would take it for an optional one left out.
+    def _reword_errors(cls, data: Any, handler: ModelWrapValidatorHandler[Self]) -> Self:
+
+        # A key without a value is always an error, but pydantic would accept it for an optional field.
+
         empty = [key for key, value in data.items() if value is None] if isinstance(data, Mapping) else []
-        nothing = "found nothing after this key; give it a value or leave it out"
-        wrong: list[tuple[Path, str]] = [((key,), nothing) for key in empty]
+
+        message = "found nothing after this key; give it a value or leave it out"
+
+        errors: list[tuple[Path, str]] = [((key,), message) for key in empty]
+
         try:
             valid = handler(data)
+
         except ValidationError as error:
-            wrong += [each for each in _translated(cls, error) if not each[0] or each[0][0] not in empty]
-        if wrong:
-            raise mistakes(wrong)
+            errors += [entry for entry in _reworded(cls, error) if not entry[0] or entry[0][0] not in empty]
+
+        if errors:
+            raise mistakes(errors)
+
         return valid
 
 
 def keys_of(model: type[Model]) -> dict[str, FieldInfo]:
     """Return the fields of a model by the keys that they have in a scenario file."""
+
     return {info.alias or name: info for name, info in model.model_fields.items()}
 
 
-def _translated(shape: type[Model], error: ValidationError) -> list[tuple[Path, str]]:
-    listed = error.errors(include_url=False)
-    # Items that were refused do not count for pydantic: their list is not too short for that.
-    inside = {each["loc"][:length] for each in listed for length in range(len(each["loc"]))}
+def _reworded(shape: type[Model], error: ValidationError) -> list[tuple[Path, str]]:
+
+    details = error.errors(include_url=False)
+
+    # pydantic does not count invalid items, so it would also report their list as too short.
+
+    parents = {detail["loc"][:length] for detail in details for length in range(len(detail["loc"]))}
+
     return [
-        (each["loc"], _message(shape, each))
-        for each in listed
-        if each["type"] != "too_short" or each["loc"] not in inside
+        (detail["loc"], _message(shape, detail))
+        for detail in details
+        if detail["type"] != "too_short" or detail["loc"] not in parents
     ]
 
 
-def _message(shape: type[Model], each: Mapping[str, Any]) -> str:
-    kind, where = each["type"], each["loc"]
+def _message(shape: type[Model], detail: Mapping[str, Any]) -> str:
+
+    kind, location = detail["type"], detail["loc"]
+
     fields_by_key = keys_of(shape)
-    if kind == _LISTED:
-        return str(each["msg"])
+
+    if kind == _WORDED:
+        return str(detail["msg"])
+
     if kind == "value_error":
-        return str(each["ctx"]["error"])
+        return str(detail["ctx"]["error"])
+
     if kind == "missing":
         return "this key is missing"
+
     if kind == "extra_forbidden":
-        key = str(where[-1])
+        key = str(location[-1])
+
         was_renamed = current_name("key", key) in fields_by_key
+
         return f"unknown key '{key}'{rename_hint('key', key) if was_renamed else nearest(key, fields_by_key)}"
+
     if kind == "too_short":
-        expected = f"at least {each['ctx']['min_length']}"
+        expected = f"at least {detail['ctx']['min_length']}"
+
     elif kind == "string_pattern_mismatch":
-        expected = fields_by_key[where[0]].description or "another form"
+        expected = fields_by_key[location[0]].description or "another form"
+
     else:
-        expected = _EXPECTED.get(kind) or each["msg"].removeprefix("Input should be ").replace("True", "true")
-    return f"found {found(each['input'])}, expected {expected}"
+        expected = _EXPECTED.get(kind) or detail["msg"].removeprefix("Input should be ").replace(
+            "True", "true"
+        )
+
+    return f"found {found(detail['input'])}, expected {expected}"
 
 
-# What was expected, by the type of pydantic's error.
+# The expected value in words, by pydantic's error type.
+
 _EXPECTED = {
     "int_type": "an integer",
     "float_type": "a number",
@@ -261,22 +328,27 @@ _EXPECTED = {
 
 
 class Read:
-    """Metadata of an annotation: validate `shape`, then `convert(value, context)`."""
+    """Annotation metadata: validate a value as `shape`, then replace it by `convert(value, context)`."""
 
     def __init__(self, shape: Any, convert: Callable[[Any, Context], Any]) -> None:
+
         self._shape = shape
+
         self._convert = convert
 
     def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
-        """Return the shape's own schema, followed by the conversion."""
+        """Return the schema of `shape`, followed by the conversion."""
+
         convert = self._convert
+
         return core_schema.with_info_after_validator_function(
             lambda value, info: convert(value, info.context), handler.generate_schema(self._shape)
         )
 
 
 def either(plain: Any, mapping: Any) -> Any:
-    """Return the annotation of what is a mapping of one shape, or else something plain."""
+    """Return a union type that validates a mapping as `mapping` and any other value as `plain`."""
+
     return Annotated[
         Annotated[plain, Tag("<plain>")] | Annotated[mapping, Tag("<mapping>")],
         Discriminator(lambda value: "<mapping>" if isinstance(value, Mapping) else "<plain>"),
@@ -290,27 +362,40 @@ def read_fields(
     given: Mapping[str, Any],
     others: Iterable[str] = (),
 ) -> Any:
-    """Return an instance of a dataclass, from a mapping with its fields as keys.
+    """Build a dataclass instance from a mapping whose keys are its fields.
 
-    `read(field, value)` reads one. `given` has values for fields that are not written, beside the defaults;
-    `others` are names that a mistyped key may mean.
+    Args:
+        cls: The dataclass.
+        written: The mapping from the scenario.
+        read: Parses one value, as `read(field, value)`.
+        given: Values for fields that `written` lacks. They take precedence over the dataclass's defaults.
+        others: More keys to consider when suggesting a correction for an unknown one.
     """
-    declared = {each.name: each for each in fields(cls)}
+
+    declared = {declaration.name: declaration for declaration in fields(cls)}
+
     values = dict(given)
+
     with together() as at:
         for key, value in written.items():
             with at(key):
                 if key not in declared:
                     raise ValueError(f"unknown key '{key}'{nearest(key, [*declared, *others])}")
+
                 values[key] = read(declared[key], value)
+
         for name in needed(cls):
             with at(name):
                 if name not in {*written, *given}:
                     raise ValueError("this key is missing")
+
     return cls(**values)
 
 
 @cache
 def needed(cls: type) -> list[str]:
-    """Return the fields of a dataclass that have no default."""
-    return [each.name for each in fields(cls) if each.default is each.default_factory is MISSING]
+    """Return the names of the fields of a dataclass that have no default."""
+
+    return [
+        declared.name for declared in fields(cls) if declared.default is declared.default_factory is MISSING
+    ]

@@ -1,7 +1,7 @@
-"""CSV files that a scenario names: measured values, and round-trip times between regions.
+"""Readers for the CSV files that a scenario can name: measured values, and round-trip times between regions.
 
-What is wrong with a file is a ValueError, whose message names the file and the line. It quotes no text before
-the file has turned out to be a table: a scenario can name any file, and others read its errors.
+Errors are ValueErrors that name the file and the line. They quote no content until the file is known to be
+a table, because a scenario can name any file and its errors may appear in a public CI log.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ Rows = list[tuple[int, list[str]]]  # line number from 1, cells
 
 
 def rows(path: Path) -> Rows:
-    """Return the rows of a file separated by commas, semicolons, tabs or blanks.
+    """Return the rows of a file whose cells are separated by commas, semicolons, tabs or spaces.
 
-    Empty lines and lines that start with `#` are left out.
+    Empty lines and lines that start with `#` are skipped.
     """
     try:
         data = read_file(path, FILE_MAX)
@@ -67,7 +67,7 @@ def _numeric(text: str) -> bool:
 
 
 def _scaled(path: Path, line: int, text: str, scale: int) -> int:
-    """Return a cell in the base unit, rounded: measurements are not exact anyway."""
+    """Return a cell in the smallest unit. It is rounded, since measurements are not exact."""
     try:
         value = Decimal(text)
     except InvalidOperation:
@@ -81,27 +81,38 @@ def _scaled(path: Path, line: int, text: str, scale: int) -> int:
 
 
 def column(path: Path, units: Mapping[str, int], name: str | None, unit: str | None) -> tuple[int, ...]:
-    """Return one column of measured values, in the smallest of the units, sorted.
+    """Return one column of measured values, sorted, in the smallest of `units`.
 
-    Without `name`: the one column whose header ends in a unit (`latency_ms`); with `unit`, the
-    first numeric column. A file without a header needs `unit`.
+    The column is the one called `name`. Without `name` it is the first numeric column if `unit` is given, and
+    otherwise the only one whose header ends in a unit (`latency_ms`). A file without a header needs `unit`.
     """
+
     table = rows(path)
+
     header = [] if _numeric(table[0][1][0]) else [cell.lower() for cell in table.pop(0)[1]]
-    sizes = {each.lower(): size for each, size in units.items()}
+
+    sizes = {symbol.lower(): size for symbol, size in units.items()}
+
     index = _column(path, table, header, sizes, name, unit)
+
     suffix = unit or (header[index].rpartition("_")[2] if header else "")
+
     if suffix.lower() not in sizes:
-        known = ", ".join(each for each in units if each.isascii())
-        raise ValueError(f"{path}: no unit known for the values; say `unit:`, one of {known}")
+        known = ", ".join(symbol for symbol in units if symbol.isascii())
+
+        raise ValueError(f"{path}: the values have no unit; set `unit:` to one of {known}")
+
     cells = ((line, row[index]) for line, row in table if index < len(row))
+
     values = [
         _scaled(path, line, text, sizes[suffix.lower()])
         for line, text in cells
         if text.lower() not in _MISSING
     ]
+
     if not values:
         raise ValueError(f"{path} has no values")
+
     return tuple(sorted(values))
 
 
@@ -121,7 +132,7 @@ def _column(
     with_unit = [i for i, cell in enumerate(header) if "_" in cell and cell.rpartition("_")[2] in units]
     if len(with_unit) != 1:
         raise ValueError(
-            f"{path}: expected one column such as latency_ms, found {len(with_unit)}; say `column:`"
+            f"{path}: expected one column such as latency_ms, found {len(with_unit)}; set `column:`"
         )
     return with_unit[0]
 
@@ -130,11 +141,11 @@ def _column(
 
 
 class RoundTrips(NamedTuple):
-    """Round-trip times between regions, read on demand: most files are far too large."""
+    """Round-trip times between regions. Cells are parsed on demand, since a scenario uses few of them."""
 
     regions: tuple[str, ...]
     between: Callable[[str, str], int | None]
-    """Nanoseconds from one region to another and back; None where there is no value."""
+    """Returns the round-trip time between two regions in nanoseconds, or None if there is no value."""
 
 
 _SOURCES = ("from", "source", "src", "from_region", "a", "region_from")
@@ -143,28 +154,42 @@ _Cell = Callable[[tuple[str, str]], tuple[int, str]]  # two regions -> line and 
 
 
 def round_trips(path: Path) -> RoundTrips:
-    """Return the matrix in a file: `from,to,rtt_ms` rows, or a square with names on top and left.
+    """Read round-trip times from `from,to,rtt_ms` rows, or from a square matrix with row and column names.
 
-    Values are milliseconds unless the third header (or the square's corner) ends in another unit;
-    a header of `latency`, `one_way` or `oneway` means one-way times, which are doubled.
+    Values are in milliseconds, unless the third header (or the corner of the matrix) ends in another unit. If
+    that header contains `latency`, `one_way`, `owd` or `delay` but not `rtt`, the values are one-way times
+    and are doubled.
     """
+
     table = rows(path)
+
     header = [cell.lower() for cell in table[0][1]]
+
     long_form = len(header) >= 3 and header[0] in _SOURCES and header[1] in _TARGETS
+
     names, cell = _long(path, table[1:]) if long_form else _square(path, table)
-    about = header[2] if long_form else header[0] if len(header) > len(names) else ""
-    unit = re.split(r"[^a-z]+", about.strip(" )]"))[-1]
-    one_way = re.search("latency|one.?way|owd|delay", about) and "rtt" not in about
+
+    heading = header[2] if long_form else header[0] if len(header) > len(names) else ""
+
+    unit = re.split(r"[^a-z]+", heading.strip(" )]"))[-1]
+
+    one_way = re.search("latency|one.?way|owd|delay", heading) and "rtt" not in heading
+
     scale = DURATIONS.get(unit, DURATIONS["ms"]) * (2 if one_way else 1)
 
     def between(source: str, target: str) -> int | None:
-        # The other direction serves where one is missing.
+
+        # Fall back to the opposite direction if this one is missing.
+
         for line, text in (cell((source, target)), cell((target, source))):
             if text.lower() not in _MISSING:
                 time_ns = _scaled(path, line, text, scale)
+
                 if time_ns >= 0:
                     return time_ns
+
                 raise ValueError(f"{path}, line {line}: found {text}, expected a time that is not negative")
+
         return None
 
     return RoundTrips(names, between)
@@ -183,15 +208,22 @@ def _long(path: Path, body: Rows) -> tuple[tuple[str, ...], _Cell]:
 
 
 def _square(path: Path, table: Rows) -> tuple[tuple[str, ...], _Cell]:
+
     top = table[0][1]
+
     by_name = {row[0]: (line, row[1:]) for line, row in table[1:]}
+
     names = tuple(by_name)
+
     if not names or tuple(top[-len(names) :]) != names or len(top) > len(names) + 1:
         raise ValueError(f"{path}: expected from,to,rtt_ms, or a square with the same names on top and left")
-    at = {name: index for index, name in enumerate(names)}
+
+    position = {name: index for index, name in enumerate(names)}
 
     def cell(pair: tuple[str, str]) -> tuple[int, str]:
+
         line, row = by_name[pair[0]]
-        return line, row[at[pair[1]]] if at[pair[1]] < len(row) else ""
+
+        return line, row[position[pair[1]]] if position[pair[1]] < len(row) else ""
 
     return names, cell

@@ -1,4 +1,4 @@
-"""How a scenario writes a distribution: `5ms`, `{uniform: [1ms, 5ms]}`, `{exponential: {mean: 5ms}}` ..."""
+"""The syntax of distributions: `5ms`, `{uniform: [1ms, 5ms]}`, `{exponential: {mean: 5ms}}` and so on."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ from sim.schema.csv_tables import column
 from sim.schema.quantities import Quantity, Written, found, mapping
 
 BY_FIELDS = {kind.__name__.lower(): kind for kind in (Normal, Lognormal, Exponential, Pareto)}
-"""Distributions that are written as a mapping, whose keys are their fields."""
+"""The distributions that are written as a mapping of their dataclass fields."""
 
 NAMES = ("uniform", *BY_FIELDS, "empirical")
 VALUES_MAX = 4_000_000
-"""Once a scenario has read this many values from CSV files, it may read no more."""
+"""A scenario that has read more than this many values from CSV files may not read another column."""
 
 
 def read(value: Any, unit: Quantity[int], context: Context) -> Distribution:
-    """Return the distribution that `value` describes, of quantities that are written as `unit`."""
+    """Parse a constant or a distribution whose values are quantities of the kind `unit`."""
     if not isinstance(value, Mapping):
         try:
             return Constant(unit(value))
@@ -65,21 +65,29 @@ def _uniform(content: Any, unit: Quantity[int]) -> Distribution:
 
 
 def _by_fields(kind: type[Distribution], content: Any, unit: Quantity[int]) -> Distribution:
+
     if not isinstance(content, Mapping):
-        keys = ", ".join(each.name for each in fields(kind))
+        keys = ", ".join(field.name for field in fields(kind))
+
         raise ValueError(f"found {found(content)}, expected a mapping with {keys}")
 
-    def one(field: Any, value: Any) -> int | float:
+    def read_field(field: Any, value: Any) -> int | float:
+
         if field.type == "int":
             return unit(value)
+
         if isinstance(value, bool) or not isinstance(value, int | float):
             raise ValueError(f"found {found(value)}, expected a plain number")
+
         return float(value)
 
-    # What can be negative has no natural minimum.
+    # A normal distribution is cut off at the quantity's minimum, which is negative for an offset.
+
     given = {"minimum": unit.least} if kind is Normal else {}
-    read: Distribution = read_fields(kind, content, one, given)
-    return read
+
+    distribution: Distribution = read_fields(kind, content, read_field, given)
+
+    return distribution
 
 
 def _empirical(content: Any, unit: Quantity[int], context: Context) -> Distribution:
@@ -92,7 +100,7 @@ def _empirical(content: Any, unit: Quantity[int], context: Context) -> Distribut
                 if key not in ("file", "column", "unit") or not isinstance(text, str):
                     raise ValueError(f"found {found(text)}, expected text; the keys are file, column, unit")
     path = context.trust.file(options["file"])
-    # A small scenario can name a large file thousands of times.
+    # Columns are cached, because a small scenario can name a large file thousands of times.
     key = os.path.realpath(path), tuple(unit.units), options.get("column"), options.get("unit")
     if key not in context.columns:
         if sum(map(len, context.columns.values())) > VALUES_MAX:
@@ -106,9 +114,11 @@ def _empirical(content: Any, unit: Quantity[int], context: Context) -> Distribut
 
 
 def _lasting(value: Any, context: Context) -> int | Distribution:
-    """Return a length, or the distribution that each time draws one from."""
-    found = read(value, quantities.positive_duration, context)
-    return found.value if isinstance(found, Constant) else found
+    """Parse the duration of a fault: a constant, or a distribution to sample for each occurrence."""
+
+    distribution = read(value, quantities.positive_duration, context)
+
+    return distribution.value if isinstance(distribution, Constant) else distribution
 
 
 def _of(unit: Quantity[int], name: str) -> Written:
@@ -123,17 +133,29 @@ OffsetDistribution = Annotated[Distribution, _of(quantities.signed_duration, "of
 
 
 def schema(unit: Quantity[int]) -> dict[str, Any]:
-    """Return every way to write a distribution, for editors."""
+    """Return the JSON Schema of a distribution whose values are quantities of the kind `unit`."""
+
     value = {"type": "string", "pattern": unit.pattern}
+
     number = {"type": "number", "exclusiveMinimum": 0}
+
     text = {"type": "string", "minLength": 1}
+
     pair = {"type": "array", "items": value, "minItems": 2, "maxItems": 2}
+
     file = mapping({"file": text, "column": text, "unit": text}, ["file"])
+
     measured = "Measured values: a CSV file, relative to the scenario, with the unit in the header."
+
     kinds = {"uniform": {**pair, "description": Uniform.__doc__}}
+
     for name, kind in BY_FIELDS.items():
-        keys = {each.name: value if each.type == "int" else number for each in fields(kind)}
+        keys = {field.name: value if field.type == "int" else number for field in fields(kind)}
+
         kinds[name] = mapping(keys, needed(kind), kind.__doc__)
+
     kinds["empirical"] = {"anyOf": [text, file], "description": measured}
-    constant = {**value, "description": f"always the same: {unit.expected}"}
+
+    constant = {**value, "description": f"a constant: {unit.expected}"}
+
     return {"oneOf": [constant, *(mapping({name: kind}, [name]) for name, kind in kinds.items())]}

@@ -1,4 +1,4 @@
-"""The `network:` block: what links are like, between which nodes they differ, and where nodes stand."""
+"""The `network:` block: default link properties, overrides for some links, and regions."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ from sim.schema.selectors import FixedTargets, per_node
 
 
 class _Burst(Model):
-    """Losses that come in bursts."""
+    """The average rate and mean length of bursts of packet loss."""
 
-    rate: Share = Field(description="average share of messages lost")
+    rate: Share = Field(description="average fraction of messages that are lost")
     length: Annotated[float, Field(ge=1, le=1_000_000)] = Field(
         description="mean length of a burst, in messages"
     )
 
 
 class _BurstLoss(Model):
-    """Losses that come in bursts (Gilbert's model)."""
+    """Packet loss in bursts (the Gilbert model)."""
 
     burst: _Burst = Field(description="average rate and mean length")
 
@@ -48,10 +48,12 @@ LossField = Annotated[Loss, Read(either(Share, _BurstLoss), _loss)]
 
 
 class Reorder(Model):
-    """Messages that are held back."""
+    """Reordering, by delaying a fraction of the messages."""
 
-    share: Share = Field(description="share of messages held back")
-    by: DurationDistribution = Field("10ms", validate_default=True, description="for how much longer")
+    share: Share = Field(description="fraction of messages that are delayed")
+    by: DurationDistribution = Field(
+        "10ms", validate_default=True, description="additional delay of those messages"
+    )
 
 
 def _reorder(reorder: Reorder | float, context: Context) -> Reorder:
@@ -64,32 +66,39 @@ ReorderField = Annotated[Reorder, Read(either(Share, Reorder), _reorder)]
 
 
 class LinkChanges(Model):
-    """What links are like. What is left out stays as it was."""
+    """Link properties. A property that is omitted keeps its previous value."""
 
     latency: DurationDistribution | None = Field(
-        None, description="time on the way, one way (1ms where nothing is said)"
+        None, description="one-way latency (1ms if it is set nowhere)"
     )
-    loss: LossField | None = Field(None, description="share of messages lost, or bursts of them")
-    duplicate: Share | None = Field(None, description="share of messages that arrive twice")
-    reorder: ReorderField | None = Field(None, description="share held back, by 0 to 10ms unless said")
-    fifo: bool | None = Field(None, description="true: nothing overtakes on a link")
+    loss: LossField | None = Field(None, description="fraction of messages that are lost, or a burst model")
+    duplicate: Share | None = Field(None, description="fraction of messages that are delivered twice")
+    reorder: ReorderField | None = Field(
+        None, description="fraction of messages that are delayed, by default by 0 to 10ms"
+    )
+    fifo: bool | None = Field(None, description="deliver the messages of each link in the order of sending")
     bytes_per_second: Bandwidth | None = Field(
-        None, alias="bandwidth", description="of each link; without it there is no limit"
+        None, alias="bandwidth", description="bandwidth of each link (default: unlimited)"
     )
 
     def changes(self) -> dict[str, Any]:
-        """Return the fields of a `LinkSpec` that it sets; they have the same names."""
-        found = {name: getattr(self, name) for name in LinkChanges.model_fields}
-        found = {name: value for name, value in found.items() if value is not None}
+        """Return the `LinkSpec` fields that this block sets, by name."""
+
+        values = {name: getattr(self, name) for name in LinkChanges.model_fields}
+
+        values = {name: value for name, value in values.items() if value is not None}
+
         if self.reorder is not None:
-            found |= {"reorder": self.reorder.share, "reorder_by": self.reorder.by}
-        if self.latency is not None:  # it replaces the one between two regions, jitter and all
-            found["extra_latency"] = None
-        return found
+            values |= {"reorder": self.reorder.share, "reorder_by": self.reorder.by}
+
+        if self.latency is not None:  # an explicit latency replaces the regions' latency and jitter
+            values["extra_latency"] = None
+
+        return values
 
 
 class LinkOverride(LinkChanges):
-    """Links that differ from the rest. Of several that apply, the last one that has a key wins."""
+    """Properties of some links. If several overrides set the same property of a link, the last one wins."""
 
     source: FixedTargets = Field(alias="from", description="links from these nodes")
     target: FixedTargets = Field(alias="to", description="links to these nodes")
@@ -99,14 +108,14 @@ class LinkOverride(LinkChanges):
 
 
 class Regions(NamedTuple):
-    """Where nodes stand, and how long a message takes between two regions.
+    """The region of each node, and the latency between regions.
 
-    Links of nodes without a place keep `network.latency`.
+    The links of a node without a region use `network.latency`.
     """
 
     place: Mapping[str, str]  # node -> region
     one_way_ns: Mapping[tuple[str, str], int]  # half the round trip, for every pair of regions with nodes
-    jitter: Distribution  # on top
+    jitter: Distribution  # added to the one-way time
 
 
 def _matrix(written: Any, context: Context) -> RoundTrips:
@@ -136,9 +145,9 @@ class _Regions(Model):
     matrix: Annotated[RoundTrips, Written(_matrix, lambda: _MATRIX)] = Field(
         description="round-trip times: a CSV file (from,to,rtt_ms, or a square), or {a: {b: 30ms}}"
     )
-    place: dict[str, str] = Field(description="node, role, or `all` -> region")
+    place: dict[str, str] = Field(description="the region of each node, role, or `all`")
     jitter: DurationDistribution = Field(
-        "0s", validate_default=True, description="added to each one-way time"
+        "0s", validate_default=True, description="random delay added to each one-way time"
     )
 
 
@@ -162,7 +171,7 @@ def _regions(written: _Regions, context: Context) -> Regions:
 
 
 def _one_way(trips: RoundTrips, source: str, target: str) -> int:
-    """Return half the round trip; within a region 0 where nothing was measured."""
+    """Return half the round-trip time. Within a region it is 0 unless the matrix has a value."""
     trip = trips.between(source, target)
     if trip is None and source != target:
         raise ValueError(f"found no round-trip time between '{source}' and '{target}'")
@@ -170,11 +179,11 @@ def _one_way(trips: RoundTrips, source: str, target: str) -> int:
 
 
 class Network(LinkChanges):
-    """What every link is like, unless `links` or `regions` say otherwise."""
+    """The properties of all links, except where `links` or `regions` override them."""
 
     regions: Annotated[Regions, Read(_Regions, _regions)] | None = Field(
         None, description="nodes in regions, with round-trip times between them"
     )
     links: tuple[LinkOverride, ...] = Field(
-        (), description="links that differ; the last one that applies wins"
+        (), description="overrides for some links; the last one that applies wins"
     )

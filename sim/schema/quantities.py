@@ -1,8 +1,8 @@
-"""Quantities as people write them, always with a unit, read exactly.
+"""Parsers for quantities with a unit, such as `150ms`, `5%` and `100/s`.
 
-All arithmetic is on integers: `0.1us` is 100 ns, and `0.5ns` is refused, since it is not a whole number.
-Each quantity is called with a value of a scenario file. It raises ValueError, which says what was found
-and what was expected.
+Parsing uses integer arithmetic and is exact: `0.1us` is 100 ns, and `0.5ns` is rejected because it is not a
+whole number of nanoseconds. Call a quantity with a value from a scenario file. It returns the parsed value,
+or raises a ValueError that states what was found and what was expected.
 
 >>> duration("1.5s")
 1500000000
@@ -37,21 +37,21 @@ DURATIONS = {
 SIZES = {"B": 1, "kB": 1000, "MB": 10**6, "GB": 10**9, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
 BANDWIDTHS = {"bit/s": 1, "kbit/s": 1000, "Mbit/s": 10**6, "Gbit/s": 10**9}
 BANDWIDTHS |= {f"{unit}/s": 8 * size for unit, size in SIZES.items()}
-RATES = {  # in seventy years, of which all are whole numbers; a month is a twelfth of a year
+RATES = {  # events per 70 years, which makes every entry an integer; a month is a twelfth of a year
     "/s": 70 * 365 * 86400, "/min": 70 * 365 * 1440, "/h": 70 * 365 * 24,
     "/day": 70 * 365, "/week": 10 * 365, "/month": 70 * 12, "/year": 70,
 }  # fmt: skip
 RATE_ERRORS = {"ppb": 1, "ppm": 1000, "%": 10**7}
 
 SHARED = "x-shared"
-"""A key of the JSON Schema under way, with the [name, schema] of a part that many places share."""
+"""A temporary key in the JSON Schema. Its value, [name, schema], is later moved to `$defs`."""
 
 _QUANTITY = re.compile(rf"([+-]?)({NUMBER})(\D*)")
 T = TypeVar("T")
 
 
 def found(value: object) -> str:
-    """Return how to name a value of a scenario file in a message, e.g. `a list of 3`."""
+    """Describe a value from a scenario file for an error message, for example as `a list of 3`."""
     if value is None:
         return "nothing"
     if isinstance(value, bool):
@@ -64,9 +64,10 @@ def found(value: object) -> str:
 
 
 class Written:
-    """Metadata of an annotation: `read(value, context)` makes the value, `schema()` describes it to editors.
+    """Annotation metadata for a value with its own syntax.
 
-    With a `name`, the JSON Schema has the description once, however many keys refer to it.
+    `read(value, context)` parses the value, and `schema()` returns its JSON Schema. If `name` is given, the
+    schema is defined once under that name and referenced wherever it is used.
     """
 
     def __init__(
@@ -77,29 +78,45 @@ class Written:
         self._name = name
 
     def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
-        """Return a schema that reads the value."""
+        """Return a core schema that calls the parser."""
         read = self._read
         return core_schema.with_info_plain_validator_function(lambda value, info: read(value, info.context))
 
     def __get_pydantic_json_schema__(self, schema: CoreSchema, handler: Any) -> dict[str, Any]:
-        """Return the description."""
+        """Return the JSON Schema, marked as shared if it has a name."""
         return {SHARED: [self._name, self._schema()]} if self._name else self._schema()
 
 
 _WHOLE, _FLOAT = int.__floordiv__, int.__truediv__
 
 
-def mapping(properties: Mapping[str, Any], required: Iterable[str], about: str | None = "") -> dict[str, Any]:
-    """Return the JSON Schema of a mapping that has no other keys."""
+def mapping(
+    properties: Mapping[str, Any], required: Iterable[str], description: str | None = ""
+) -> dict[str, Any]:
+    """Return the JSON Schema of a mapping that allows only the given keys."""
+
     closed = {"required": list(required), "additionalProperties": False}
-    return {"type": "object", "properties": properties, **closed, **({"description": about} if about else {})}
+
+    return {
+        "type": "object",
+        "properties": properties,
+        **closed,
+        **({"description": description} if description else {}),
+    }
 
 
 class Quantity(Written, Generic[T]):
-    """A number and a unit. `units` says how many of the smallest unit each one is.
+    """A parser for a number followed by a unit.
 
-    The value is in the unit of which one is `per` of the smallest; `make` gets it as a fraction. `beyond`
-    is said of a value that is not from `least` to `most`.
+    Args:
+        name: The name of its definition in the JSON Schema.
+        units: The size of each unit, as a multiple of the smallest one.
+        make: Builds the result from the numerator and denominator of the value.
+        expected: A description with an example, for error messages.
+        least: The minimum value.
+        most: The maximum value.
+        beyond: The end of the error message for a value outside these limits.
+        per: The size of the unit of the value and its limits, as a multiple of the smallest one.
     """
 
     def __init__(
@@ -116,15 +133,15 @@ class Quantity(Written, Generic[T]):
         super().__init__(lambda value, context: self(value), self.schema, name)
         self.units, self.expected, self._make, self._per = units, expected, make, per
         self.least, self.most, self._beyond = least, most, beyond
-        # An editor refuses by this pattern what the loader refuses.
+        # The JSON Schema uses this pattern, so that editors reject the same syntax as the loader.
         self.pattern = f"^{'[+-]?' if self.least < 0 else ''}{NUMBER}(?:{'|'.join(map(re.escape, units))})$"
 
     def schema(self) -> dict[str, Any]:
-        """Return what editors know of it."""
+        """Return the JSON Schema of the quantity."""
         return {"type": "string", "pattern": self.pattern, "description": self.expected}
 
     def __call__(self, value: object) -> T:
-        """Read a value of a scenario file."""
+        """Parse a value from a scenario file."""
         numerator, denominator = self._fraction(value)
         if self._make is _WHOLE and numerator % denominator:
             unit = next(unit for unit, size in self.units.items() if size == self._per)
@@ -144,7 +161,7 @@ class Quantity(Written, Generic[T]):
         return int(sign + whole + decimals) * self.units[unit], 10 ** len(decimals) * self._per
 
     def _hint(self, value: object) -> str:
-        """Say what was expected; name the units where a number has another one, or none."""
+        """Return the end of an error message: what was expected, and the units if the unit is wrong."""
         if isinstance(value, int | float) and not isinstance(value, bool):
             return f" without a unit, expected {self.expected}"
         known = [unit for unit in self.units if unit.isascii()]
@@ -153,7 +170,7 @@ class Quantity(Written, Generic[T]):
 
 
 class Rate(NamedTuple):
-    """Events per second, and the mean gap between two, to the nanosecond."""
+    """An event rate, as events per second and as the mean interval in nanoseconds."""
 
     per_second: float
     period_ns: int
@@ -164,7 +181,6 @@ def _rate(events: int, decades: int) -> Rate:
     return Rate(events * SECOND / length_ns, (2 * length_ns + events) // (2 * events))
 
 
-# The name in the JSON Schema, the units, what is expected, the least, the most, and what is said beyond them.
 _LONGEST, _LARGEST = DURATION_MAX_NS, 1 << 40
 _TIME, _DECADE = "a duration such as 150ms or 5s", "more than the limit of 10 years (87600h)"
 duration = Quantity("duration", DURATIONS, _WHOLE, _TIME, 0, _LONGEST, _DECADE)
@@ -191,7 +207,7 @@ rate = Quantity(
     "expected a rate above zero, from once in 10 years to 1000000/s", per=7,
 )  # fmt: skip
 share = Quantity(
-    "share", {"%": 1}, _FLOAT, "a share such as 5%", 0, 1, "more than the limit of 100%", per=100
+    "share", {"%": 1}, _FLOAT, "a percentage such as 5%", 0, 1, "more than the limit of 100%", per=100
 )
 factor = Quantity(
     "factor", {"x": 1}, _FLOAT, "a factor such as 10x", 1, 10**6, "expected a factor from 1x to 1000000x"
@@ -202,14 +218,14 @@ _percentage = Quantity(
 
 
 class Seen(NamedTuple):
-    """Events that were counted, and in what time."""
+    """An observed number of events, and the duration of the observation."""
 
     events: int
     within_ns: int
 
     @property
     def rate(self) -> Rate:
-        """How often they come, as far as that count tells."""
+        """The observed mean rate."""
         return Rate(self.events * SECOND / self.within_ns, max(1, self.within_ns // self.events))
 
 
@@ -225,7 +241,7 @@ def _seen(value: Any, _: Any) -> Seen:
     events, number, period = match.groups()
     within_ns = int(float(number) * _PERIODS[period] * SECOND)
     if not int(events):
-        raise ValueError(f"found {found(value)}: what was never seen has no rate; write one, such as 1/year")
+        raise ValueError(f"found {found(value)}, but a count of 0 gives no rate; use `rate`, such as 1/year")
     if not 0 < within_ns <= int(events) * DURATION_MAX_NS:
         raise ValueError(f"found {found(value)}, expected at least one in 10 years")
     return Seen(int(events), within_ns)
@@ -237,7 +253,7 @@ Counted = Annotated[
 
 
 def ratio(value: object) -> float:
-    """Return a non-negative number, plain or as a percentage: `1.2`, `5%` -> 0.05."""
+    """Parse a non-negative number or a percentage: `1.2` gives 1.2, and `5%` gives 0.05."""
     if isinstance(value, int | float) and not isinstance(value, bool) and 0 <= value <= 10**12:
         return float(value)
     return _percentage(value)

@@ -1,7 +1,7 @@
-"""Which nodes a fault acts on: how a scenario writes them, and which ones are meant at a moment of the run.
+"""Selectors, which name the nodes that a fault acts on: their syntax, and their resolution during a run.
 
-Words such as `leader` depend on the run: they are resolved when the fault begins. Names, roles and regions
-are checked against the nodes of the scenario when it is read.
+Words such as `leader` are resolved when the fault begins. Node names, roles and regions are checked when
+the scenario is loaded.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ ROLES = ("contenders", "servers", "clients", "resources")
 
 @dataclass(frozen=True, slots=True)
 class Word:
-    """One of `WORDS`."""
+    """A selector that is a key of `WORDS`, such as `leader`."""
 
     word: str
 
@@ -65,7 +65,7 @@ class Region:
 
 @dataclass(frozen=True, slots=True)
 class Several:
-    """Everything that any of the parts selects."""
+    """The union of several selectors."""
 
     parts: tuple[Single, ...]
 
@@ -81,12 +81,12 @@ Selector = Single | Several
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """What words are resolved against: the world as it is, and the fault that asks."""
+    """The context in which selectors are resolved: the current world, and the fault that is starting."""
 
     world: World
-    stream: Stream  # for words that mean any one of several
+    stream: Stream  # for words that choose nodes at random
     event_node: str = ""  # the node of the event that triggered the fault
-    named: Nodes = ()  # what the other selectors of the fault mean
+    named: Nodes = ()  # the nodes that the fault's other selectors matched
 
     @property
     def leader(self) -> Nodes:
@@ -105,15 +105,15 @@ class Moment:
         return tuple(dict.fromkeys((*self.world.contenders, *self.world.servers)))
 
     def one_of(self, nodes: Nodes) -> Nodes:
-        """Return one of `nodes`, drawn at random; none if there are none."""
+        """Return one of `nodes` at random, or () if `nodes` is empty."""
         return (self.stream.choice(nodes),) if nodes else ()
 
     def majority(self, leader: bool | None = None) -> Nodes:
-        """Return the smallest majority of the servers, drawn at random; see `_part` for `leader`."""
+        """Return a random smallest majority of the servers. See `_part` for `leader`."""
         return self._part(len(self.world.servers) // 2 + 1, leader)
 
     def minority(self, leader: bool | None = None) -> Nodes:
-        """Return the largest minority of the servers; none of one or two servers."""
+        """Return a random largest minority of the servers. It is empty for one or two servers."""
         return self._part((len(self.world.servers) - 1) // 2, leader)
 
     def _part(self, size: int, leader: bool | None) -> Nodes:
@@ -127,9 +127,9 @@ class Moment:
 
 
 WORDS: dict[str, Callable[[Moment], Nodes]] = {
-    # The node that thinks it leads, under the highest term if there are several.
+    # The node that believes it is the leader; of several, the one with the highest term.
     "leader": lambda m: m.leader,
-    # The leader of the coordination service's own members; in Raft the leader.
+    # The leader of the coordination service's own servers. In Raft it is the same as `leader`.
     "service leader": lambda m: tuple(filter(None, (m.world.service_leader(),))),
     "followers": lambda m: m.followers,
     "a follower": lambda m: m.one_of(m.followers),
@@ -141,7 +141,7 @@ WORDS: dict[str, Callable[[Moment], Nodes]] = {
     "a contender": lambda m: m.one_of(m.world.contenders),
     "a server": lambda m: m.one_of(m.world.servers),
     "a client": lambda m: m.one_of(m.world.group.clients),
-    # With `rate` and `seen` only, which then say how often it happens to each of them.
+    # Only with `rate` or `seen`, which then apply to each of these nodes.
     "each contender": lambda m: m.one_of(m.world.contenders),
     "each server": lambda m: m.one_of(m.world.servers),
     "majority": lambda m: m.majority(),
@@ -155,11 +155,11 @@ WORDS: dict[str, Callable[[Moment], Nodes]] = {
 }
 _REST = ("others", "another follower")
 EACH = {"each contender": "contenders", "each server": "servers"}
-"""Words for any one of a role, each of which has a rate of its own."""
+"""The words that make a fault's rate apply per node, and the role of those nodes."""
 
 
 def resolve(selector: Selector, moment: Moment) -> Nodes:
-    """Return the nodes that a selector means now, in a fixed order; none if there is no such node."""
+    """Return the nodes that a selector currently matches, in a deterministic order; () if there are none."""
     if isinstance(selector, Several):
         return tuple(dict.fromkeys(node for part in selector.parts for node in resolve(part, moment)))
     if isinstance(selector, Word):
@@ -173,11 +173,19 @@ def resolve(selector: Selector, moment: Moment) -> Nodes:
 
 
 def resolve_all(selectors: tuple[Selector, ...], moment: Moment) -> tuple[Nodes, ...]:
-    """Resolve the selectors of one fault together; those that mean the rest come last."""
-    first = {i: resolve(each, moment) for i, each in enumerate(selectors) if not words_of(each) & {*_REST}}
+    """Resolve all selectors of one fault. `others` and `another follower` are resolved after the rest."""
+
+    first = {
+        i: resolve(selector, moment)
+        for i, selector in enumerate(selectors)
+        if not words_of(selector) & {*_REST}
+    }
+
     named = tuple(dict.fromkeys(node for nodes in first.values() for node in nodes))
+
     later = replace(moment, named=named)
-    return tuple(first[i] if i in first else resolve(each, later) for i, each in enumerate(selectors))
+
+    return tuple(first[i] if i in first else resolve(selector, later) for i, selector in enumerate(selectors))
 
 
 def words_of(selector: Selector) -> set[str]:
@@ -185,14 +193,14 @@ def words_of(selector: Selector) -> set[str]:
     return {str(part) for part in (selector.parts if isinstance(selector, Several) else (selector,))}
 
 
-# Reading ----------------------------------------------------------------------------------------
+# Parsing ----------------------------------------------------------------------------------------
 
 T = TypeVar("T")
 _NODE = re.compile(r"[a-z]{1,8}[1-9][0-9]{0,3}")
 
 
 def parse(value: Any, names: Names | None, words: Iterable[str] = tuple(WORDS)) -> Selector:
-    """Return the selector that `value` describes; `names` None: any name may be right."""
+    """Parse a selector. If `names` is None, node names, roles and regions are not checked."""
     if not isinstance(value, tuple):
         return _single(value, names, tuple(words))
     if not value:
@@ -222,7 +230,7 @@ def _single(value: Any, names: Names | None, words: tuple[str, ...]) -> Single:
 
 def _region(name: str, names: Names | None) -> Region:
     if names is not None and names.regions is not None and name not in names.regions:
-        hint = nearest(name, names.regions) or "; there is none (see network.regions)"
+        hint = nearest(name, names.regions) or "; no regions are defined (see network.regions)"
         raise ValueError(f"found the region '{name}', in which no node is placed{hint}")
     return Region(name)
 
@@ -238,13 +246,13 @@ def _node(name: str, names: Names | None, words: tuple[str, ...]) -> Node:
 
 
 def _ranges(names: Names) -> str:
-    """Return `n1..n5, c1`: the nodes in short."""
+    """Return the node names in compact form, such as `n1..n5, c1`."""
     roles = [nodes for nodes in dict.fromkeys(names.roles.values()) if nodes]
     return ", ".join(nodes[0] if len(nodes) == 1 else f"{nodes[0]}..{nodes[-1]}" for nodes in roles)
 
 
 def static_nodes(selector: Selector, names: Names, regions: dict[str, str]) -> tuple[str, ...] | None:
-    """Return the nodes that `selector` always means, in order; None if that depends on the run."""
+    """Return the nodes that a selector always matches, in order, or None if they depend on the run."""
     if isinstance(selector, Several):
         parts = [static_nodes(part, names, regions) for part in selector.parts]
         known = [part for part in parts if part is not None]
@@ -260,26 +268,33 @@ def static_nodes(selector: Selector, names: Names, regions: dict[str, str]) -> t
 
 
 def per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any], T]) -> dict[str, T]:
-    """Return node -> value, for a mapping whose keys are nodes, roles, regions or `all`.
+    """Return the value for each node, from a mapping whose keys are nodes, roles, regions or `all`.
 
-    A node's own name beats a role or region, and these beat `all`; of equals the later one wins.
+    A node's name takes precedence over a role or region, and these over `all`. Otherwise the later key wins.
     """
+
     chosen: dict[str, tuple[int, T]] = {}
+
     with together() as at:
         for key, part in written.items():
             with at(key):
                 value, selector = read(part), parse(key, context.names, ("all",))
-                weight = 1 if isinstance(selector, Word) else 3 if isinstance(selector, Node) else 2
+
+                precedence = 1 if isinstance(selector, Word) else 3 if isinstance(selector, Node) else 2
+
                 nodes = static_nodes(selector, context.names, context.place) if context.names else None
+
                 for node in nodes or ():
-                    if node not in chosen or chosen[node][0] <= weight:
-                        chosen[node] = (weight, value)
+                    if node not in chosen or chosen[node][0] <= precedence:
+                        chosen[node] = (precedence, value)
+
     order = context.names.nodes if context.names else ()
+
     return {node: chosen[node][1] for node in order if node in chosen}
 
 
 class Who(Written):
-    """Metadata of an annotation: a selector that may use `words`."""
+    """Annotation metadata for a selector that may use only the given words."""
 
     def __init__(self, words: Iterable[str] = tuple(WORDS)) -> None:
         words = tuple(words)
@@ -292,16 +307,22 @@ class Who(Written):
 
 Targets = Annotated[Selector, Who()]
 Someone = Annotated[Selector, Who(word for word in WORDS if word not in ("that node", *EACH))]
-"""Targets where no fault has begun: nothing triggered it, and it has no rate."""
+"""A selector outside a fault's action, where there is no triggering event and no rate."""
 FixedTargets = Annotated[Selector, Who(("all",))]
-"""Targets that do not depend on the run: names, roles, regions."""
+"""A selector that does not depend on the run: node names, roles, regions or `all`."""
 
 
 def _schema(words: tuple[str, ...]) -> dict[str, Any]:
-    """Return the words and the shape of names, alone or in a list, for editors."""
-    one = [
+    """Return the JSON Schema of a selector or a list of selectors."""
+
+    single = [
         {"enum": [*words, *ROLES]},
         {"type": "string", "pattern": f"^(?:{_NODE.pattern}|region .+)$"},
     ]
-    many = {"type": "array", "minItems": 1, "items": {"anyOf": one}}
-    return {"anyOf": [*one, many], "description": "a word, a name, a role, or a list"}
+
+    several = {"type": "array", "minItems": 1, "items": {"anyOf": single}}
+
+    return {
+        "anyOf": [*single, several],
+        "description": "a word such as leader, a node name, a role, or a list of these",
+    }

@@ -1,7 +1,6 @@
-"""What a scenario file may do beside being read: import modules, and read other files.
+"""Restrictions on untrusted scenarios, which may not import modules or read files outside their own folder.
 
-A file of a stranger does neither, except for files in its own folder. So a pull request cannot run code on
-the machine that simulates its scenarios.
+They ensure that a scenario in a pull request cannot run code on the machine that simulates it.
 """
 
 from __future__ import annotations
@@ -12,71 +11,93 @@ from dataclasses import dataclass
 from pathlib import Path
 
 Trusted = bool | Collection[str]
-"""Whether to trust a scenario; or what to trust it with: modules as `mine:SPEC`, and files."""
+
+"""Whether a scenario is trusted, or the modules (as `mine:SPEC`) and files that it may use."""
+
 
 _BETWEEN_WORDS = re.compile(r"""[\s=,'"\[\]{}]+""")
+
 _TARGET = re.compile(r"([\w.-]+):\w+")
 
 
 def words(arguments: Iterable[str]) -> frozenset[str]:
-    """Return the words in `path=value` and the like, among them names of modules and files.
+    """Split arguments such as `path=value` into words, which include any module and file names.
 
     >>> sorted(words(["faults.0.name=mine:Flood", "disk.fsync={empirical: /tmp/a.csv}"]))
     ['/tmp/a.csv', 'disk.fsync', 'empirical:', 'faults.0.name', 'mine:Flood']
     """
-    return frozenset(word for each in arguments for word in _BETWEEN_WORDS.split(each) if word)
+
+    return frozenset(word for argument in arguments for word in _BETWEEN_WORDS.split(argument) if word)
 
 
 def modules(named: Iterable[str]) -> frozenset[str]:
-    r"""Return the modules of those words that have the form `module:Attribute`.
+    r"""Return the module names of the words that have the form `module:Attribute`.
 
     >>> modules(["mine:SPEC", r"C:\data\fsync.csv", "https://example.org"])
     frozenset({'mine'})
     """
+
     return frozenset(match[1] for match in map(_TARGET.fullmatch, named) if match)
 
 
 @dataclass(slots=True)
 class Trust:
-    """The rights of one scenario.
+    """The permissions of one scenario.
 
-    folder: where the files that it names are; None: it came from no file, and a stranger's may read none.
-    trusted: whether it may import any module and read any file; or the modules and files that it may.
-    used: whether that was needed for more than what is listed.
+    Attributes:
+        folder: The folder that file names are relative to. It is None for a scenario without a file, which
+            may read no file unless it is trusted.
+        trusted: True to allow every module and file, False to allow none, or the allowed ones.
+        used: Whether the scenario needed a module or file that only `trusted=True` allows.
     """
 
     folder: Path | None
+
     trusted: Trusted
+
     used: bool = False
 
     @property
     def _listed(self) -> Collection[str]:
+
         return () if isinstance(self.trusted, bool) else self.trusted
 
     def check_module(self, target: str) -> None:
-        """Refuse with ValueError to import the module of `module:Attribute`."""
+        """Raise ValueError unless the module of `module:Attribute` may be imported."""
+
         name = target.partition(":")[0].strip()
+
         if name not in modules(self._listed):
-            self._need(f"'{target}' is code in a module, and a scenario runs code only if you trust it")
+            self._require_trust(
+                f"'{target}' is code in a module, and a scenario runs code only if you trust it"
+            )
 
     def file(self, name: str) -> Path:
-        """Return the path of a file that the scenario names; ValueError if it may not be read."""
+        """Return the path of a file that the scenario names; raise ValueError if it may not be read."""
+
         path = (self.folder or Path()) / name
+
         if name not in self._listed and not self._is_inside(path):
-            self._need(
+            self._require_trust(
                 f"'{name}' is not in the folder of the scenario, which reads others only if you trust it"
             )
+
         return path
 
     def _is_inside(self, path: Path) -> bool:
+
         if self.folder is None:
             return False
+
         try:
             return path.resolve().is_relative_to(self.folder.resolve())
-        except (OSError, RuntimeError, ValueError):  # links in a circle, an impossible name
+
+        except (OSError, RuntimeError, ValueError):  # a symlink loop or an invalid name
             return False
 
-    def _need(self, refusal: str) -> None:
+    def _require_trust(self, refusal: str) -> None:
+
         if self.trusted is not True:
             raise ValueError(f"{refusal}: --trust")
+
         self.used = True

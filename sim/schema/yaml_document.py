@@ -1,11 +1,11 @@
-"""From YAML text to plain values, each with its place in the text.
+"""A YAML parser that returns plain values together with their positions in the text.
 
-YAML 1.2 core rules, and less than YAML: no anchors, aliases, merge keys or tags, one document, keys
-are text. `on`, `no` and `1:30` are therefore the strings that they look like. Numbers that mean
-different things to different readers (`010`, `0x10`) are refused, as are NaN and infinity.
+It accepts a subset of the YAML 1.2 core schema: one document, string keys, and no anchors, aliases, merge
+keys or tags. `on`, `no` and `1:30` are therefore strings. Numbers that YAML parsers disagree on (`010`,
+`0x10`) are rejected, as are NaN and infinity.
 
-The text is read as a stream of events rather than composed, so that a file which nests a thousand
-lists is refused at the 21st and not after the parser's stack has run out.
+The text is consumed as a stream of events, so that deep nesting is rejected at `DEPTH_MAX`, before it can
+overflow the parser's stack.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ DIGITS_MAX = 30
 Path = tuple[str | int, ...]
 
 _Loader: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-# Control characters, and those by which a text reads in another order than it has.
+# Control characters, and the bidirectional controls that can make text display in a misleading order.
 _UNPRINTABLE = re.compile(
     "[^\t\n\r\x20-\x7e\x85\xa0-\u2029\u202f-\u2065\u206a-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]"
 )
@@ -36,9 +36,9 @@ _TOO_DEEP = f"found nesting deeper than the limit of {DEPTH_MAX}"
 
 
 class Place(NamedTuple):
-    """Where a value stands: line and column from 1, of its key and of itself.
+    """The position of a key and of its value. Lines and columns count from 1.
 
-    `source` is the argument of the command line that it came from, or "" for the file itself.
+    `source` is the command-line argument that set the value, or "" if it is from the file.
     """
 
     line: int
@@ -50,10 +50,14 @@ class Place(NamedTuple):
 
 @dataclass(slots=True)
 class Document:
-    """A mapping, the place of everything in it, and the mistakes found so far.
+    """A parsed scenario that has not been validated yet.
 
-    `refused` are the paths whose values could not be read, so that nothing else is said of them.
-    Lists are tuples.
+    Attributes:
+        name: The name of the file in error messages.
+        values: The top-level mapping. Lists are tuples.
+        places: The position of each value, by path.
+        problems: The errors found so far.
+        refused: The paths of values that could not be parsed. No further errors are reported for them.
     """
 
     name: str
@@ -63,57 +67,66 @@ class Document:
     refused: set[Path] = field(default_factory=set)
 
     def place(self, path: Path) -> Place:
-        """Return the place of `path`, or of the nearest thing around it that is in the file."""
+        """Return the position of `path`, or of its closest ancestor that is in the file."""
         while path and path not in self.places:
             path = path[:-1]
         return self.places.get(path, Place(1, 1, 1, 1))
 
     def line(self, path: Path) -> int:
-        """Return the line of `path`, from 1; 0 if nothing is known of it."""
+        """Return the line of `path`, counted from 1, or 0 if it is unknown."""
         return self.places[path].line if path in self.places else 0
 
 
 def parse(text: str, name: str) -> Document:
-    """Return the document in `text`; it may carry problems.
+    """Parse a scenario text. Errors after which parsing can continue are left in `Document.problems`.
 
     Raises:
-        ScenarioError: the text is not YAML, or not one mapping, so that there is nothing to go on with.
+        ScenarioError: The text is not YAML, or its top level is not a mapping.
     """
     document = Document(name, {})
     values = parse_value(text, document)
     if not isinstance(values, dict):
         what = "an empty file" if values is None else "no mapping at the top"
-        message = f"found {what}, expected keys such as `name:`"
+        message = f"found {what}, expected keys such as `protocol:`"
         raise ScenarioError([*document.problems, Problem(name, 1, 1, "", message)])
     document.values = values
     return document
 
 
 def parse_value(text: str, document: Document, path: Path = ()) -> Any:
-    """Return any value in `text`, None for empty text.
+    """Parse a YAML value of any type; an empty text gives None.
 
-    The places of its parts and what is wrong with them go to `document`; `path` is where the value belongs.
+    Positions and problems are recorded in `document`, under `path`.
     """
+
     dotted = ".".join(map(str, path))
+
     if len(text) > SIZE_MAX:
         message = f"found {len(text)} characters, more than the limit of {SIZE_MAX}"
+
         raise _unreadable(document.name, "", message, dotted)
+
     match = _UNPRINTABLE.search(text, 1 if text.startswith("\ufeff") else 0)
+
     if match:
         raise _unreadable(document.name, text[: match.start()], _character(match), dotted)
+
     try:
         return _Builder(document, yaml.parse(text, Loader=_Loader)).build(path)
+
     except yaml.MarkedYAMLError as error:
-        wrong = _syntax_problem(error, text, document.name, dotted)
-        raise ScenarioError([*document.problems, wrong]) from None
+        problem = _syntax_problem(error, text, document.name, dotted)
+
+        raise ScenarioError([*document.problems, problem]) from None
 
 
-def _character(found: re.Match[str]) -> str:
-    return f"found the character U+{ord(found[0]):04X}, expected printable text"
+def _character(match: re.Match[str]) -> str:
+
+    return f"found the character U+{ord(match[0]):04X}, expected printable text"
 
 
 def decode(data: bytes, name: str) -> str:
-    """Return the text of a file; refuse what is too large or not UTF-8, with the place."""
+    """Decode the content of a file; raise ScenarioError if it is too large or not UTF-8."""
     if len(data) > SIZE_MAX:
         raise _unreadable(name, "", f"found {len(data)} bytes, more than the limit of {SIZE_MAX} (1 MiB)")
     try:
@@ -124,28 +137,34 @@ def decode(data: bytes, name: str) -> str:
 
 
 def of_mapping(values: Mapping[str, Any], name: str) -> Document:
-    """Return a document for values that come from no file; every place is line 1."""
+    """Return a document for a Python mapping. All its positions are line 1, column 1."""
     document = Document(name, {})
     document.values = _frozen(values, (), document)
     return document
 
 
 def _frozen(value: Any, path: Path, document: Document) -> Any:
-    """Return plain values as a file has them; what no file can have is a problem."""
+    """Return a deep copy with string keys and with tuples for lists, and report unprintable text."""
+
     if len(path) > DEPTH_MAX:
         raise ScenarioError([Problem(document.name, 1, 1, ".".join(map(str, path)), _TOO_DEEP)])
+
     if isinstance(value, Mapping):
         return {str(key): _frozen(item, (*path, str(key)), document) for key, item in value.items()}
+
     if isinstance(value, list | tuple):
         return tuple(_frozen(item, (*path, index), document) for index, item in enumerate(value))
-    if isinstance(value, str) and (found := _UNPRINTABLE.search(value)):
+
+    if isinstance(value, str) and (match := _UNPRINTABLE.search(value)):
         document.refused.add(path)
-        document.problems.append(Problem(document.name, 1, 1, ".".join(map(str, path)), _character(found)))
+
+        document.problems.append(Problem(document.name, 1, 1, ".".join(map(str, path)), _character(match)))
+
     return value
 
 
 def _unreadable(name: str, before: str, message: str, path: str = "") -> ScenarioError:
-    """Return the error of a text that cannot be read on after `before`."""
+    """Return an error at the position that follows the text `before`."""
     lines = _LINE_BREAK.split(before)
     return ScenarioError([Problem(name, len(lines), len(lines[-1]) + 1, path, message)])
 
@@ -157,14 +176,14 @@ def _syntax_problem(error: yaml.MarkedYAMLError, text: str, name: str, path: str
     if line >= len(lines):  # libyaml counts one line more at the end of a text without a line break
         line, column = len(lines) - 1, len(lines[-1])
     message = f"not YAML: {error.problem or error.context}"
-    if "maximum nesting depth" in message:  # newer parsers have a limit of their own, and look far ahead
+    if "maximum nesting depth" in message:  # newer libyaml has its own limit and may reach it first
         message = _TOO_DEEP
     if lines[line][column : column + 1] == "\t":
         message = "found a tab, expected spaces for indentation"
     return Problem(name, line + 1, column + 1, path, message)
 
 
-# Unquoted text ----------------------------------------------------------------------------------
+# Unquoted scalars -------------------------------------------------------------------------------
 
 _CONSTANTS: dict[str, bool | None] = {
     "": None, "~": None, "null": None, "Null": None, "NULL": None,
@@ -175,7 +194,7 @@ _NUMBER = re.compile(r"[-+]?(?:[0-9]+|(\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?
 _QUOTE = "write it in decimal, or in quotes if it is text"
 _REFUSED = {
     re.compile(r"[-+]?0[0-9]+(\.[0-9]*)?([eE][-+]?[0-9]+)?"): (
-        f"a number with leading zeros, which readers take for octal; {_QUOTE}"
+        f"a number with leading zeros, which some YAML parsers read as octal; {_QUOTE}"
     ),
     re.compile(r"[-+]?0(x[0-9a-fA-F]+|o[0-7]+|b[01]+)"): f"a number that is not decimal; {_QUOTE}",
     re.compile(r"[-+]?\.(inf|Inf|INF)|\.(nan|NaN|NAN)"): "expected a finite number",
@@ -186,7 +205,7 @@ def plain(text: str) -> str | int | float | bool | None:
     """Return the value of an unquoted scalar.
 
     Raises:
-        ValueError: it is a number that YAML 1.1 and 1.2 read differently, or that no quantity needs.
+        ValueError: It is a number that YAML 1.1 and 1.2 read differently, or is too long or not finite.
     """
     if text in _CONSTANTS:
         return _CONSTANTS[text]
@@ -210,14 +229,14 @@ def plain(text: str) -> str | int | float | bool | None:
 
 
 class _Builder:
-    """Builds the values of one document from its events; refusals go to the document's problems."""
+    """Builds the values of one document from parser events, and records its positions and problems."""
 
     def __init__(self, document: Document, events: Iterator[Any]) -> None:
         self._document = document
         self._events = events
 
     def build(self, path: Path) -> Any:
-        """Return the value of the document, None if there is none; `path` is where it belongs."""
+        """Return the document's value, or None if it is empty. Positions are recorded under `path`."""
         values: Any = None
         documents = 0
         for event in self._events:
@@ -231,17 +250,28 @@ class _Builder:
         return values
 
     def _node(self, event: Any, path: Path, key: Any) -> Any:
-        mark, own = key.start_mark, event.start_mark
-        self._document.places[path] = Place(mark.line + 1, mark.column + 1, own.line + 1, own.column + 1)
+
+        key_mark, value_mark = key.start_mark, event.start_mark
+
+        self._document.places[path] = Place(
+            key_mark.line + 1, key_mark.column + 1, value_mark.line + 1, value_mark.column + 1
+        )
+
         if isinstance(event, yaml.AliasEvent):
             self._document.refused.add(path)
+
             return self._refuse(event, path, f"found the alias *{event.anchor}; write the value out")
+
         self._check_properties(event, path)
+
         if isinstance(event, yaml.ScalarEvent):
             return self._scalar(event, path)
+
         if len(path) >= DEPTH_MAX:
             self._refuse(event, path, _TOO_DEEP)
+
             raise ScenarioError(self._document.problems)
+
         return self._mapping(path) if isinstance(event, yaml.MappingStartEvent) else self._sequence(path)
 
     def _check_properties(self, event: Any, path: Path) -> None:
@@ -281,7 +311,7 @@ class _Builder:
                 first = self._document.places[inner]
                 where = f"line {first.line}, column {first.column}"
                 self._refuse(event, inner, f"found a second key '{key}'; the first is at {where}")
-                # What it says is read past.
+                # Skip the duplicate's value by building it into a throwaway document.
                 _Builder(Document(self._document.name, {}), self._events)._node(
                     next(self._events), inner, event
                 )

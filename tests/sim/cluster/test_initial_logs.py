@@ -55,7 +55,7 @@ def test_old_entries_are_of_the_first_term() -> None:
 @pytest.mark.parametrize(
     ("initial", "said"),
     [
-        ({"log_lengths": (1, 2)}, "found 2 lengths of logs, expected 3: one a server"),
+        ({"log_lengths": (1, 2)}, "found 2 log lengths, expected 3: one per server"),
         ({"log_lengths": (1, 2, -1)}, "found -1"),
         ({"log_length": (1, 2, 3)}, "unknown key 'log_length'"),
     ],
@@ -70,5 +70,5 @@ def test_wrong_logs_are_refused(initial: dict[str, Any], said: str) -> None:
 def test_a_protocol_without_a_log_has_none_to_fill(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(RaftStorage, "preload")
 
-    with pytest.raises(ScenarioError, match="the servers of raft keep no log that could have entries"):
+    with pytest.raises(ScenarioError, match="the servers of raft have no log to preload"):
         from_dict(scenario(initial={"log_lengths": (1, 1, 1)}))

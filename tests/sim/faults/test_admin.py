@@ -58,7 +58,7 @@ def test_an_order_that_the_processes_do_not_know_is_a_mistake(
 
     (problem,) = refused.value.problems
     (name,) = order
-    told = f"a {protocol['name']} process, as it is set, does not support this admin command{hint}"
+    told = f"a {protocol['name']} process with these settings does not support this admin command{hint}"
     assert (problem.line, problem.path, problem.message) == (7, f"faults.0.{name}", told)
 
 

@@ -39,7 +39,7 @@ from tests.sim.scenario.test_loading import SMALL, problems, wrong
         ("expect: {leader_changes: [1, 2, 3]}", "expect.leader_changes: found a list of 3, expected a range"),
         (
             "expect: {election.elected: < 1s}",
-            "there is detail.election.elected.longest, detail.election.elected.shortest",
+            "choose from detail.election.elected.longest, detail.election.elected.shortest",
         ),
         ("expect: {violations.Safety: 0}", "expect.violations.Safety: unknown metric"),
         ("expect: [leader_changes]", "x.yaml:6:9: expect: found a list of 1, expected a mapping"),
@@ -71,7 +71,10 @@ def test_bad_expectations(extra: str, expected: str) -> None:
         ("faults:", "x.yaml:6:1: faults: found nothing after this key; give it a value or leave it out"),
         ("network: 5ms", "x.yaml:6:10: network: found '5ms', expected a mapping"),
         ("network: {fifo: 1}", "x.yaml:6:17: network.fifo: found 1, expected true or false"),
-        ("network: {loss: 0.05}", "network.loss: found 0.05 without a unit, expected a share such as 5%"),
+        (
+            "network: {loss: 0.05}",
+            "network.loss: found 0.05 without a unit, expected a percentage such as 5%",
+        ),
         ("network: {links: [{from: leader, to: n1}]}", "network.links.0.from: found 'leader'"),
         ("network: {links: [{from: n1}]}", "x.yaml:6:19: network.links.0.to: this key is missing"),
         ("tie_break: random", "x.yaml:6:12: tie_break: found 'random', expected 'fifo' or 'seeded'"),

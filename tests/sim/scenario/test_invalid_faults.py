@@ -26,7 +26,7 @@ from tests.sim.scenario.test_faults import SMALL, faults, wrong
         ("at: 1s, crash: resources", "faults.0.crash: found 'resources', but this scenario has none"),
         (
             "at: 1s, crash: region asia",
-            "found the region 'asia', in which no node is placed; there is eu, us",
+            "found the region 'asia', in which no node is placed; choose from eu, us",
         ),
         ("at: 1s, crash: that node", "faults.0.crash: 'that node' needs `when:`"),
         ("at: 1s, crash: each server", "faults.0.crash: 'each server' needs `rate` or `seen`"),
@@ -34,7 +34,7 @@ from tests.sim.scenario.test_faults import SMALL, faults, wrong
         ("rate: machine-dies, crash: n1", "or a published one: machine-fails, rack-fails"),
         (
             "seen: 0 in 1 year, crash: n1",
-            "faults.0.seen: found '0 in 1 year': what was never seen has no rate",
+            "faults.0.seen: found '0 in 1 year', but a count of 0 gives no rate",
         ),
         ("seen: 4 in 18 moons, crash: n1", "found '4 in 18 moons', expected a count such as 4 in 18 months"),
         ("seen: 1 in 11 years, crash: n1", "found '1 in 11 years', expected at least one in 10 years"),

@@ -61,7 +61,7 @@ def test_files_and_directories(shipped: Path, tmp_path: Path) -> None:
             "leader-crush",
             "leader-crush:1:1: is neither a file nor a shipped scenario; did you mean 'leader-crash'?",
         ),
-        ("two", "two:1:1: may be one of basics/two, wan/two"),
+        ("two", "two:1:1: is ambiguous; choose from basics/two, wan/two"),
     ],
 )
 def test_what_is_not_there(name: str, message: str, shipped: Path, tmp_path: Path) -> None:

@@ -132,7 +132,8 @@ def test_a_mistake_that_is_overridden_is_none() -> None:
         ),
         (
             "duration.x=1",
-            "--set duration.x=1: duration: found '30s' there, which has no parts; set the whole of it",
+            "--set duration.x=1: duration: found '30s' there, which is not a mapping or list; "
+            "set the whole value",
         ),
         (
             "expect.leader_chnges=1",
@@ -145,7 +146,8 @@ def test_a_mistake_that_is_overridden_is_none() -> None:
         ("seed=[1", "--set seed=[1: seed: not YAML: did not find expected ',' or ']'"),
         (
             "seed=010",
-            "--set seed=010: seed: found 010, a number with leading zeros, which readers take for octal; "
+            "--set seed=010: seed: found 010, a number with leading zeros, "
+            "which some YAML parsers read as octal; "
             "write it in decimal, or in quotes if it is text",
         ),
         ("seed=*x", "--set seed=*x: seed: found the alias *x; write the value out"),
@@ -210,7 +212,7 @@ def test_an_unknown_protocol_shows_the_argument() -> None:
 
 
 def test_broken_rules_are_refused_unless_unsafe() -> None:
-    """What a protocol's own check says is reported at its block; `unsafe: true` lets it pass and keeps it."""
+    """What a protocol's own check says is reported at its block; `unsafe: true` allows it and keeps it."""
     text = (
         SMALL.replace("crash: n1", "crash: p1")
         .replace("raft", "stub-lease")
@@ -223,7 +225,7 @@ def test_broken_rules_are_refused_unless_unsafe() -> None:
 
     assert str(refused.value) == (
         "x.yaml:5:11: protocol: a lease shorter than 1s is lost to a hiccup; "
-        "`unsafe: true` in this block lets it pass"
+        "`unsafe: true` in this block allows it"
     )
     let_pass = loads(short.replace("ttl: 5ms", "ttl: 5ms, unsafe: true")).protocol
     assert let_pass.unsafe

@@ -110,7 +110,7 @@ def test_an_inline_matrix_has_units(tmp_path: Path) -> None:
         (
             LONG,
             "{all: europe}",
-            "6: network.regions.place.all: unknown region 'europe'; there is eu, us, asia",
+            "6: network.regions.place.all: unknown region 'europe'; choose from eu, us, asia",
         ),
         (
             LONG,
@@ -196,12 +196,12 @@ def test_measured_values(written: str, text: str, expected: tuple[int, ...], tmp
         (
             "data.csv",
             "a_ms,b_ms\n1,2\n",
-            "data.csv: expected one column such as latency_ms, found 2; say `column:`",
+            "data.csv: expected one column such as latency_ms, found 2; set `column:`",
         ),
         (
             "data.csv",
             "latency\n1\n",
-            "data.csv: expected one column such as latency_ms, found 0; say `column:`",
+            "data.csv: expected one column such as latency_ms, found 0; set `column:`",
         ),
         (
             "{file: data.csv, column: c_ms}",
@@ -211,7 +211,7 @@ def test_measured_values(written: str, text: str, expected: tuple[int, ...], tmp
         (
             "{file: data.csv, column: a}",
             "a\n1\n",
-            "data.csv: no unit known for the values; say `unit:`, one of ns, us, ms, s, min, h, d",
+            "data.csv: the values have no unit; set `unit:` to one of ns, us, ms, s, min, h, d",
         ),
         ("data.csv", "latency_ms\n", "data.csv has no values"),
         ("data.csv", "latency_ms\nfast\n", "data.csv, line 2: found text, expected a number"),
