@@ -26,6 +26,7 @@ from analysis.measures.failovers import Failover
 from analysis.measures.split_brain import Leadership
 from analysis.measures.state_history import started
 from protocols.api import SECOND
+from sim.renames import rename_hint
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, MetricInfo, MetricUnit
 from sim.trace.records import Campaigned, Damaged, DamageTotal, EffectJudged, FaultStarted, Led, Violated
 from sim.trace.run_data import Run
@@ -149,7 +150,7 @@ class Metrics(Mapping[str, Value]):
                 self._measurements[name] = METRICS[name].compute(self.facts)
             return self._measurements[name]
         if not name.startswith(VIOLATION_PREFIX):
-            raise KeyError(name)
+            raise KeyError(f"unknown metric '{name}'{rename_hint('metric', name)}")
         return sum(VIOLATION_PREFIX + violation.property == name for violation in self.facts.of(Violated))
 
 
