@@ -198,7 +198,7 @@ def test_interruption_keeps_what_is_finished(toy: Path, tmp_path: Path, number: 
     assert client.returncode == 130
     assert "interrupted" in stderr
     assert "Traceback" not in stderr
-    assert "--resume goes on" in stderr
+    assert "add --resume" in stderr
     assert "NOT FINISHED" in stdout
     assert parts(folder) >= 2
 

@@ -9,9 +9,9 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
-from leadersim.cli.commands.compare import Sweep
 from leadersim.cli.options import Request
 from leadersim.cli.output.console import Exit, json_of, say, warn, worst
+from leadersim.cli.sweep_runner import Sweep
 from leadersim.runner import replay_command
 from leadersim.sweeps import baseline as baselines
 from leadersim.sweeps.baseline import Collected, Outcome, Recorded

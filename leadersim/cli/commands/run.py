@@ -1,4 +1,4 @@
-"""`run`: what happens to the cluster. One run is shown here; many are in `leadersim.cli.commands.compare`."""
+"""`leadersim run`: run scenarios once or as a sweep, validate them, or check them against a baseline."""
 
 from __future__ import annotations
 
@@ -113,9 +113,22 @@ def run(
             "--trace and --verify-determinism go with one seed, protocol and setting",
             click.get_current_context(),
         )
-    from leadersim.cli.commands.compare import summarise
+    return _run_sweep(request)
 
-    return summarise(request)
+
+def _run_sweep(request: Request) -> Exit:
+    """Run a sweep and print its summary: by fault for one configuration, or a row per configuration."""
+    from leadersim.cli.output.sweep_summary import comparison_table, configuration_summary
+    from leadersim.cli.sweep_runner import measure
+
+    outcome = measure(request)
+    if request.as_json:
+        sys.stdout.write(json_of(outcome.as_dict()))
+    elif outcome.is_shown:
+        summaries = outcome.summaries
+        text = configuration_summary(summaries[0]) if len(summaries) == 1 else comparison_table(summaries)
+        sys.stdout.write(f"{text}\n{outcome.verdict()}")
+    return outcome.close()
 
 
 def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
@@ -159,7 +172,7 @@ def _how(request: Request, scenarios: Sequence[leadersim.Scenario]) -> Show:
 
 def _check_only(request: Request) -> Exit:
     """Validate scenarios without running them: `FILE: ok` for each, or what is wrong with it, and where."""
-    from leadersim.cli.commands.compare import planned
+    from leadersim.cli.sweep_runner import plan_sweep
     from leadersim.loading import load
     from sim.run import build, topology_of
     from sim.scenario import find
@@ -168,7 +181,7 @@ def _check_only(request: Request) -> Exit:
     for path in find(request.paths):
         try:
             if request.is_many:
-                configurations = planned(replace(request, paths=(str(path),))).configurations
+                configurations = plan_sweep(replace(request, paths=(str(path),))).configurations
                 scenarios = [configuration.load() for configuration in configurations]
             else:
                 protocol = next(iter(request.protocols), None)

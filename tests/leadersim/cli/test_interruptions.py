@@ -109,7 +109,7 @@ def test_a_useless_output_path_is_refused_before_the_work(
     too_late = raising(AssertionError("the work has begun"))
     monkeypatch.setattr(ablation, "explain", too_late)
     monkeypatch.setattr(Year, "simulate", too_late)
-    monkeypatch.setattr("leadersim.cli.commands.compare.Sweep.run", too_late)
+    monkeypatch.setattr("leadersim.cli.sweep_runner.Sweep.run", too_late)
     done = leadersim(*command.split(), folder=tmp_path)
 
     assert (done.returncode, len(done.stderr.splitlines())) == (2, 1), done.stderr
