@@ -1,5 +1,5 @@
-"""What the records of a run say: elections, split brain, availability, metrics, verdict, tables, pictures.
+"""Analysis of traces: failovers, split brain, availability, metrics, verdicts, tables and plots.
 
-Reads records and files, and works without the engine. `leadersim` names what users call. pandas, scipy and
-matplotlib are imported when a table or a picture is asked for, not before.
+This package works on trace events and files, and does not import the engine. Its public names are exported by
+`leadersim`. pandas, scipy and matplotlib are imported only when a table, statistic or plot needs them.
 """

@@ -1,14 +1,11 @@
-"""What many runs say about a number, and how sure that is: the 95 % intervals.
+"""Estimates over many runs, with 95 % confidence intervals.
 
-There are four estimates, and no options:
+- `quantile`: the median or another quantile of durations, of which a run may have several.
+- `mean`: the mean of one value per run.
+- `difference`: the mean paired difference between two configurations under the same seeds.
+- `share`: the fraction of runs in which something happened.
 
-- `quantile(runs, share)`: the median or a percentile of lengths, of which a run may have several;
-- `mean(values)`: the mean of one value per run;
-- `difference(ours, theirs)`: the mean difference between two settings under the same seeds;
-- `share(hits, runs)`: the share of runs in which something happened.
-
-Each returns an `Estimate`. Its limits are None where the runs do not tell them. Then the worst run says more.
-`is_rarer` says whether two counts of runs differ by more than chance.
+Each returns an `Estimate`. `is_rarer` tests whether two counts of runs differ significantly.
 """
 
 from __future__ import annotations
@@ -19,39 +16,40 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 FEWEST_FOR_A_MEAN = 100
-"""Below so many runs a mean has no interval: one rare long loss that they have missed would move it far."""
+"""The fewest runs for which a mean gets an interval. Fewer could miss a rare long outage."""
 _BELOW, _ABOVE = 0.025, 0.975
-_TOLERANCE = 1e-9  # products of floats miss shares like 9/10 by a few units in the last place
+_TOLERANCE = 1e-9  # absorbs rounding errors in products with fractions such as 9/10
 
 
 @dataclass(frozen=True, slots=True)
 class Estimate:
-    """A number and the limits of its 95 % interval; a limit is None where it is not known."""
+    """A point estimate and its 95 % confidence limits. A limit is None if there are too few runs for it."""
 
     value: float
     low: float | None = None
     high: float | None = None
 
 
-def quantile(runs: Sequence[Sequence[float]], share: float) -> Estimate:
-    """Return the smallest length that at least `share` of all do not exceed, 0 < share < 1.
+def quantile(runs: Sequence[Sequence[float]], probability: float) -> Estimate:
+    """Estimate a quantile: the smallest duration that at least a fraction `probability` do not exceed.
 
-    `runs` has the lengths of each run; there is at least one length. Both limits are lengths that were seen.
-    The number of lengths below the true quantile is binomial, whatever their distribution (Conover, Practical
-    Nonparametric Statistics, §3.2). So a median has limits from 6 lengths on, a p99 an upper one from 368 on.
+    `runs` has the durations of each run, at least one in total, and 0 < probability < 1. The limits are order
+    statistics: the number of observations below the true quantile is binomial for any distribution (Conover,
+    Practical Nonparametric Statistics, §3.2). A median therefore needs 6 observations for an interval, and a
+    p99 needs 368 for an upper limit.
 
-    Lengths of one run are alike and tell less. They count as the smaller number of independent lengths that
-    would tell as much (Korn and Graubard, Survey Methodology 24, 1998).
+    Durations from the same run are correlated, so the interval uses an effective sample size (Korn and
+    Graubard, Survey Methodology 24, 1998).
     """
     from scipy.special import bdtr
 
-    ordered = sorted(length for run in runs for length in run)
+    ordered = sorted(duration for run in runs for duration in run)
     count = len(ordered)
-    value = ordered[max(1, math.ceil(share * count - _TOLERANCE)) - 1]
-    independent = _independent(runs, count, share, value)
+    value = ordered[max(1, math.ceil(probability * count - _TOLERANCE)) - 1]
+    independent = _independent(runs, count, probability, value)
     numbers = range(independent + 1)
     low, high = (
-        bisect_left(numbers, level, key=lambda number: bdtr(number, independent, share))
+        bisect_left(numbers, level, key=lambda number: bdtr(number, independent, probability))
         for level in (_BELOW, _ABOVE)
     )
     scale = count / independent
@@ -62,8 +60,8 @@ def quantile(runs: Sequence[Sequence[float]], share: float) -> Estimate:
     )
 
 
-def _independent(runs: Sequence[Sequence[float]], count: int, share: float, value: float) -> int:
-    """Return how many independent lengths would tell as much about the quantile."""
+def _independent(runs: Sequence[Sequence[float]], count: int, probability: float, value: float) -> int:
+    """Return the effective sample size for the quantile, given that observations are clustered by run."""
     from scipy.special import stdtrit
 
     filled = [run for run in runs if run]
@@ -71,18 +69,21 @@ def _independent(runs: Sequence[Sequence[float]], count: int, share: float, valu
         return count
     if len(filled) == 1:
         return 1
-    surplus = (sum(length <= value for length in run) - share * len(run) for run in filled)
-    alike = max(1.0, math.fsum(each * each for each in surplus) / (count * share * (1 - share)))
-    # The likeness itself is estimated, from few runs badly.
-    unsure = float(stdtrit(len(filled) - 1, _ABOVE) / stdtrit(count - 1, _ABOVE)) ** 2
-    return max(1, int(count / (alike * unsure)))
+    residuals = (sum(duration <= value for duration in run) - probability * len(run) for run in filled)
+    design_effect = max(
+        1.0,
+        math.fsum(residual * residual for residual in residuals) / (count * probability * (1 - probability)),
+    )
+    # The design effect is itself estimated, so correct for its degrees of freedom.
+    correction = float(stdtrit(len(filled) - 1, _ABOVE) / stdtrit(count - 1, _ABOVE)) ** 2
+    return max(1, int(count / (design_effect * correction)))
 
 
 def mean(values: Sequence[float]) -> Estimate:
-    """Return the mean of one value per run; with limits from 100 runs on, unless all values are alike.
+    """Estimate the mean of one value per run. Limits need at least 100 values that are not all equal.
 
-    Rare long losses make the values skew, and Student's interval too low. Hall's transformation corrects it
-    (Journal of the Royal Statistical Society B 54, 1992).
+    Rare long outages skew the values, which makes Student's interval too low. Hall's transformation corrects
+    for that (Journal of the Royal Statistical Society B 54, 1992).
     """
     from scipy.special import stdtrit
 
@@ -94,14 +95,14 @@ def mean(values: Sequence[float]) -> Estimate:
     skew = math.fsum(((value - centre) / deviation) ** 3 for value in values) / count
     half = float(stdtrit(count - 1, _ABOVE)) / math.sqrt(count)
     error = deviation * math.sqrt(count / (count - 1))
-    low, high = (centre - error * unskewed(each, skew, count) for each in (half, -half))
+    low, high = (centre - error * unskewed(limit, skew, count) for limit in (half, -half))
     return Estimate(centre, low, high)
 
 
 def unskewed(error: float, skew: float, count: int) -> float:
-    """Return the error of a mean, in standard deviations, that Hall's transformation takes to `error`.
+    """Invert Hall's transformation for an error of the mean, given in standard deviations.
 
-    `skew` is that of one of `count` values.
+    `skew` is the skewness of the individual values, and `count` is their number.
     """
     third = skew / 3
     if abs(third) < _TOLERANCE:
@@ -110,14 +111,14 @@ def unskewed(error: float, skew: float, count: int) -> float:
 
 
 def difference(ours: Sequence[float], theirs: Sequence[float]) -> Estimate:
-    """Return the mean of ours - theirs, run by run; both have the same seeds in the same order."""
+    """Estimate the mean of `ours - theirs`. Both must come from the same seeds in the same order."""
     return mean([our - their for our, their in zip(ours, theirs, strict=True)])
 
 
 def share(hits: int, runs: int) -> Estimate:
-    """Return in which share of the runs it happened, with exact binomial limits (Clopper and Pearson, 1934).
+    """Estimate the fraction of runs with a hit, with exact binomial limits (Clopper and Pearson, 1934).
 
-    Of 100 runs without a hit the upper limit is 0.036: "at most 4 in 100".
+    For no hits in 100 runs, the upper limit is 0.036.
     """
     from scipy.special import betaincinv
 
@@ -127,9 +128,9 @@ def share(hits: int, runs: int) -> Estimate:
 
 
 def is_rarer(hits: int, than: int, runs: int) -> bool:
-    """Return whether `hits` of so many runs are fewer than `than` of as many, and hardly by chance.
+    """Return whether `hits` is significantly less than `than`, both out of `runs` runs.
 
-    Fisher's exact test, one-sided, at 5 %.
+    This is Fisher's exact test, one-sided, at the 5 % level.
     """
     from scipy.stats import fisher_exact
 

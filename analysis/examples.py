@@ -1,4 +1,4 @@
-"""Small hand-made runs, for the examples in docstrings."""
+"""Small hand-made results for examples and tests. They are public as `leadersim.examples`."""
 
 from __future__ import annotations
 
@@ -29,18 +29,42 @@ NODES = ("n1", "n2", "n3")
 
 
 def three_elections() -> Result:
-    """Return a run of 30 s: a start, a crash at 10 s, and one at 25 s that leaves no majority."""
+    """Return a 30 s run of three nodes with two leader crashes.
+
+    n1 is elected at the start and crashes at 10 s. n2 takes over 0.28 s later and crashes at 25 s. That
+    leaves no majority, so the third election never finishes.
+
+    Returns:
+        A `Result` at trace level `summary`.
+
+    Example:
+        >>> from leadersim import examples
+        >>> examples.three_elections().failovers["old_leader"].tolist()
+        ['n1', 'n2']
+    """
     return _run(
-        *_reign("n1", 1, 100), *_crash(10_000, 0, "n1", 1), *_reign("n2", 2, 10_200),
+        *_election("n1", 1, 100), *_crash(10_000, 0, "n1", 1), *_election("n2", 2, 10_200),
         *_crash(25_000, 1, "n2", 2), end=30_000,
     )  # fmt: skip
 
 
-def two_leaders() -> Result:
-    """Return a run of 10 s: n1 is cut off from 5 s to 8 s, leads on, and makes one stale write."""
+def split_brain() -> Result:
+    """Return a 10 s run in which a partitioned leader makes a stale write.
+
+    n1 is isolated from 5 s to 8 s and still considers itself leader after n2 is elected. The store accepts a
+    write from n1 at 7 s, after two from n2.
+
+    Returns:
+        A `Result` at trace level `full`, with two messages.
+
+    Example:
+        >>> from leadersim import examples
+        >>> examples.split_brain().metrics["stale_writes"]
+        1
+    """
     cut = tuple((a, b) for a in NODES for b in NODES if a != b and "n1" in (a, b))
     events = [
-        *_reign("n1", 1, 100),
+        *_election("n1", 1, 100),
         FaultStarted(
             5000 * MS,
             0,
@@ -52,7 +76,7 @@ def two_leaders() -> Result:
             "partition",
         ),
         LinksCut(5000 * MS, cut),
-        *_reign("n2", 2, 5200),
+        *_election("n2", 2, 5200),
         EffectJudged(7000 * MS, "store", "n1", 1, True, 2),
         FaultEnded(8000 * MS, 0, "partition", ("n1", "n2", "n3")),
         LinksHealed(8000 * MS, cut),
@@ -69,18 +93,27 @@ def two_leaders() -> Result:
 
 
 def nothing_happened() -> Result:
-    """Return a run of 1 s in which three nodes start, and no more."""
+    """Return a 1 s run in which three nodes start and no leader is elected.
+
+    Returns:
+        A `Result` at trace level `summary`.
+
+    Example:
+        >>> from leadersim import examples
+        >>> examples.nothing_happened().metrics["availability"]
+        0.0
+    """
     return _run(end=1000)
 
 
 def _run(*events: Record, end: int) -> Result:
-    begun = RunStarted(0, "example", "raft", 1, end * MS, NODES, NODES, ("c1",), ("store",), 1000 * MS)
-    records = [begun, *(Started(0, node, 0) for node in NODES), *events, RunEnded(end * MS, "duration")]
+    start = RunStarted(0, "example", "raft", 1, end * MS, NODES, NODES, ("c1",), ("store",), 1000 * MS)
+    records = [start, *(Started(0, node, 0) for node in NODES), *events, RunEnded(end * MS, "duration")]
     return Result(records, [], OperationTally(1000 * MS), Costs(), 0, level="summary")
 
 
-def _reign(node: str, term: int, at: int) -> list[Record]:
-    """Return how a node is elected: candidate at `at` ms, leader 50 ms later, in service after 30 more."""
+def _election(node: str, term: int, at: int) -> list[Record]:
+    """Return the events of an election: candidacy at `at` ms, win at +50 ms, first commit at +80 ms."""
     others = [other for other in NODES if other != node]
     return [
         Campaigned(at * MS, node, term),

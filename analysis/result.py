@@ -1,4 +1,4 @@
-"""One run that is over: what happened, what follows from it, and its files."""
+"""The result of one run, and how it is written to and read from files."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.measures.columns import frame
+from analysis.measures.columns import frame, with_columns
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import started
 from analysis.measures.verdict import Verdict, bounds, judge
@@ -31,22 +31,47 @@ if TYPE_CHECKING:
 
 TRACES = ("trace.jsonl", "trace.parquet")
 CLOSE_UP = "close-up.json"
-_MILESTONES = frozenset(MILESTONES)
+_ALWAYS_RECORDED = frozenset(MILESTONES)
 
 
 @dataclass(eq=False, repr=False)
 class Result(Run):
-    """The result of one run, whether it was just made or read from files.
+    """The result of one run, as returned by `leadersim.run` and `leadersim.read`.
 
-    Metrics, verdict and tables are computed when they are first asked for.
+    Start with `verdict`, `metrics` and `failovers`. These and the other tables are computed on first access.
+    In a notebook, a result is displayed as a summary with a timeline.
+
+    Attributes:
+        records: The trace events that every trace level keeps, in time order.
+        details: The additional trace events of the levels `summary` and `full`.
+        tally: Totals over the client commands.
+        costs: Totals of messages, bytes and disk syncs.
+        effects_accepted: The number of writes that stores accepted.
+        digest: A hash of the trace. Equal digests mean identical runs. It is empty at trace level `off`.
+        level: The trace level: "off", "digest", "summary" or "full".
+        drawn: The values that were drawn at random for this seed, such as clock offsets, as text by name.
+        preconditions: The conditions of the scenario's `preconditions:`.
+        expect: The conditions of the scenario's `expect:`. None if they are unknown, because the trace was
+            read without its `result.json`.
+        description: The scenario's description.
+        replay: The command that repeats the run. It is empty if the scenario did not come from a file.
+        scenario: The scenario, or None if the result was read from files.
+        excerpt: A function that repeats the run and returns all trace events between two times in
+            nanoseconds, or None if the run cannot be repeated.
+
+    Example:
+        >>> import leadersim
+        >>> result = leadersim.examples.three_elections()
+        >>> result.metrics["leader_changes"], result.failovers["cause"].tolist()
+        (1, ['crash', 'crash'])
     """
 
     preconditions: Sequence[Condition] = ()
-    expect: Sequence[Condition] | None = ()  # None: not known, as of a trace without its result.json
+    expect: Sequence[Condition] | None = ()
     description: str = ""
-    replay: str = ""  # the command that runs it again; "" of a scenario that is not in a file
-    scenario: Scenario | None = None  # None for a run from files
-    excerpt: Excerpt | None = None  # runs again, and returns all details between two times
+    replay: str = ""
+    scenario: Scenario | None = None
+    excerpt: Excerpt | None = None
 
     @property
     def name(self) -> str:
@@ -60,12 +85,12 @@ class Result(Run):
 
     @property
     def seed(self) -> int:
-        """The seed."""
+        """The seed from which all randomness in the run was derived."""
         return started(self.records).seed
 
     @cached_property
     def metrics(self) -> Metrics:
-        """Every metric of `leadersim show metrics` by name; None where nothing was measured."""
+        """The metrics by name. `leadersim show metrics` lists their units and definitions."""
         return Metrics(self)
 
     @cached_property
@@ -75,12 +100,12 @@ class Result(Run):
 
     @property
     def violations(self) -> list[Violated]:
-        """Every violation, also those after an assumption of the protocol was broken."""
+        """All violations of properties, including those after an assumption of the protocol was broken."""
         return [record for record in self.records if type(record) is Violated]
 
     @cached_property
     def close_up(self) -> list[Any]:
-        """The messages of the moment that is worth a closer look, as `<leader-lanes>` has them."""
+        """The messages around the most notable event, in the internal format of the timeline viewer."""
         return close_up(self.metrics, self.excerpt)
 
     def __repr__(self) -> str:
@@ -89,63 +114,140 @@ class Result(Run):
     # Tables -------------------------------------------------------------------------------------
 
     @cached_property
+    @with_columns
     def elections(self) -> pd.DataFrame:
-        """One row per loss of a leader: how long until there was another, by definition."""
+        """A DataFrame with one row per election, starting with the initial one.
+
+        See `leadersim.elections` for details and an example. The columns are:
+
+        {columns of elections}
+        """
         return frame(self.metrics.facts, "elections")
 
     @cached_property
+    @with_columns
     def failovers(self) -> pd.DataFrame:
-        """One row per loss of the leader, from the last working leader to the next."""
+        """A DataFrame with one row per failover: the period from one working leader to the next.
+
+        See `leadersim.failovers` for details and an example. The columns are:
+
+        {columns of failovers}
+        """
         return frame(self.metrics.facts, "failovers")
 
     @cached_property
+    @with_columns
     def leaderships(self) -> pd.DataFrame:
-        """One row per interval in which a node thought that it leads."""
+        """A DataFrame with one row per interval in which a node considered itself leader.
+
+        See `leadersim.leaderships` for details and an example. The columns are:
+
+        {columns of leaderships}
+        """
         return frame(self.metrics.facts, "leaderships")
 
     @cached_property
+    @with_columns
     def incidents(self) -> pd.DataFrame:
-        """One row per incident of split brain."""
+        """A DataFrame with one row per split-brain incident.
+
+        See `leadersim.incidents` for details and an example. The columns are:
+
+        {columns of incidents}
+        """
         return frame(self.metrics.facts, "incidents")
 
     @cached_property
+    @with_columns
     def anomalies(self) -> pd.DataFrame:
-        """One row per anomaly that the workload counted at its resource."""
+        """A DataFrame with one row per anomaly that the workload observed at its resource.
+
+        See `leadersim.anomalies` for details and an example. The columns are:
+
+        {columns of anomalies}
+        """
         return frame(self.metrics.facts, "anomalies")
 
     @cached_property
+    @with_columns
     def assumptions(self) -> pd.DataFrame:
-        """One row per bound that the protocol assumes or the scenario grants: what was measured."""
+        """A DataFrame with one row per limit that the protocol assumes or `must_tolerate:` sets.
+
+        It shows whether the run stayed within the protocol's fault model. The columns are:
+
+        {columns of assumptions}
+        """
         return frame(self.metrics.facts, "assumptions")
 
     @cached_property
+    @with_columns
     def outages(self) -> pd.DataFrame:
-        """One row per interval without service, by view."""
+        """A DataFrame with one row per interval without service, in each of three views.
+
+        See `leadersim.outages` for details and an example. The columns are:
+
+        {columns of outages}
+        """
         return frame(self.metrics.facts, "outages")
 
     @cached_property
+    @with_columns
     def operations(self) -> pd.DataFrame:
-        """One row per client command; needs trace level `summary` or `full`."""
+        """A DataFrame with one row per client command.
+
+        See `leadersim.operations` for details and an example. The columns are:
+
+        {columns of operations}
+
+        Raises:
+            UserError: The trace level is below `summary`.
+        """
         return frame(self.metrics.facts, "operations")
 
     @cached_property
+    @with_columns
     def messages(self) -> pd.DataFrame:
-        """One row per message; needs trace level `full`."""
+        """A DataFrame with one row per message.
+
+        See `leadersim.messages` for details and an example. The columns are:
+
+        {columns of messages}
+
+        Raises:
+            UserError: The trace level is below `full`.
+        """
         return frame(self.metrics.facts, "messages")
 
     @cached_property
+    @with_columns
     def events(self) -> pd.DataFrame:
-        """One row per record of the trace, as far as the level has them."""
+        """A DataFrame with one row per recorded trace event.
+
+        See `leadersim.events` for details and an example. The columns are:
+
+        {columns of events}
+        """
         return frame(self.metrics.facts, "events")
 
     def _repr_html_(self) -> str:
-        """Return what a notebook shows: what happened, the verdict, the lanes, a few metrics."""
+        """Return the summary that a notebook displays."""
         return card(self.metrics, self.verdict, self.close_up)
 
     # Files --------------------------------------------------------------------------------------
 
     def as_dict(self) -> dict[str, Any]:
-        """Return the result as `leadersim run --json` prints it."""
+        """Return the result in the form that `leadersim run --json` prints.
+
+        Returns:
+            A JSON-serialisable dict. `scenario`, `protocol`, `seed`, `digest` and `verdict` are single
+            values, and `metrics` maps names to values. `expectations` (which includes the preconditions),
+            `violations` and `assumptions` are lists of dicts. Times are in seconds.
+
+        Example:
+            >>> import leadersim
+            >>> leadersim.examples.split_brain().as_dict()["verdict"]
+            'fail'
+        """
         verdict = self.verdict
         return {
             "scenario": self.name,
@@ -177,14 +279,21 @@ class Result(Run):
         }
 
     def write(self, directory: Path | str) -> None:
-        """Write `result.json`, `trace.jsonl`, `trace.parquet` and `close-up.json`, each whole; or UserError.
+        """Save the result so that `leadersim.read` can load it. Each file is replaced atomically.
 
-        `result.json` is `as_dict()`, and what `read` needs beside the trace to return an equal result.
+        The trace is written as both `trace.jsonl` and `trace.parquet`. `result.json` has the contents of
+        `as_dict` and the totals that are not in the trace. `close-up.json` is for the timeline viewer.
+
+        Args:
+            directory: Where to write the files. It is created if necessary.
+
+        Raises:
+            UserError: A file cannot be written.
         """
         from sim.trace.files import write_jsonl, write_parquet
 
         directory = Path(directory)
-        told = {
+        saved = {
             "leadersim": _version(),
             **self.as_dict(),
             "description": self.description,
@@ -200,7 +309,7 @@ class Result(Run):
             },
         }
         records = [*self.records, *self.details]
-        write_text(directory / "result.json", json.dumps(told, indent=2, allow_nan=False) + "\n")
+        write_text(directory / "result.json", json.dumps(saved, indent=2, allow_nan=False) + "\n")
         write_text(directory / CLOSE_UP, json.dumps(self.close_up, default=str) + "\n")
         write_jsonl(directory / "trace.jsonl", records)
         write_parquet(directory / "trace.parquet", records)
@@ -217,12 +326,27 @@ def _version() -> str:
 
 
 def read(path: str | Path, leave_out: Collection[str] = ()) -> Result | list[Result]:
-    """Return the run in a trace file or directory; of a directory of several runs, a list of them.
+    """Load results saved by `Result.write` or by `leadersim run --out`.
 
-    `leave_out` names kinds of records ("noted") that are not wanted: most of a full trace, and of the time.
+    To read a sweep, pass its directory to a table function such as `leadersim.runs` instead.
+
+    Args:
+        path: A trace file, the directory of one run, or a directory of such directories.
+        leave_out: Kinds of trace events to skip. Skipping "noted" saves most of the time for a full trace.
+
+    Returns:
+        A `Result`, or a list of them if the directory contains several runs.
 
     Raises:
-        TraceError: naming file and record, if there is no run, or it is damaged, truncated or newer.
+        TraceError: There is no run at that path, or a file is corrupt, truncated or from another version.
+
+    Example:
+        >>> import tempfile
+        >>> import leadersim
+        >>> with tempfile.TemporaryDirectory() as directory:
+        ...     leadersim.examples.three_elections().write(directory)
+        ...     leadersim.read(directory).metrics["leader_changes"]
+        1
     """
     path = Path(path)
     folders = run_folders(path)
@@ -232,74 +356,74 @@ def read(path: str | Path, leave_out: Collection[str] = ()) -> Result | list[Res
 
 
 def run_folders(path: Path) -> list[Path] | None:
-    """Return the directories of runs in a directory, sorted; None if it is not one of several runs."""
+    """Return the sorted run directories inside `path`, or None if it is not a directory of several runs."""
     if not path.is_dir() or any(path.glob("trace.*")):
         return None
     return sorted(result.parent for result in path.glob("*/result.json")) or None
 
 
 def read_run(path: Path, leave_out: Collection[str] = ()) -> Result:
-    """Return the run in a directory that `leadersim run --out` left, or of a trace file; see `read`.
+    """Load a single run from a trace file or a directory.
 
-    The sums over client operations are in the result.json beside the trace. Without it they are those of the
-    operations in the trace, which has them at level `summary` and up.
+    The totals over client commands come from the `result.json` beside the trace. Without that file they are
+    computed from the trace, which records commands at level `summary` and above.
     """
     from sim.trace.files import read as read_records
 
     traces = [path] if path.is_file() else [path / name for name in TRACES if (path / name).is_file()]
     if not traces:
         raise TraceError(f"{path}: neither a trace file nor a directory with {' or '.join(TRACES)}")
-    found = read_records(traces[0], leave_out)
-    if type(found[0]) is not RunStarted:
+    trace = read_records(traces[0], leave_out)
+    if type(trace[0]) is not RunStarted:
         raise TraceError(f"{traces[0]}: the first record is not run_started")
     records: list[Record] = []
     details: list[Record] = []
-    for record in found:
-        (records if _is_milestone(record) else details).append(record)
+    for record in trace:
+        (records if _is_always_recorded(record) else details).append(record)
     result = _with_sums(traces[0].with_name("result.json"), records, details)
-    if kept := _read_json(traces[0].with_name(CLOSE_UP)):
-        result.close_up = kept
+    if saved_close_up := _read_json(traces[0].with_name(CLOSE_UP)):
+        result.close_up = saved_close_up
     return result
 
 
-def _is_milestone(record: Record) -> bool:
+def _is_always_recorded(record: Record) -> bool:
     if type(record) is EffectJudged:
         return not record.accepted or record.term < record.highest
-    return type(record) in _MILESTONES
+    return type(record) in _ALWAYS_RECORDED
 
 
 def _with_sums(path: Path, records: list[Record], details: list[Record]) -> Result:
-    told = _told(path, records)
-    if not told:
+    saved = _saved_result(path, records)
+    if not saved:
         effects = sum(type(record) is EffectJudged and record.accepted for record in (*records, *details))
         tally = tally_of(records, details)
         return Result(records, details, tally, Costs(), effects, level=_level(details), expect=None)
     try:
-        sums = told["sums"]
+        sums = saved["sums"]
         return Result(
             records,
             details,
             OperationTally.from_dict(sums["tally"]),
             Costs(**sums["costs"]),
             int(sums["effects_accepted"]),
-            **{name: told[name] for name in ("digest", "level", "drawn", "description", "replay")},
-            preconditions=_conditions(told.get("preconditions")) or (),
-            expect=_conditions(told.get("expect")),
+            **{name: saved[name] for name in ("digest", "level", "drawn", "description", "replay")},
+            preconditions=_conditions(saved.get("preconditions")) or (),
+            expect=_conditions(saved.get("expect")),
         )
     except (KeyError, TypeError, ValueError) as error:
         raise TraceError(f"{path}: not the result of a run: {error!r}") from error
 
 
-def _told(path: Path, records: Sequence[Record]) -> dict[str, Any]:
-    """Return what the result.json beside a trace says; {} if there is none, or it is of another run."""
-    told = _read_json(path)
-    begun = started(records)
-    same = {"scenario": begun.scenario, "protocol": begun.protocol, "seed": begun.seed}
-    return told if isinstance(told, dict) and same.items() <= told.items() else {}
+def _saved_result(path: Path, records: Sequence[Record]) -> dict[str, Any]:
+    """Return the contents of a `result.json`, or {} if it is missing or belongs to another run."""
+    saved = _read_json(path)
+    start = started(records)
+    same = {"scenario": start.scenario, "protocol": start.protocol, "seed": start.seed}
+    return saved if isinstance(saved, dict) and same.items() <= saved.items() else {}
 
 
 def _read_json(path: Path) -> Any:
-    """Return what is in a file; {} if there is none."""
+    """Return the contents of a JSON file, or {} if it is missing."""
     try:
         return json.loads(path.read_text("utf-8"))
     except FileNotFoundError:
@@ -308,8 +432,8 @@ def _read_json(path: Path) -> Any:
         raise TraceError(f"{path}: not the result of a run: {error}") from error
 
 
-def _conditions(told: Sequence[dict[str, Any]] | None) -> list[Condition] | None:
-    return None if told is None else [Condition(**each) for each in told]
+def _conditions(saved: Sequence[dict[str, Any]] | None) -> list[Condition] | None:
+    return None if saved is None else [Condition(**condition) for condition in saved]
 
 
 def _level(details: Sequence[Record]) -> str:
@@ -318,7 +442,7 @@ def _level(details: Sequence[Record]) -> str:
 
 
 def tally_of(records: Sequence[Record], details: Sequence[Record]) -> OperationTally:
-    """Return the sums over the client operations in a trace, as the run itself would count them."""
+    """Compute the totals over the client commands in a trace, as the run itself would."""
     tally = OperationTally(started(records).bound_ns)
     operations = sorted((r for r in details if type(r) is Operation), key=attrgetter("at_ns"))
     for operation, slot in [(operation, tally.invoked(operation.at_ns)) for operation in operations]:

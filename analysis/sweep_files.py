@@ -1,7 +1,7 @@
-"""The directory that many runs leave: what describes it, and how the files with their rows are named.
+"""The file format of a sweep directory.
 
-Each file is a part: consecutive runs of one configuration. `runs/` has one of each, and the other tables
-have one of the same name. `leadersim.sweeps.store` writes them, `analysis.tables` reads them.
+`sweep.json` describes the sweep. Each table is a subdirectory of Parquet files, one per *part*: a range of
+consecutive runs of one configuration. `leadersim.sweeps.store` writes them and `analysis.tables` reads them.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ VERSION = 2
 DESCRIPTION = "sweep.json"
 DESCRIPTION_MAX = 1 << 28
 ROWS_MAX = 10_000_000
-"""In one part; ours are the rows of a second or two of simulation."""
+"""The most rows accepted in one part. Real parts hold the output of a second or two of computing."""
 _NAME = re.compile(r"(\d+)-(\d+)-(\d+)\.parquet", re.ASCII)
 
 
 class Part(NamedTuple):
-    """Runs of one configuration by their positions: from `start` up to, not including, `stop`."""
+    """The runs of one configuration at the positions [start, stop)."""
 
     configuration: int
     start: int
@@ -36,45 +36,45 @@ class Part(NamedTuple):
 
     @property
     def name(self) -> str:
-        """The name of its files: configuration, first and last run."""
+        """The file name, made of the configuration and the positions of the first and last run."""
         return f"{self.configuration:04d}-{self.start:09d}-{self.stop - 1:09d}.parquet"
 
 
 def parts(folder: Path) -> list[Part]:
-    """Return the parts that are finished, in the order of configurations and runs, the longer first."""
+    """Return the finished parts, ordered by configuration and first run, and then longest first."""
     matches = (_NAME.fullmatch(path.name) for path in (folder / "runs").glob("*.parquet"))
-    found = (Part(int(m[1]), int(m[2]), int(m[3]) + 1) for m in matches if m)
-    return sorted(found, key=lambda part: (part.configuration, part.start, -part.stop))
+    finished = (Part(int(m[1]), int(m[2]), int(m[3]) + 1) for m in matches if m)
+    return sorted(finished, key=lambda part: (part.configuration, part.start, -part.stop))
 
 
-def disjoint(found: Iterable[Part]) -> list[Part]:
-    """Return parts of which no two have a run in common, of those that are in order."""
+def disjoint(ordered: Iterable[Part]) -> list[Part]:
+    """Drop every part that overlaps an earlier one. The input must be in the order of `parts`."""
     kept: list[Part] = []
-    for part in found:
+    for part in ordered:
         if not kept or part.configuration > kept[-1].configuration or part.start >= kept[-1].stop:
             kept.append(part)
     return kept
 
 
 def describe(folder: Path) -> dict[str, Any]:
-    """Return what `sweep.json` says; TraceError if it is none of this version."""
+    """Return the contents of `sweep.json`, or raise TraceError if it is invalid or from another version."""
     path = folder / DESCRIPTION
     try:
-        told = json.loads(read_file(path, DESCRIPTION_MAX))
+        description = json.loads(read_file(path, DESCRIPTION_MAX))
     except (OSError, ValueError, RecursionError) as error:
         raise TraceError(f"{path}: not the description of a sweep: {error}") from error
-    if not isinstance(told, dict) or told.get("format") != FORMAT:
+    if not isinstance(description, dict) or description.get("format") != FORMAT:
         raise TraceError(f"{path}: not the description of a sweep")
-    if told.get("version") != VERSION:
+    if description.get("version") != VERSION:
         raise TraceError(
-            f"{path}: sweep version {told.get('version')}; this leadersim reads version {VERSION}. "
+            f"{path}: sweep version {description.get('version')}; this leadersim reads version {VERSION}. "
             "Run the sweep again with a new --out folder to renew it"
         )
-    return told
+    return description
 
 
 def arrow_types() -> dict[str, pa.DataType]:
-    """Return how each kind of column is stored; the kinds are those of `analysis.measures.columns`."""
+    """Return the Arrow type of each kind of column in `analysis.measures.columns`."""
     import pyarrow as pa
 
     return {
@@ -89,7 +89,7 @@ def arrow_types() -> dict[str, pa.DataType]:
 
 
 def read(folder: Path, table: str, part: Part, kinds: Mapping[str, str], whole: bool = False) -> pa.Table:
-    """Return these columns of one part of a table, or all of them; TraceError if it is damaged."""
+    """Read the columns `kinds` of one part, or all columns if `whole`. Raise TraceError if it is corrupt."""
     import pyarrow as pa
     import pyarrow.parquet as pq
 
@@ -100,9 +100,9 @@ def read(folder: Path, table: str, part: Part, kinds: Mapping[str, str], whole: 
             if rows > ROWS_MAX or (table == "runs" and rows != runs):
                 raise TraceError(f"{path}: damaged: found {rows} rows of {runs} runs")
             for name, kind in kinds.items():
-                found = stored.schema_arrow.field(name).type
-                if found != types[kind]:
-                    raise TraceError(f"{path}: damaged: found {found} as {name}, expected {types[kind]}")
+                actual = stored.schema_arrow.field(name).type
+                if actual != types[kind]:
+                    raise TraceError(f"{path}: damaged: found {actual} as {name}, expected {types[kind]}")
             return stored.read(None if whole else list(kinds))
     except (OSError, pa.ArrowException, KeyError) as error:
         raise TraceError(f"{path}: damaged: {one_line(error)}") from error

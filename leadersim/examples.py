@@ -9,6 +9,6 @@ Example:
 
 from __future__ import annotations
 
-from analysis.examples import nothing_happened, three_elections, two_leaders
+from analysis.examples import nothing_happened, split_brain, three_elections
 
-__all__ = ["nothing_happened", "three_elections", "two_leaders"]
+__all__ = ["nothing_happened", "split_brain", "three_elections"]

@@ -1,1 +1,1 @@
-"""What is measured of one run: failovers, split brain, availability, metrics and the verdict."""
+"""Measurements of one run: failovers, split brain, availability, metrics and the verdict."""

@@ -1,14 +1,12 @@
-"""When there was service, when there was a leader, when clients were answered; and why not.
+"""Find when a run had a working leader, and the outages in between with their causes.
 
-There are three views:
+A *working leader* is a running node that considers itself leader, has served in its term, and can still
+serve. With a replicated log it must reach a majority of the servers. A lease holder must reach one of the
+resources, if there are any. A leader is not working while one of its commands is pending for longer than the
+client timeout (`Stalled`).
 
-- *system*: some running node thinks it leads, has served in its term, and can still serve. A replicated log
-  needs a majority of the servers, a lease holder one of the resources, if there are any. A leader does not
-  serve while one of its commands takes longer than the bound (`Stalled`).
-- *leadership*: some running node thinks that it leads.
-- *client*: commands are answered within the bound, as `sim.trace.client_stats` counts them.
-
-A state holds from its instant to the next one, so what is over within an instant takes no time.
+`VIEWS` defines three kinds of outage. A state holds from one instant to the next, so a state that begins and
+ends within an instant has no duration.
 """
 
 from __future__ import annotations
@@ -34,13 +32,16 @@ VIEWS = {
 
 @dataclass(frozen=True, slots=True)
 class Timeline:
-    """Maximal intervals [from, to) of one run, in order: the gaps in two views, and when a quorum existed.
+    """The state of one run over time. Intervals are maximal, half-open and in time order.
 
-    `quorum`: some contender ran and reached a majority, and so could have led (see `World.has_quorum`).
-    `leaders`: (instant, node) for each change of the leader that serves; "" for none, and of several the one
-    with the highest term.
-    `split_brain`: two leaders of different terms ran and could both write to what is outside of the protocol.
-    A replicated log is not: an old leader commits nothing there.
+    Attributes:
+        system_gaps: There was no working leader.
+        leadership_gaps: No running node considered itself leader.
+        quorum: Some running contender reached a majority, and so could have been leader.
+        leaders: The time and node of each change of the working leader, with "" for none. If several work,
+            the one with the highest term counts.
+        split_brain: Two running leaders of different terms could both write to something outside the
+            protocol. A replicated log does not count, because an old leader cannot commit to it.
     """
 
     from_ns: int
@@ -54,9 +55,9 @@ class Timeline:
 
 @dataclass(frozen=True, slots=True)
 class Outage:
-    """A maximal interval without service in one view: "system", "leadership" or "client".
+    """A maximal interval without service in one of `VIEWS`.
 
-    with_majority_ns: the part of it in which a quorum existed that could have led.
+    `with_majority_ns` is the part in which a quorum existed, and `no_majority_ns` is the rest.
     """
 
     view: str
@@ -68,37 +69,37 @@ class Outage:
 
     @property
     def duration_ns(self) -> int:
-        """How long it lasted."""
+        """The duration of the outage."""
         return self.to_ns - self.from_ns
 
 
 def timeline(records: Sequence[Record]) -> Timeline:
-    """Return when service and a leader were missing, and when a quorum existed, over the whole run.
+    """Compute the timeline of a whole run.
 
     Raises:
-        ValueError: the records do not begin with RunStarted.
+        ValueError: The records do not begin with RunStarted.
     """
     start, to_ns = started(records), records[-1].at_ns
-    sweep = _Sweep(State.of(start), start.at_ns, _acts_at_once(records))
+    scan = _Scan(State.of(start), start.at_ns, _acts_at_once(records))
     at_ns, changed = start.at_ns, False
     for record in _with_stalls(records):
         if record.at_ns != at_ns and changed:
-            sweep.look(at_ns)
+            scan.look(at_ns)
             changed = False
         at_ns = record.at_ns
-        changed |= sweep.apply(record)
-    return sweep.finish(start.at_ns, to_ns)
+        changed |= scan.apply(record)
+    return scan.finish(start.at_ns, to_ns)
 
 
 def _acts_at_once(records: Sequence[Record]) -> bool:
-    """Return whether a leader can act as soon as it leads; one with a replicated log has to commit first."""
+    """Return whether leaders can act as soon as they are elected, without committing first."""
     led = {(record.at_ns, record.node) for record in records if type(record) is Led}
     return any(type(record) is Served and (record.at_ns, record.node) in led for record in records)
 
 
 @dataclass(frozen=True, slots=True)
 class _StallBegan:
-    """The beginning of a `Stalled`, which is written when it is over."""
+    """The start of a stall. The trace has only `Stalled`, which is recorded when the stall ends."""
 
     at_ns: int
     node: str
@@ -110,22 +111,22 @@ def _with_stalls(records: Sequence[Record]) -> Sequence[Record]:
     return sorted([*records, *stalls], key=attrgetter("at_ns")) if stalls else records
 
 
-class _Sweep:
-    """Follows the world through a run and notes when one of four conditions changes."""
+class _Scan:
+    """Replays the trace and collects the intervals of a `Timeline`."""
 
     __slots__ = (
-        "_acts_at_once", "_double", "_gaps", "_leaderless", "_quorate", "leaders", "stalled", "world",
+        "_acts_at_once", "_gaps", "_leaderless", "_quorate", "_two_writers", "leaders", "stalled", "world",
     )  # fmt: skip
 
     def __init__(self, world: State, from_ns: int, acts_at_once: bool) -> None:
         self.world = world
         self._acts_at_once = acts_at_once
-        self.stalled: dict[tuple[str, int], int] = {}  # commands under way for too long
+        self.stalled: dict[tuple[str, int], int] = {}  # stalled commands by (node, term)
         self.leaders = [(from_ns, "")]
         self._gaps = _Spans(from_ns)
         self._leaderless = _Spans(from_ns)
         self._quorate = _Spans(None)
-        self._double = _Spans(None)
+        self._two_writers = _Spans(None)
 
     def apply(self, record: Record) -> bool:
         kind = type(record)
@@ -148,7 +149,7 @@ class _Sweep:
         self._gaps.now(at_ns, not serving)
         self._leaderless.now(at_ns, not leaders)
         self._quorate.now(at_ns, world.any_quorum())
-        self._double.now(
+        self._two_writers.now(
             at_ns, len(leaders) > 1 and len({term for node, term in leaders if self._acts(node)}) > 1
         )
 
@@ -163,18 +164,18 @@ class _Sweep:
             leadership_gaps=self._leaderless.closed(to_ns),
             quorum=self._quorate.closed(to_ns),
             leaders=tuple(self.leaders),
-            split_brain=self._double.closed(to_ns),
+            split_brain=self._two_writers.closed(to_ns),
         )
 
 
 class _Spans:
     """Collects the maximal intervals in which a condition holds."""
 
-    __slots__ = ("found", "since")
+    __slots__ = ("intervals", "since")
 
     def __init__(self, since: int | None) -> None:
-        self.since = since  # None: it does not hold now
-        self.found: list[Interval] = []
+        self.since = since  # None while the condition does not hold
+        self.intervals: list[Interval] = []
 
     def now(self, at_ns: int, holds: bool) -> None:
         if holds:
@@ -182,22 +183,22 @@ class _Spans:
                 self.since = at_ns
         elif self.since is not None:
             if at_ns > self.since:
-                self.found.append((self.since, at_ns))
+                self.intervals.append((self.since, at_ns))
             self.since = None
 
     def closed(self, to_ns: int) -> tuple[Interval, ...]:
         self.now(to_ns, False)
-        return tuple(self.found)
+        return tuple(self.intervals)
 
 
 def total_ns(intervals: Sequence[Interval]) -> int:
-    """Return the sum of the lengths."""
+    """Return the total duration of the intervals."""
     return sum(to - since for since, to in intervals)
 
 
 def overlaps_ns(gaps: Sequence[Interval], others: Sequence[Interval]) -> list[int]:
-    """Return for each gap how much of it lies within `others`; both disjoint and in order."""
-    found, first = [], 0
+    """Return, for each gap, how much of it lies within `others`. Both must be sorted and disjoint."""
+    overlaps, first = [], 0
     for since, to in gaps:
         while first < len(others) and others[first][1] <= since:
             first += 1
@@ -205,18 +206,17 @@ def overlaps_ns(gaps: Sequence[Interval], others: Sequence[Interval]) -> list[in
         while i < len(others) and others[i][0] < to:
             inside += min(to, others[i][1]) - max(since, others[i][0])
             i += 1
-        found.append(inside)
-    return found
+        overlaps.append(inside)
+    return overlaps
 
 
 def outages(records: Sequence[Record], tally: OperationTally, line: Timeline | None = None) -> list[Outage]:
-    """Return the outages of all views, view by view, each in order of time.
+    """Return the outages, by view and then by time. Pass the timeline as `line` to avoid recomputing it.
 
-    The time before the first service is one, with the cause "start". If there is nothing to blame at its
-    beginning, the cause is the first fault applied during it, since a command may be under way when a fault
-    strikes; without a fault it is "stall". A client outage lies between two invocations (see
-    `OperationTally`); it has the cause of the first system outage that it overlaps, if there is one.
-    `line` is the timeline of the records, if it is known already.
+    The time before the first working leader is an outage with the cause "start". If nothing explains the
+    start of an outage, its cause is the first fault during it, because that fault may have interrupted an
+    earlier command. Without a fault the cause is "stall". A client outage runs from one invocation to another
+    (see `OperationTally`), and takes the cause of the first system outage that it overlaps, if any.
     """
     line = timeline(records) if line is None else line
     system = _outages("system", line.system_gaps, line, _causes(records, line.system_gaps))
@@ -231,29 +231,31 @@ def outages(records: Sequence[Record], tally: OperationTally, line: Timeline | N
 
 def _outages(view: str, gaps: Sequence[Interval], line: Timeline, causes: Sequence[str]) -> list[Outage]:
     return [
-        Outage(view, since, to, to - since - unjustified, unjustified, cause)
-        for (since, to), unjustified, cause in zip(gaps, overlaps_ns(gaps, line.quorum), causes, strict=True)
+        Outage(view, since, to, to - since - with_majority_ns, with_majority_ns, cause)
+        for (since, to), with_majority_ns, cause in zip(
+            gaps, overlaps_ns(gaps, line.quorum), causes, strict=True
+        )
     ]
 
 
 def _causes(records: Sequence[Record], gaps: Sequence[Interval]) -> list[str]:
-    found = causes_at(records, [since for since, _ in gaps], "")
+    causes = causes_at(records, [since for since, _ in gaps], "")
     faults = [record for record in records if type(record) is FaultStarted]
     for i, (since, to) in enumerate(gaps):
-        if not found[i]:
+        if not causes[i]:
             first = bisect_left(faults, since, key=attrgetter("at_ns"))
             during = first < len(faults) and faults[first].at_ns < to
-            found[i] = named(faults[first]) if during else "stall"
-    return found
+            causes[i] = named(faults[first]) if during else "stall"
+    return causes
 
 
 def _client_causes(
     records: Sequence[Record], gaps: Sequence[Interval], system: Sequence[Outage]
 ) -> list[str]:
-    found, first = _causes(records, gaps), 0
+    causes, first = _causes(records, gaps), 0
     for i, (since, to) in enumerate(gaps):
         while first < len(system) and system[first].to_ns <= since:
             first += 1
         if first < len(system) and system[first].from_ns < to:
-            found[i] = system[first].cause
-    return found
+            causes[i] = system[first].cause
+    return causes

@@ -1,20 +1,20 @@
-"""How long there was no leader, by four definitions and phase by phase.
+"""Find the elections of a run, and measure each by four definitions and by phase.
 
-An election begins when a new leader is called for. The *old leader* is the node that the last election
-brought into service. A new one is called for when a fault takes the old one:
+An election starts when a new leader is needed. The *old leader* is the node that the previous election
+brought into service. A new leader is needed when the old one:
 
-- it crashes ("crash") or is paused ("pause");
-- cut links keep it from a majority of the servers, or from a service that has one ("partition");
-- so many servers fail that it reaches no majority ("quorum").
+- crashes ("crash") or is paused ("pause");
+- is partitioned from a majority of the servers, or from a service that has one ("partition");
+- loses its majority because too many servers fail ("quorum").
 
-Without any of these a new leader is called for when the old one steps down, or another node leads in a higher
-term. The cause is then the action of another fault that is on the old leader ("disk"), "partition" if some of
-its links are cut, or else "unforced". An election ends when a leader has served. It is averted if the old
-leader comes back before a new one was elected; a lease may outlast the fault.
+A new leader is also needed when the old one steps down, or another node becomes leader in a higher term. The
+cause is then the action of another active fault on the old leader (such as "disk"), "partition" if some of
+its links are cut, or else "unforced". An election ends when a leader has served. It is *averted* if the old
+leader recovers before a new one is elected, for example because its lease outlasts the fault.
 
-Source of the definitions: Dissertation §9.4 measures "from when the old leader crashed until the other
-servers received the new leader's first heartbeat" (announced); Omni-Paxos (EuroSys 2023) the gap between
-decided proposals (service).
+Ongaro's dissertation (§9.4) measures "from when the old leader crashed until the other servers received the
+new leader's first heartbeat" (announced). Omni-Paxos (EuroSys 2023) measures the gap between decided
+proposals (served).
 """
 
 from __future__ import annotations
@@ -47,20 +47,19 @@ _AT = attrgetter("at_ns")
 
 @dataclass(frozen=True, slots=True)
 class Election:
-    """One loss of a leader and what followed. All lengths are counted from `fault_at_ns`.
+    """One election. All durations count from `fault_at_ns`, and are None if the run ended first.
 
-    cause: "start" (of the run) or one of those above. At the start old_term is 0 and old_leader "".
-    elected_ns: until a running node thought it leads in a higher term; `new_leader` is the first that did.
-    announced_ns: until a majority of all contenders, running or not, had heard of one and the same leader
-        of `new_term` or a later term; the leader itself counts.
-    served_ns: until a leader of `new_term` or a later term committed a command: `serving_leader`.
-    answered_ns: until a client saw a success from `new_term` or a later term.
-    end_ns: until the end of the run; a length that is None was not finished by then.
-    first_candidacy_ns, winning_candidacy_ns: until the first candidacy for a higher term, and until that of
-        `new_leader` for `new_term`; 0 if it was under way before.
-    last_round_began_ns: until the first candidacy of any node for `new_term`.
-    led_on_ns: until the old leader stopped working, as the losses have it; 0 where these are not known.
-    split_rounds: terms with a candidate and no winner, from the fault to the service.
+    The attributes that are columns of the `elections` table are described in `analysis.measures.columns`.
+
+    Attributes:
+        announced_ns: Until a majority of all contenders, running or not, knew the same leader of `new_term`
+            or a later term. The leader itself counts.
+        served_ns: Until `serving_leader`, a leader of `new_term` or a later term, committed a command.
+        answered_ns: Until a client saw a success from `new_term` or a later term.
+        first_candidacy_ns: Until the first candidacy for a higher term.
+        winning_candidacy_ns: Until the candidacy of `new_leader` for `new_term`, or 0 if it began earlier.
+        last_round_began_ns: Until the first candidacy of any node for `new_term`.
+        led_on_ns: Until the old leader stopped working. `Facts.elections` fills it in from the failovers.
     """
 
     fault_at_ns: int
@@ -84,7 +83,7 @@ class Election:
 
     @property
     def not_recovered(self) -> bool:
-        """Whether no node thought it leads in a higher term by the end of the run."""
+        """Whether the run ended before any node became leader in a higher term."""
         return self.elected_ns is None
 
     @property
@@ -104,17 +103,17 @@ class Election:
 
     @property
     def last_round_ns(self) -> int | None:
-        """The rest of candidacy: the winner was not the first candidate of its term."""
+        """The rest of candidacy. It is positive if the winner was not the first candidate in its term."""
         return _difference(self.winning_candidacy_ns, self.last_round_began_ns)
 
     @property
     def votes_ns(self) -> int | None:
-        """From the winning candidacy until the winner thought it leads."""
+        """From the winning candidacy until the winner considered itself leader."""
         return _difference(self.elected_ns, self.winning_candidacy_ns)
 
     @property
     def first_service_ns(self) -> int | None:
-        """From there to the service, also of another leader if the first one fell before it served."""
+        """From the win to the first commit, which may be by a later leader if the winner failed first."""
         return _difference(self.served_ns, self.elected_ns)
 
 
@@ -123,17 +122,17 @@ def _difference(later: int | None, earlier: int | None) -> int | None:
 
 
 def elections(records: Sequence[Record]) -> list[Election]:
-    """Return the elections of a run in order of the fault; the first is that at its start.
+    """Return the elections of a run in time order, starting with the initial one.
 
-    If the first new leader falls before it has served, the election goes on: `new_leader` names the first
-    one and `serving_leader` the one that served.
+    If the first new leader fails before it has served, the election continues. `new_leader` is then the first
+    winner, and `serving_leader` the one that served.
 
     Raises:
-        ValueError: the records do not begin with RunStarted.
+        ValueError: The records do not begin with RunStarted.
     """
-    found = calls(records).elections
+    needed = calls(records).elections
     history = _History(records)
-    return [history.election(call) for call in found]
+    return [history.election(call) for call in needed]
 
 
 class _History:
@@ -205,7 +204,7 @@ class _History:
 
 
 def _announcements(records: Sequence[Record]) -> Iterable[LeaderKnown]:
-    """Yield the record by which a majority of the contenders had heard of a leader."""
+    """Yield each event with which a majority of the contenders came to know a leader."""
     contenders = started(records).contenders
     majority = len(contenders) // 2 + 1
     heard: dict[tuple[str, int], set[str]] = {}
@@ -220,7 +219,7 @@ def _announcements(records: Sequence[Record]) -> Iterable[LeaderKnown]:
 
 
 def _first(events: Sequence[Record], since_ns: int, term: int | None) -> int | None:
-    """Return the time of the first of `events` from `since_ns` on that has that term or a later one."""
+    """Return the time of the first event at or after `since_ns` whose term is at least `term`."""
     if term is None:
         return None
     start = bisect_left(events, since_ns, key=_AT)
@@ -232,7 +231,7 @@ def _first(events: Sequence[Record], since_ns: int, term: int | None) -> int | N
 
 @dataclass(slots=True)
 class Call:
-    """One election under way; what has not happened yet is None."""
+    """The progress of one election during the search. Fields are None until their event has happened."""
 
     fault_at_ns: int
     cause: str
@@ -249,29 +248,29 @@ class Call:
 
 @dataclass(frozen=True, slots=True)
 class Calls:
-    """All elections of a run in order, and the number of those that were averted."""
+    """The elections of a run in time order, and the number of averted ones."""
 
     elections: tuple[Call, ...]
     averted: int
 
 
 def calls(records: Sequence[Record]) -> Calls:
-    """Return the elections that were called for, the first of them at the start of the run.
+    """Find when a new leader was needed, starting with the start of the run.
 
-    The old leader has come back if it can lead, and thinks it does, for the bound of the run or to its end.
-    A command may take as long as the bound; a leader that wakes up only to step down has not come back.
+    The old leader has recovered if it considers itself leader and has a quorum for one client timeout, or
+    until the end of the run. The wait excludes a leader that resumes only to step down.
     """
     start = started(records)
     search = _Search(State.of(start), start.at_ns, start.bound_ns)
-    for at_ns, together in instants(records):
-        changed = search.apply(together)
+    for at_ns, simultaneous in instants(records):
+        changed = search.apply(simultaneous)
         while changed:
             changed = search.step(at_ns)
     return search.finish()
 
 
 class _Search:
-    """Follows the world instant by instant; at any time an election is open or there is a leader."""
+    """Replays the trace instant by instant. At any time there is either an open election or a leader."""
 
     __slots__ = (
         "averted", "bound_ns", "candidacies", "crashed", "done", "faults", "leader", "open", "served",
@@ -291,12 +290,12 @@ class _Search:
         self.crashed: set[str] = set()  # at this instant
         self.served: list[Served] = []  # at this instant
 
-    def apply(self, together: Sequence[Record]) -> bool:
-        """Take in the records of an instant; return whether any of them can matter to `step`."""
+    def apply(self, simultaneous: Sequence[Record]) -> bool:
+        """Apply the events of one instant, and return whether any of them can matter to `step`."""
         self.crashed.clear()
         self.served.clear()
         changed = False
-        for record in together:
+        for record in simultaneous:
             kind = type(record)
             if kind is Campaigned:
                 self.candidacies.setdefault((record.node, record.term), record.at_ns)
@@ -310,7 +309,7 @@ class _Search:
         return changed or bool(self.served)
 
     def step(self, at_ns: int) -> bool:
-        """Take note of one change, if there is one; called until there is none."""
+        """Make at most one state transition, and return whether there was one."""
         if self.open is None:
             return self._watch_leader(at_ns)
         if self.open.believed_at_ns is None:
@@ -325,7 +324,7 @@ class _Search:
             struck = "crash" if node in self.crashed else self.world.ailment(node)
             self._call(at_ns, struck or self._fault_on(node))
         elif highest is not None and highest[0] > term:
-            # Nothing was missing until the other node became a candidate: its candidacy took the time.
+            # The old leader was healthy, so the election is dated from the other node's candidacy.
             candidacy = self.candidacies.get((highest[1], highest[0]), at_ns)
             self._call(max(candidacy, self.since_ns), self._fault_on(node))
         else:
@@ -360,7 +359,7 @@ class _Search:
                 call.recovered_at_ns = at_ns
         elif call.recovered_at_ns is not None:
             if self.world.beliefs.get(call.old_leader) == call.old_term:
-                return self._avert()  # another fault has struck it, and calls for the next election
+                return self._avert()  # another fault has hit it, which starts the next election
             call.recovered_at_ns = None
         return False
 
@@ -381,7 +380,7 @@ class _Search:
         return False
 
     def finish(self) -> Calls:
-        """Return what was found by the end of the run."""
+        """Close the search at the end of the run."""
         call = self.open
         if call is not None and call.believed_at_ns is None and call.recovered_at_ns is not None:
             self._avert()

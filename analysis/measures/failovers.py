@@ -1,14 +1,8 @@
-"""Every loss of the leader in a run: how long it lasted, what caused it, and who led before and after.
+"""Find the failovers of a run: their duration, their cause, and the leaders before and after.
 
-A leader *works* if it runs, leads, has served once, reaches what it needs, and has no write that waits for
-longer than the bound (`analysis.measures.availability`). A *loss* is a time without a working leader,
-after the first
-one. The start of a run is no loss.
-
-    failovers(records) -> list[Failover]      of one run
-    by_fault(rows) -> list[FailoverGroup]     of many
-
-All times are integer nanoseconds since the start of the run.
+A *failover* is a period without a working leader (see `analysis.measures.availability`) that follows the
+first working leader. The initial election is therefore not a failover. `failovers` finds those of one run,
+and `by_fault` groups those of many runs. Times are integer nanoseconds since the start of the run.
 """
 
 from __future__ import annotations
@@ -29,14 +23,17 @@ _AT = attrgetter("at_ns")
 
 @dataclass(frozen=True, slots=True)
 class Failover:
-    """One loss, from the last working leader to the next one.
+    """The period from one working leader to the next.
 
-    planned: the leader gave up by itself, or had got a planned fault within the bound before.
-    fault: the fault that hit the old leader, its links, or its majority; None if none did.
-    new_leader: the next working leader, which may be the old one; None if the run ended without one.
-    election_ns: until the next leader thought that it leads; None if the old one went on, or nobody won.
-    down_ns: the time without a working leader; less than the whole if one worked for a moment in between.
-    recovery_ns: the part of it in which a majority was up and connected.
+    Attributes:
+        planned: The leader resigned, or was the target of a planned fault (such as a transfer) within the
+            preceding client timeout.
+        fault: The fault that hit the old leader, its links or its majority, if any.
+        new_leader: The next working leader, possibly the old one. None if the run ended first.
+        election_ns: The time until the next leader was elected. None if the old leader resumed or no node
+            won.
+        down_ns: The time without a working leader. It is less than the duration if one worked briefly.
+        recovery_ns: The part of `down_ns` in which a majority was up and connected.
     """
 
     from_ns: int
@@ -51,12 +48,12 @@ class Failover:
 
     @property
     def duration_ns(self) -> int:
-        """How long it lasted: the fail-over time, or the hand-over time if it was planned."""
+        """The failover time, or the handover time if it was planned."""
         return self.to_ns - self.from_ns
 
     @property
     def led_on_ns(self) -> int:
-        """How long the old leader worked on after the fault; 0 if it stopped at once."""
+        """How long the old leader kept working after the fault."""
         return 0 if self.fault is None else max(0, self.from_ns - self.fault.at_ns)
 
     @property
@@ -66,24 +63,28 @@ class Failover:
 
 
 def failovers(records: Sequence[Record], line: Timeline | None = None) -> list[Failover]:
-    """Return the losses of a run in order; `line` is the timeline of the records, if it is known already.
+    """Return the failovers of a run in time order. Pass the timeline as `line` to avoid recomputing it.
 
-    Unplanned losses with less than the bound of service between them are one. Else a protocol that elects
-    leaders which fail at once would look fast.
+    Unplanned gaps with less than the client timeout of service between them are merged. Otherwise a protocol
+    whose new leaders fail immediately would look fast.
     """
     line = timeline(records) if line is None else line
     bound_ns = started(records).bound_ns
-    found: list[Failover] = []
-    for loss in _single(records, line):
-        if found and not (found[-1].planned or loss.planned) and loss.from_ns - found[-1].to_ns < bound_ns:
-            found[-1] = _joined(found[-1], loss)
+    merged: list[Failover] = []
+    for failover in _gaps(records, line):
+        if (
+            merged
+            and not (merged[-1].planned or failover.planned)
+            and failover.from_ns - merged[-1].to_ns < bound_ns
+        ):
+            merged[-1] = _joined(merged[-1], failover)
         else:
-            found.append(loss)
-    return found
+            merged.append(failover)
+    return merged
 
 
-def _single(records: Sequence[Record], line: Timeline) -> Iterator[Failover]:
-    """Yield a loss for each gap, in order."""
+def _gaps(records: Sequence[Record], line: Timeline) -> Iterator[Failover]:
+    """Yield one failover for each gap between working leaders, in time order."""
     leaders = [*line.leaders, (line.to_ns, None)]
     missing = [i for i, (_, leader) in enumerate(leaders) if leader == "" and i > 0]
     gaps: list[Interval] = [(leaders[i][0], leaders[i + 1][0]) for i in missing]
@@ -97,12 +98,14 @@ def _single(records: Sequence[Record], line: Timeline) -> Iterator[Failover]:
     suspects = _suspects(records, [since for since, _ in gaps])
     for i, (since, to), recovery_ns, (recent, others) in zip(missing, gaps, recovery, suspects, strict=True):
         old, new = str(leaders[i - 1][1]), leaders[i + 1][1]
-        orders = [fault for fault in recent if fault.planned and old in fault.targets]
+        planned_faults = [fault for fault in recent if fault.planned and old in fault.targets]
         yield Failover(
             from_ns=since,
             to_ns=to,
-            planned=bool(orders) or (since, old) in released,
-            fault=orders[0] if orders else _blamed([*recent, *others], old, started(records)),
+            planned=bool(planned_faults) or (since, old) in released,
+            fault=planned_faults[0]
+            if planned_faults
+            else _responsible_fault([*recent, *others], old, started(records)),
             old_leader=old,
             new_leader=new,
             election_ns=_election_ns(led, old, new, since, to),
@@ -112,19 +115,19 @@ def _single(records: Sequence[Record], line: Timeline) -> Iterator[Failover]:
 
 
 def _election_ns(led: Sequence[Led], old: str, new: str | None, since: int, to: int) -> int | None:
-    """Return how long after `since` the next leader began to think that it leads; 0 if it did before.
+    """Return how long after `since` the next leader was elected, or 0 if it was elected earlier.
 
-    A run may be stopped as soon as there is one, before it works.
+    With `new` None, any winner counts, because `stop_when` may end a run before the winner starts working.
     """
     upto = bisect_right(led, to, key=_AT)
-    at_ns = next((one.at_ns for one in reversed(led[:upto]) if one.node == new or new is None), None)
+    at_ns = next((win.at_ns for win in reversed(led[:upto]) if win.node == new or new is None), None)
     if at_ns is None or (new in (old, None) and at_ns < since):
         return None
     return max(0, at_ns - since)
 
 
 def _joined(first: Failover, second: Failover) -> Failover:
-    """Return two losses as one, which is named after the first."""
+    """Merge two consecutive failovers, keeping the cause of the first if it has one."""
     election_ns = None if second.new_leader is None else first.election_ns
     if second.election_ns is not None:
         election_ns = second.from_ns + second.election_ns - first.from_ns
@@ -139,33 +142,36 @@ def _joined(first: Failover, second: Failover) -> Failover:
     )
 
 
-# The fault to blame ------------------------------------------------------------------------------
+# The cause ---------------------------------------------------------------------------------------
 
 Suspects = tuple[list[FaultStarted], list[FaultStarted]]
 
 
 def _suspects(records: Sequence[Record], at: Sequence[int]) -> Iterator[Suspects]:
-    """Yield for each instant the faults that began within the bound before it, the newest first, and others.
+    """Yield two lists of candidate causes for each time in `at`.
 
-    The others are those still on, the newest first, and those that began within the bound after it: a write
-    that was under way when a fault struck has waited since before.
+    The first has the faults that started within the preceding client timeout, newest first. The second has
+    the active faults, newest first, and then those that started within the following client timeout. A later
+    fault can be the cause because a stall is dated from the start of the write that the fault interrupted.
     """
     bound_ns = started(records).bound_ns
     changes = [record for record in records if type(record) in (FaultStarted, FaultEnded, ClockChanged)]
-    begun = [record for record in changes if type(record) is FaultStarted]
+    starts = [record for record in changes if type(record) is FaultStarted]
     now, taken = FaultsOn(), 0
     for at_ns in at:
         upto = bisect_right(changes, at_ns, key=_AT)
         for change in changes[taken:upto]:
             now.apply(change)
         taken = upto
-        first, middle = bisect_left(begun, at_ns - bound_ns, key=_AT), bisect_right(begun, at_ns, key=_AT)
-        after = begun[middle : bisect_right(begun, at_ns + bound_ns, key=_AT)]
-        yield begun[first:middle][::-1], [*reversed(now.on.values()), *after]
+        first, middle = bisect_left(starts, at_ns - bound_ns, key=_AT), bisect_right(starts, at_ns, key=_AT)
+        after = starts[middle : bisect_right(starts, at_ns + bound_ns, key=_AT)]
+        yield starts[first:middle][::-1], [*reversed(now.on.values()), *after]
 
 
-def _blamed(suspects: Sequence[FaultStarted], leader: str, start: RunStarted) -> FaultStarted | None:
-    """Return the first fault that hit the leader or its links, or helped to take what it needs."""
+def _responsible_fault(
+    suspects: Sequence[FaultStarted], leader: str, start: RunStarted
+) -> FaultStarted | None:
+    """Return the first fault that hit the leader or its links, or helped to take its majority or stores."""
     hit = {node for fault in suspects for node in fault.targets}
     taken = set(start.servers) if 2 * len(hit.intersection(start.servers)) >= len(start.servers) else set()
     if hit.issuperset(start.resources):
@@ -178,10 +184,12 @@ def _blamed(suspects: Sequence[FaultStarted], leader: str, start: RunStarted) ->
 
 @dataclass(slots=True)
 class FailoverGroup:
-    """The losses that one fault of a scenario caused in many runs, in seconds.
+    """The failovers that one fault of a scenario caused over many runs.
 
-    fault: its number in the scenario; None if none hit the leader. lengths: the losses of each run that had
-    any. not_recovered: how many had no end, since no leader worked again.
+    Attributes:
+        fault: The fault's index in the scenario, or None for failovers that no fault caused.
+        durations: The durations in seconds, for each run that had such a failover.
+        not_recovered: The number of failovers after which no leader worked again.
     """
 
     fault: int | None
@@ -192,44 +200,44 @@ class FailoverGroup:
 
     @property
     def median(self) -> Estimate:
-        """The median, with its interval."""
+        """The median duration and its confidence interval."""
         return quantile([*self.durations.values()], 0.5)
 
     @property
     def worst(self) -> float:
-        """The longest."""
+        """The longest duration."""
         return max(map(max, self.durations.values()))
 
 
 def by_fault(
-    rows: Iterable[tuple[Hashable, Mapping[str, Any]]], length: str = "duration_s"
+    rows: Iterable[tuple[Hashable, Mapping[str, Any]]], column: str = "duration_s"
 ) -> list[FailoverGroup]:
-    """Return the losses of many runs by the fault that caused them, in the order of the scenario.
+    """Group the failovers of many runs by the fault that caused them, in the order of the scenario.
 
-    `rows` are the name of a run and a row of its table `failovers`; `length` is the column that counts. A loss
-    without it, such as one without an election, is left out.
+    Each of `rows` pairs an identifier of the run with a row of its `failovers` table. `column` holds the
+    duration to collect. Rows without that value, such as failovers without an election, are skipped.
     """
-    found: dict[tuple[bool, int, bool], FailoverGroup] = {}
+    groups: dict[tuple[bool, int, bool], FailoverGroup] = {}
     for run, row in rows:
-        if row[length] is None:
+        if row[column] is None:
             continue
         fault, planned = row["fault"], bool(row["planned"])
         key = fault is not None, fault or 0, planned
-        each = found.setdefault(key, FailoverGroup(fault, row["cause"] or "", planned))
-        each.durations.setdefault(run, []).append(row[length])
-        each.not_recovered += row["new_leader"] is None
-    return [found[key] for key in sorted(found)]
+        group = groups.setdefault(key, FailoverGroup(fault, row["cause"] or "", planned))
+        group.durations.setdefault(run, []).append(row[column])
+        group.not_recovered += row["new_leader"] is None
+    return [groups[key] for key in sorted(groups)]
 
 
-def merge_groups(caused: Iterable[FailoverGroup]) -> FailoverGroup | None:
-    """Return the losses of several faults as those of one; None if there are none."""
-    made: FailoverGroup | None = None
-    for each in caused:
-        if made is None:
-            made = FailoverGroup(each.fault, each.cause, each.planned)
-        if each.cause != made.cause:
-            made.cause = "fault"
-        made.not_recovered += each.not_recovered
-        for run, lengths in each.durations.items():
-            made.durations.setdefault(run, []).extend(lengths)
-    return made
+def merge_groups(groups: Iterable[FailoverGroup]) -> FailoverGroup | None:
+    """Merge the groups of several faults into one. Return None if there are none."""
+    merged: FailoverGroup | None = None
+    for group in groups:
+        if merged is None:
+            merged = FailoverGroup(group.fault, group.cause, group.planned)
+        if group.cause != merged.cause:
+            merged.cause = "fault"
+        merged.not_recovered += group.not_recovered
+        for run, durations in group.durations.items():
+            merged.durations.setdefault(run, []).extend(durations)
+    return merged

@@ -1,6 +1,6 @@
-"""Which node thought when that it leads, and the incidents of split brain that follow from it.
+"""Find when each node considered itself leader, and the split-brain incidents that follow from that.
 
-Their kinds are the keys of `sim.metrics.SPLIT_BRAIN`.
+The public function `incidents` in `analysis.tables.per_run` defines the four kinds of incident.
 """
 
 from __future__ import annotations
@@ -14,10 +14,10 @@ from sim.trace.records import LOST_STATE, Crashed, EffectJudged, Followed, Led, 
 
 @dataclass(frozen=True, slots=True)
 class Leadership:
-    """One maximal interval in which `node` thought that it leads in the term `term`.
+    """A maximal interval in which `node` considered itself leader in `term`.
 
-    ended_by: "crash"; "new term" if it went on in another term; "end" of the run; otherwise the reason that
-    the protocol gave.
+    `ended_by` is "crash", "new term" if the node continued as leader of another term, "end" if the run ended,
+    or the reason that the protocol gave for stepping down.
     """
 
     node: str
@@ -28,31 +28,33 @@ class Leadership:
 
     @property
     def duration_ns(self) -> int:
-        """How long it lasted."""
+        """The duration of the leadership."""
         return self.to_ns - self.from_ns
 
 
 def leaderships(records: Sequence[Record]) -> list[Leadership]:
-    """Return the leaderships of a run in order of their beginning.
+    """Return the leaderships of a run, ordered by their start.
 
-    A crash ends a leadership. A pause does not: the process may wake up in mid-step. A leadership that
-    begins and ends at one instant is listed with length 0, since its term was won.
+    A crash ends a leadership. A pause does not, because the process may resume in the middle of an action. A
+    leadership that starts and ends at the same instant is included, since its term was won.
     """
-    book = _Book()
+    tracker = _LeadershipTracker()
     for record in records:
         kind = type(record)
         if kind is Led:
-            book.begin(record)
+            tracker.begin(record)
         elif kind is Followed:
-            book.end(record.node, record.at_ns, record.reason)
+            tracker.end(record.node, record.at_ns, record.reason)
         elif kind is Crashed:
-            book.crash(record)
-    for node in list(book.open):
-        book.end(node, records[-1].at_ns, "end")
-    return sorted(book.closed, key=lambda found: (found.from_ns, found.term, found.node))
+            tracker.crash(record)
+    for node in list(tracker.open):
+        tracker.end(node, records[-1].at_ns, "end")
+    return sorted(
+        tracker.closed, key=lambda leadership: (leadership.from_ns, leadership.term, leadership.node)
+    )
 
 
-class _Book:
+class _LeadershipTracker:
     __slots__ = ("closed", "open")
 
     def __init__(self) -> None:
@@ -72,7 +74,7 @@ class _Book:
 
     def crash(self, record: Crashed) -> None:
         self.end(record.node, record.at_ns, "crash")
-        # Before a crash there is often a Followed at the same instant.
+        # A crash often comes right after a Followed at the same instant, which has closed the leadership.
         for i in range(len(self.closed) - 1, -1, -1):
             if self.closed[i].to_ns != record.at_ns:
                 break
@@ -85,9 +87,9 @@ class _Book:
 
 @dataclass(frozen=True, slots=True)
 class Incident:
-    """One incident of split brain. One that happened at an instant has from_ns = to_ns.
+    """A split-brain incident. An instantaneous one has `from_ns == to_ns`.
 
-    `nodes` and `terms` belong together; lost state has no terms. `detail` says what else is known.
+    `terms` has the term of each of `nodes`, and is empty for a lost write. `detail` has further evidence.
     """
 
     kind: str
@@ -100,91 +102,91 @@ class Incident:
 
     @property
     def duration_ns(self) -> int:
-        """How long it lasted."""
+        """The duration of the incident."""
         return self.to_ns - self.from_ns
 
 
 def incidents(records: Sequence[Record], led: Sequence[Leadership] | None = None) -> list[Incident]:
-    """Return all incidents in order of their beginning, with the cause of each (see `causes_at`).
+    """Return all incidents, ordered by their start, each with its cause (see `causes_at`).
 
-    A stale write has the cause of the overlap in which its leader took part, if there was one. `led` are
-    the leaderships of the records, if they are known already.
+    A stale write takes the cause of the overlap that its leader was part of, if any. Pass the leaderships as
+    `led` to avoid recomputing them.
     """
     led = leaderships(records) if led is None else led
-    found = [*overlaps(led), *same_terms(led), *stale_writes(records), *lost_writes(records)]
-    found.sort(key=lambda incident: incident.from_ns)
-    causes = causes_at(records, [incident.from_ns for incident in found])
+    result = [*overlaps(led), *same_terms(led), *stale_writes(records), *lost_writes(records)]
+    result.sort(key=lambda incident: incident.from_ns)
+    causes = causes_at(records, [incident.from_ns for incident in result])
     deposed: dict[tuple[str, int], str] = {}
-    for i, (incident, cause) in enumerate(zip(found, causes, strict=True)):
+    for i, (incident, cause) in enumerate(zip(result, causes, strict=True)):
         leaders = list(zip(incident.nodes, incident.terms, strict=False))
         if incident.kind == "overlap":
             deposed |= dict.fromkeys(leaders, cause)
         elif incident.kind == "stale_write":
             cause = deposed.get(leaders[0], cause)
-        found[i] = replace(incident, cause=cause)
-    return found
+        result[i] = replace(incident, cause=cause)
+    return result
 
 
 def overlaps(led: Sequence[Leadership]) -> list[Incident]:
-    """Return each maximal interval in which nodes thought that they lead, in different terms.
+    """Return each maximal interval in which several nodes considered themselves leader in different terms.
 
-    Raft allows it: an old leader goes on until it hears of the new one. `nodes` and `terms` are those of all
-    leaders of the interval, in order of term.
+    Raft allows this: an old leader continues until it hears of the new one. `nodes` and `terms` list all
+    leaders during the interval, ordered by term.
     """
-    led = [one for one in led if one.from_ns < one.to_ns]
+    led = [leadership for leadership in led if leadership.from_ns < leadership.to_ns]
     if not _overlap(led):
         return []
-    found: list[Incident] = []
-    edges = sorted({at_ns for one in led for at_ns in (one.from_ns, one.to_ns)})
+    result: list[Incident] = []
+    edges = sorted({at_ns for leadership in led for at_ns in (leadership.from_ns, leadership.to_ns)})
     leading: list[Leadership] = []
     waiting = list(reversed(led))
     open_since, involved = -1, dict[Leadership, None]()
     for at_ns in edges:
-        leading = [one for one in leading if one.to_ns > at_ns]
+        leading = [leadership for leadership in leading if leadership.to_ns > at_ns]
         while waiting and waiting[-1].from_ns == at_ns:
             leading.append(waiting.pop())
-        if len({one.term for one in leading}) > 1:
+        if len({leadership.term for leadership in leading}) > 1:
             open_since = at_ns if open_since < 0 else open_since
             involved |= dict.fromkeys(leading)
         elif open_since >= 0:
-            found.append(_incident("overlap", open_since, at_ns, involved))
+            result.append(_incident("overlap", open_since, at_ns, involved))
             open_since, involved = -1, {}
-    return found
+    return result
 
 
 def _overlap(led: Sequence[Leadership]) -> bool:
     busy_until = -1
-    for one in led:
-        if one.from_ns < busy_until:
+    for leadership in led:
+        if leadership.from_ns < busy_until:
             return True
-        busy_until = max(busy_until, one.to_ns)
+        busy_until = max(busy_until, leadership.to_ns)
     return False
 
 
 def same_terms(led: Sequence[Leadership]) -> list[Incident]:
-    """Return one incident for each term in which two or more nodes led, at once or not.
+    """Return one incident for each term with two or more leaders, simultaneous or not.
 
-    It lasts from when the second node begins to lead in that term until no node ever leads in it again.
+    The incident starts with the second node's leadership and ends with the last leadership in that term.
     """
     by_term: dict[int, list[Leadership]] = {}
-    for one in led:
-        by_term.setdefault(one.term, []).append(one)
-    found: list[Incident] = []
-    for together in by_term.values():
-        second = next((one for one in together if one.node != together[0].node), None)
+    for leadership in led:
+        by_term.setdefault(leadership.term, []).append(leadership)
+    result: list[Incident] = []
+    for in_term in by_term.values():
+        second = next((leadership for leadership in in_term if leadership.node != in_term[0].node), None)
         if second is not None:
-            to_ns = max(one.to_ns for one in together)
-            found.append(_incident("same_term", second.from_ns, to_ns, together))
-    return found
+            to_ns = max(leadership.to_ns for leadership in in_term)
+            result.append(_incident("same_term", second.from_ns, to_ns, in_term))
+    return result
 
 
 def _incident(kind: str, from_ns: int, to_ns: int, involved: Iterable[Leadership]) -> Incident:
-    pairs = sorted({(one.term, one.node) for one in involved})
+    pairs = sorted({(leadership.term, leadership.node) for leadership in involved})
     return Incident(kind, from_ns, to_ns, tuple(n for _, n in pairs), tuple(e for e, _ in pairs))
 
 
 def stale_writes(records: Sequence[Record]) -> list[Incident]:
-    """Return the stale writes: a resource accepted a write of a lower term than one before."""
+    """Return the writes that a resource accepted although it had already seen a higher term."""
     return [
         Incident(
             "stale_write", record.at_ns, record.at_ns, (record.node,), (record.term,),
@@ -196,7 +198,7 @@ def stale_writes(records: Sequence[Record]) -> list[Incident]:
 
 
 def lost_writes(records: Sequence[Record]) -> list[Incident]:
-    """Return each violation of a property in `LOST_STATE`, also one after an assumption was broken."""
+    """Return each violation of a property in `LOST_STATE`, even after an assumption was broken."""
     return [
         Incident(
             "lost_write", record.at_ns, record.at_ns, record.nodes, (),

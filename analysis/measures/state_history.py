@@ -1,7 +1,4 @@
-"""What follows from the state of the world at each instant (`sim.trace.cluster_state`).
-
-What each node was over time, which faults were on, and what caused something that began at some instant.
-"""
+"""Replay a trace to find each node's state over time, the active faults, and the likely causes of events."""
 
 from __future__ import annotations
 
@@ -32,10 +29,10 @@ from sim.trace.records import (
 
 
 def started(records: Sequence[Record]) -> RunStarted:
-    """Return the first record, which names the nodes.
+    """Return the `RunStarted` event, which names the nodes.
 
     Raises:
-        ValueError: there is none, or it is of another kind.
+        ValueError: The records do not begin with RunStarted.
     """
     if not records or not isinstance(records[0], RunStarted):
         raise ValueError("the records of a run begin with RunStarted")
@@ -43,31 +40,31 @@ def started(records: Sequence[Record]) -> RunStarted:
 
 
 def end_ns(records: Sequence[Record]) -> int:
-    """Return when the run ended, or would end if it has not."""
+    """Return when the run ended or, for an incomplete trace, when it was due to end."""
     last = records[-1]
     return last.at_ns if isinstance(last, RunEnded) else started(records).duration_ns
 
 
 def nodes_of(records: Sequence[Record]) -> list[str]:
-    """Return the contenders and the servers, in order, each once."""
-    begun = started(records)
-    return list(dict.fromkeys((*begun.contenders, *begun.servers)))
+    """Return the contenders and then the servers, without duplicates."""
+    start = started(records)
+    return list(dict.fromkeys((*start.contenders, *start.servers)))
 
 
 def instants(records: Sequence[Record]) -> Iterator[tuple[int, list[Record]]]:
-    """Yield (at_ns, the records of that instant).
+    """Yield each instant's time and its events.
 
-    What happens at one instant takes no time. A link that heals and is cut again was never whole, and a
-    leader that steps down and crashes has crashed. So the state is looked at between instants only.
+    Callers should inspect the state only between instants. A link that heals and is cut again within one
+    instant was never usable, and a leader that steps down and crashes within one instant has simply crashed.
     """
-    together: list[Record] = []
+    simultaneous: list[Record] = []
     for record in records:
-        if together and record.at_ns != together[0].at_ns:
-            yield together[0].at_ns, together
-            together = []
-        together.append(record)
-    if together:
-        yield together[0].at_ns, together
+        if simultaneous and record.at_ns != simultaneous[0].at_ns:
+            yield simultaneous[0].at_ns, simultaneous
+            simultaneous = []
+        simultaneous.append(record)
+    if simultaneous:
+        yield simultaneous[0].at_ns, simultaneous
 
 
 # What each node was over time --------------------------------------------------------------------
@@ -83,14 +80,14 @@ STATES = (
     "follower",
     "not started",
 )
-"""The most notable first. A service leader leads the servers that contenders ask, and is no contender."""
+"""Node states, most notable first. A service leader leads the coordination service that contenders use."""
 
 
 @dataclass(frozen=True, slots=True)
 class Stay:
-    """A maximal interval [from, to) in which a node was in one state.
+    """A maximal interval [from, to) in which a node was in one of `STATES`.
 
-    `term` is the term in which it led, 0 if it did not.
+    `term` is the term in which it was leader, or 0.
     """
 
     node: str
@@ -101,17 +98,17 @@ class Stay:
 
 
 def stays(records: Sequence[Record]) -> list[Stay]:
-    """Return what every contender and server was, node by node, each from 0 to the end of the run.
+    """Return the states of every contender and server, node by node, covering the whole run.
 
-    A node is *cut off* if cut links keep it from a majority of the servers.
+    The state "cut off" means that the node is partitioned from a majority of the servers.
     """
     to_ns = end_ns(records)
     nodes = _Nodes(nodes_of(records), State.of(started(records)))
     changes: dict[str, list[tuple[int, tuple[str, int]]]] = {node: [] for node in nodes.now}
-    for at_ns, together in instants(records):
-        for node, now in nodes.after(together):
+    for at_ns, simultaneous in instants(records):
+        for node, now in nodes.after(simultaneous):
             changes[node].append((at_ns, now))
-    return [stay for node, found in changes.items() for stay in _between(node, found, to_ns)]
+    return [stay for node, node_changes in changes.items() for stay in _between(node, node_changes, to_ns)]
 
 
 def _between(node: str, changes: Sequence[tuple[int, tuple[str, int]]], to_ns: int) -> Iterator[Stay]:
@@ -125,7 +122,7 @@ def _between(node: str, changes: Sequence[tuple[int, tuple[str, int]]], to_ns: i
 
 
 class _Nodes:
-    """The state and term of each node after the records so far."""
+    """The state and term of each node after the events applied so far."""
 
     def __init__(self, nodes: Sequence[str], world: State) -> None:
         self.now: dict[str, tuple[str, int]] = dict.fromkeys(nodes, ("not started", 0))
@@ -133,9 +130,9 @@ class _Nodes:
         self._candidates: set[str] = set()
         self._crashed: set[str] = set()
 
-    def after(self, together: Sequence[Record]) -> Iterator[tuple[str, tuple[str, int]]]:
-        """Take in the records of one instant; yield each node that changed, and what it is now."""
-        if not any([self._apply(record) for record in together]):
+    def after(self, simultaneous: Sequence[Record]) -> Iterator[tuple[str, tuple[str, int]]]:
+        """Apply the events of one instant, and yield each node that changed with its new state and term."""
+        if not any([self._apply(record) for record in simultaneous]):
             return
         world = self._world
         for node, before in self.now.items():
@@ -145,7 +142,7 @@ class _Nodes:
                 yield node, now
 
     def _apply(self, record: Record) -> bool:
-        """Take in one record; return whether it can change a state."""
+        """Apply one event, and return whether it can change a state."""
         changed = self._world.apply(record)
         if isinstance(record, Campaigned):
             self._candidates.add(record.node)
@@ -175,9 +172,9 @@ class _Nodes:
 
 
 class FaultsOn:
-    """The faults that were applied and have not ended, the newest last.
+    """The active faults, newest last.
 
-    A fault that comes periodically may be on several times, with other targets each time.
+    A repeating fault can be active several times at once, with different targets.
     """
 
     __slots__ = ("on",)
@@ -186,7 +183,7 @@ class FaultsOn:
         self.on: dict[tuple[int, tuple[str, ...]], FaultStarted] = {}
 
     def apply(self, record: Record) -> None:
-        """Take in one record; other kinds change nothing."""
+        """Apply one trace event. Events that do not concern faults are ignored."""
         if type(record) is FaultStarted:
             if not record.at_once:
                 self.on.pop((record.fault, record.targets), None)
@@ -194,7 +191,7 @@ class FaultsOn:
         elif type(record) is FaultEnded:
             self.on.pop((record.fault, record.targets), None)
         elif type(record) is ClockChanged and record.step_ns:
-            # A clock that was stepped stays wrong, and no record will say that the fault has ended.
+            # A clock step has no FaultEnded event, so it would otherwise stay active forever.
             self.on = {key: fault for key, fault in self.on.items() if not _stepped(fault, record)}
 
     def latest(self) -> FaultStarted | None:
@@ -212,7 +209,7 @@ def _stepped(fault: FaultStarted, change: ClockChanged) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Band:
-    """One application of a fault, from its start to its end or the end of the run."""
+    """One occurrence of a fault, from its start to its end or the end of the run."""
 
     number: int
     action: str
@@ -225,24 +222,24 @@ class Band:
 
 
 def bands(records: Sequence[Record]) -> list[Band]:
-    """Return every application of a fault, by its start; one that is over at once has no length."""
-    found: list[Band] = []
+    """Return every occurrence of a fault, ordered by its start. An instantaneous fault has no duration."""
+    occurrences: list[Band] = []
     on: dict[tuple[int, tuple[str, ...]], FaultStarted] = {}
     for record in records:
         if type(record) is FaultStarted and record.at_once:
-            found.append(_band(record, record.at_ns))
+            occurrences.append(_band(record, record.at_ns))
         elif type(record) is FaultStarted:
             on[record.fault, record.targets] = record
         elif type(record) is FaultEnded and (record.fault, record.targets) in on:
-            found.append(_band(on.pop((record.fault, record.targets)), record.at_ns))
-    found += [_band(begun, records[-1].at_ns) for begun in on.values()]
-    return sorted(found, key=lambda band: (band.from_ns, band.number))
+            occurrences.append(_band(on.pop((record.fault, record.targets)), record.at_ns))
+    occurrences += [_band(start, records[-1].at_ns) for start in on.values()]
+    return sorted(occurrences, key=lambda band: (band.from_ns, band.number))
 
 
-def _band(begun: FaultStarted, to_ns: int) -> Band:
-    about = begun.about or " ".join([begun.action, *begun.targets])
+def _band(start: FaultStarted, to_ns: int) -> Band:
+    about = start.about or " ".join([start.action, *start.targets])
     return Band(
-        begun.fault, begun.action, about, begun.targets, begun.at_ns, to_ns, begun.past, begun.category
+        start.fault, start.action, about, start.targets, start.at_ns, to_ns, start.past, start.category
     )
 
 
@@ -264,34 +261,33 @@ _EVENTS: dict[type, Callable[[Record], str]] = {
 
 
 def causes_at(records: Sequence[Record], at: Sequence[int], otherwise: str = "unknown") -> list[str]:
-    """Return for each instant in `at`, in increasing order, the most likely cause of what began then.
+    """Return the most likely cause of something that began at each of the sorted times `at`.
 
-    The first of these that there is: "start" at the start of the run; the fault that was applied at that
-    instant; the newest fault still on; another event of that instant; `otherwise`. A fault is named as
-    "partition (fault 1)".
+    The cause is the first that applies: "start" at the start of the run, a fault that started at that
+    instant, the newest active fault, another event at that instant, and finally `otherwise`.
     """
     if not at:
         return []
     faults = FaultsOn()
-    found: list[str] = []
-    for at_ns, together in instants(records):
-        while len(found) < len(at) and at[len(found)] < at_ns:
-            found.append(named(faults.latest()) or otherwise)
-        for record in together:
+    causes: list[str] = []
+    for at_ns, simultaneous in instants(records):
+        while len(causes) < len(at) and at[len(causes)] < at_ns:
+            causes.append(named(faults.latest()) or otherwise)
+        for record in simultaneous:
             faults.apply(record)
-        while len(found) < len(at) and at[len(found)] == at_ns:
-            found.append(_cause(faults, together) or otherwise)
-    return found + [named(faults.latest()) or otherwise] * (len(at) - len(found))
+        while len(causes) < len(at) and at[len(causes)] == at_ns:
+            causes.append(_cause(faults, simultaneous) or otherwise)
+    return causes + [named(faults.latest()) or otherwise] * (len(at) - len(causes))
 
 
 def named(fault: FaultStarted | None) -> str:
-    """Return a fault as a cause: its action, and its number in the scenario; "" for none."""
+    """Format a fault as a cause, such as "partition (fault 1)". Return "" for None."""
     return "" if fault is None else f"{fault.action} (fault {fault.fault})"
 
 
-def _cause(faults: FaultsOn, together: Sequence[Record]) -> str:
-    if type(together[0]) is RunStarted:
+def _cause(faults: FaultsOn, simultaneous: Sequence[Record]) -> str:
+    if type(simultaneous[0]) is RunStarted:
         return "start"
-    struck = next((record for record in reversed(together) if type(record) is FaultStarted), None)
-    events = (_EVENTS[type(record)](record) for record in together if type(record) in _EVENTS)
+    struck = next((record for record in reversed(simultaneous) if type(record) is FaultStarted), None)
+    events = (_EVENTS[type(record)](record) for record in simultaneous if type(record) in _EVENTS)
     return named(struck or faults.latest()) or next(events, "")

@@ -1,7 +1,7 @@
-"""Pass, fail or inconclusive: what a scenario asked for, and a protocol assumes, against what was measured.
+"""Decide whether a run passes, fails or is inconclusive.
 
-A run that compared nothing does not pass. It is inconclusive if it never reached what the scenario is about,
-or if an expectation had nothing to measure.
+A run that checked nothing does not pass. It is inconclusive if a precondition does not hold, or if an
+expectation had nothing to measure.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ from sim.trace.run_data import Run
 
 Status = Literal["pass", "fail", "inconclusive"]
 
-_DAMAGE: dict[str, tuple[str, ...]] = {
+_ALWAYS_FAILING: dict[str, tuple[str, ...]] = {
     "stale_writes": ("stale_write", "fencing"),
     "lost_writes": tuple(sorted(LOST_STATE)),
     "same_term": ("election_safety",),
 }
-"""What fails a run whatever was promised, and the properties that it violates."""
-ALWAYS = tuple(_DAMAGE)
-"""The metrics that every run is judged by, if it measures them."""
+"""The metrics that fail a run whatever the protocol guarantees, and the properties that each reflects."""
+ALWAYS = tuple(_ALWAYS_FAILING)
+"""The metrics that are checked in every run that measures them."""
 
 _SHOWN_BY: dict[str, tuple[str, ...]] = {
     "exclusive_leadership": (
@@ -35,17 +35,21 @@ _SHOWN_BY: dict[str, tuple[str, ...]] = {
         "detail.overlaps.total",
         "detail.overlaps.longest",
     ),
-    **{name: (metric,) for metric, violated in _DAMAGE.items() for name in violated},
+    **{name: (metric,) for metric, violated in _ALWAYS_FAILING.items() for name in violated},
 }
-"""The metrics, beside the count of violations, that show the violation of a property."""
+"""For each property, the metrics that reveal its violation, in addition to the counts of violations."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """A line of `preconditions:` or `expect:`, and its result.
+    """The result of checking one condition of `preconditions:` or `expect:`.
 
-    ok: None if there was nothing to compare. at_least: a lower limit, in the metric's unit, where `measured`
-    is None because the run ended too early. It may decide the comparison.
+    Attributes:
+        condition: The metric and what was required of it.
+        measured: The metric's value in its unit, or None if it was not measured.
+        ok: Whether the condition holds, or None if that cannot be decided.
+        at_least: A lower bound in seconds, if `measured` is None because the run ended too early. The bound
+            may be enough to decide the condition.
     """
 
     condition: Condition
@@ -55,19 +59,36 @@ class Outcome:
 
     def __str__(self) -> str:
         if self.measured is not None:
-            found = f"measured {self.measured:g}"
+            result = f"measured {self.measured:g}"
         elif self.at_least is not None:
-            found = f"not reached by the end of the run, at least {self.at_least:g}"
+            result = f"not reached by the end of the run, at least {self.at_least:g}"
         else:
-            found = "nothing was measured"
-        return f"{self.condition.metric} {self.condition.text}: {found}"
+            result = "nothing was measured"
+        return f"{self.condition.metric} {self.condition.text}: {result}"
 
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """The verdict on a run. `violations` are all of them, also those after an assumption was broken.
+    """Whether a run passed, and why. `Result.verdict` returns it.
 
-    reasons: a sentence for each thing that keeps the run from passing, the gravest first.
+    A run fails if an expectation does not hold, or if a property was violated while the protocol's
+    assumptions held. It also fails on stale writes, lost writes or two leaders in one term. `expect:` can
+    allow any of these. Otherwise the run is inconclusive if a precondition does not hold or an expectation
+    had nothing to measure.
+
+    Attributes:
+        status: "pass", "fail" or "inconclusive".
+        expectations: The outcome of each condition in `expect:`. An outcome has the `condition`, the
+            `measured` value, `ok` (None if undecided), and `at_least`, as in `Metrics.at_least`.
+        preconditions: The outcome of each condition in `preconditions:`.
+        violations: All violations of properties, including those after an assumption was broken.
+        reasons: One sentence for each reason why the run did not pass, most serious first.
+
+    Example:
+        >>> from leadersim import examples
+        >>> verdict = examples.split_brain().verdict
+        >>> verdict.status, verdict.reasons
+        ('fail', ('stale_writes is 1, expected 0',))
     """
 
     status: Status
@@ -83,23 +104,19 @@ def judge(
     expect: Sequence[Condition] | None,
     measured: Metrics | None = None,
 ) -> Verdict:
-    """Return the verdict on a run; `measured` are its metrics, if they are at hand.
+    """Apply the rules described in `Verdict`. Pass the metrics as `measured` to avoid recomputing them.
 
-    A run fails if a property was violated while the protocol's assumptions held, and no line of `expect`
-    demands or allows that violation. Stale writes, lost writes and two leaders in one term fail it in any
-    case, unless `expect` demands them. It also fails if an expectation does not hold. Otherwise it is
-    inconclusive if a line of `preconditions` does not hold, or if an expectation had nothing to measure. An election
-    time that is not known may still decide an expectation: "below 1 s" is false of a run without a leader
-    for 20 s. Where `expect` is None, nothing says what was expected, and the run does not pass.
+    A right-censored duration can still decide an expectation: "< 1s" is false for a run that ended after 20 s
+    without a leader. If `expect` is None, the expectations are unknown and the run cannot pass.
 
     Raises:
-        KeyError: a condition names no metric.
+        KeyError: A condition names an unknown metric.
     """
     values = Metrics(run) if measured is None else measured
     reached = tuple(_outcome(condition, values) for condition in preconditions)
     expected = tuple(_outcome(condition, values) for condition in expect or ())
     violations = tuple(record for record in run.records if type(record) is Violated)
-    failures = [*_unexpected(violations, expect or ()), *_damage(values, expect or ())]
+    failures = [*_unexpected(violations, expect or ()), *_unexpected_anomalies(values, expect or ())]
     failures += [f"expected {outcome}" for outcome in expected if outcome.ok is False]
     doubts = ["nothing says what was expected of this run"] if expect is None else []
     doubts += [f"never reached {outcome}" for outcome in reached if not outcome.ok]
@@ -118,7 +135,7 @@ def _outcome(condition: Condition, values: Metrics) -> Outcome:
 
 
 def _decided(condition: Condition, at_least: float) -> bool | None:
-    """Return True if `condition` holds of all values from `at_least` on, False: of none, None: of some."""
+    """Return whether `condition` holds for values from `at_least` up, or None if only some satisfy it."""
     if condition.operator in ("==", "!=") and condition.value >= at_least:
         return None
     lowest = condition.holds(at_least)
@@ -126,25 +143,25 @@ def _decided(condition: Condition, at_least: float) -> bool | None:
 
 
 def _unexpected(violations: Sequence[Violated], expect: Sequence[Condition]) -> list[str]:
-    """Return a sentence for each violation that no line of `expect` demands, or allows by its own name."""
+    """Describe each violation that `expect` neither demands nor allows by the name of its property."""
     demanded = {condition.metric for condition in expect if condition.demands_presence}
     allowed = {condition.metric for condition in expect if condition.allows_any}
     return [
-        f"{found.property} violated at {found.at_ns / 1e9:.6f} s"
-        + (f" ({', '.join(found.nodes)})" if found.nodes else "")
-        + f": {found.evidence}"
-        for found in violations
-        if not found.broken_assumption
-        and demanded.isdisjoint(_shown_by(found.property))
-        and VIOLATION_PREFIX + found.property not in allowed
+        f"{violation.property} violated at {violation.at_ns / 1e9:.6f} s"
+        + (f" ({', '.join(violation.nodes)})" if violation.nodes else "")
+        + f": {violation.evidence}"
+        for violation in violations
+        if not violation.broken_assumption
+        and demanded.isdisjoint(_shown_by(violation.property))
+        and VIOLATION_PREFIX + violation.property not in allowed
     ]
 
 
-def _damage(values: Metrics, expect: Sequence[Condition]) -> Iterator[str]:
-    """Yield a sentence for each damage that no line of `expect` speaks of."""
+def _unexpected_anomalies(values: Metrics, expect: Sequence[Condition]) -> Iterator[str]:
+    """Describe each metric of `ALWAYS` that is above zero although `expect` does not mention it."""
     named = {condition.metric for condition in expect}
     demanded = {condition.metric for condition in expect if condition.demands_presence}
-    for metric, violated in _DAMAGE.items():
+    for metric, violated in _ALWAYS_FAILING.items():
         shown_by = [VIOLATION_PREFIX + name for name in violated]
         if metric not in named and demanded.isdisjoint(shown_by) and values[metric]:
             yield f"{metric} is {values[metric]:g}, expected 0"
@@ -156,17 +173,14 @@ def _shown_by(name: str) -> tuple[str, ...]:
 
 # Assumptions -------------------------------------------------------------------------------------
 
-_LENGTH = ("s", 1_000_000_000)
-_UNITS = {"clock_rate": ("ppm", 1000), "clock_error": _LENGTH, "pause": _LENGTH, "delay": _LENGTH}
-"""Of each bound: its unit, and how many of the record's units make one."""
+_SECONDS = ("s", 1_000_000_000)
+_UNITS = {"clock_rate": ("ppm", 1000), "clock_error": _SECONDS, "pause": _SECONDS, "delay": _SECONDS}
+"""For each limit: the unit shown to users, and its size in the unit of the trace (ppb or ns)."""
 
 
 @dataclass(frozen=True, slots=True)
 class BoundHeld:
-    """One bound of a run, in `unit` ("ppm" or "s"); None where nothing is assumed or granted.
-
-    exceeded_by: how far the worst was beyond what the protocol assumes; None if it was not.
-    """
+    """One limit of the fault model and its worst value in a run: a row of the `assumptions` table."""
 
     bound: str
     unit: str
@@ -178,13 +192,15 @@ class BoundHeld:
 
 
 def bounds(records: Sequence[Record]) -> list[BoundHeld]:
-    """Return the bounds that the protocol assumes, or the scenario grants, and what was measured."""
+    """Return the limits that the protocol assumes or `must_tolerate:` sets, with the measured values."""
     return [_held(record) for record in records if type(record) is BoundMeasured]
 
 
 def _held(record: BoundMeasured) -> BoundHeld:
     unit, scale = _UNITS[record.bound]
-    assumed, granted = (None if each is None else each / scale for each in (record.assumed, record.granted))
+    assumed, granted = (
+        None if limit is None else limit / scale for limit in (record.assumed, record.granted)
+    )
     beyond = 0 if record.assumed is None else max(0, record.measured - record.assumed)
     measured = record.measured / scale
     return BoundHeld(record.bound, unit, assumed, granted, measured, record.worst_of, beyond / scale or None)

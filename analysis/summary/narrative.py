@@ -1,4 +1,4 @@
-"""What happened in one run, in sentences: to the leader, to the writes, and event by event."""
+"""Describe one run in sentences: what happened to the leader and to the writes, and the main events."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from sim.trace.records import MADE_AT, Crashed, Damaged, EffectJudged, Led, Reco
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """A loss of the leader, or its damage: `n5 crashed`, `no leader for 0.24 s, then n2`.
+    """A failover or a series of stale writes, such as `n5 crashed`, `no leader for 0.24 s, then n2`.
 
-    weight: events of more weight are shown first where there is no room for all.
+    If there is no room for all events, those with the highest `weight` are shown.
     """
 
     at_ns: int
@@ -27,14 +27,17 @@ class Event:
 
 
 def answer(metrics: Metrics) -> list[str]:
-    """Return what happened to the leader and to the writes, a sentence each, the damage first."""
+    """Return the sentences that summarise a run. Anomalies come first, if there were any."""
     stale = old_leaders(metrics.facts.run.records)
-    writes = list(_damage(metrics))
+    writes = list(_anomalies(metrics))
     if stale:
-        count = sum(each.writes for each in stale)
-        longest = max(each.to_ns - each.from_ns for each in stale)
+        count = sum(old.writes for old in stale)
+        longest = max(old.to_ns - old.from_ns for old in stale)
         lasted = f" for {format_duration(longest)}" if longest else ""
-        writes.insert(0, f"Two leaders wrote at the same time{lasted}: {_count(count, 'stale write')}.")
+        writes.insert(
+            0,
+            f"Split brain: two leaders wrote at the same time{lasted}, with {_count(count, 'stale write')}.",
+        )
     if metrics["same_term"]:
         writes.insert(0, "Two nodes led in the same term.")
     leader = _leader(metrics)
@@ -59,45 +62,48 @@ def _count(number: int, thing: str) -> str:
     return f"{number:,} {thing}" + ("s" if number != 1 else "")
 
 
-def _damage(metrics: Metrics) -> Iterator[str]:
-    """Yield a sentence for each harm but stale writes, which are counted at the store itself."""
+def _anomalies(metrics: Metrics) -> Iterator[str]:
+    """Yield sentences about the anomalies other than stale writes, which `answer` describes itself."""
     changed = len(metrics.facts.incidents_of("lost_write"))
     if lost := int(metrics["lost_writes"] or 0) - changed:
         yield f"Lost: {_count(lost, 'confirmed write')}."
     elif changed:
         yield "Confirmed writes were lost or changed."
     others = (name for name in ANOMALIES if "." not in name and name not in HEADLINE_ANOMALIES)
-    found = [
+    counts = [
         f"{name.replace('_', ' ')}: {number:,}"
         for name in others
         if (number := metrics[f"detail.anomalies.{name}"])
     ]
-    if found:
-        yield f"Damage: {', '.join(found)}."
+    if counts:
+        yield f"Anomalies: {', '.join(counts)}."
 
 
 def _leader(metrics: Metrics) -> list[str]:
-    """Return what became of the leader: losses, then planned hand-overs."""
+    """Return sentences about the unplanned failovers, and then about the planned handovers."""
     facts = metrics.facts
     if facts.first_worked_ns is None:
         return ["The cluster never had a working leader."]
-    sudden, planned = facts.unplanned_failovers, [loss for loss in facts.failovers if loss.planned]
+    unplanned, planned = (
+        facts.unplanned_failovers,
+        [failover for failover in facts.failovers if failover.planned],
+    )
     stopped = metrics.facts.run.records[-1].reason == "stop_when"
-    told = []
-    if sudden:
-        times = _times(len(sudden))
-        if sudden[-1].new_leader is None:
+    sentences = []
+    if unplanned:
+        times = _times(len(unplanned))
+        if unplanned[-1].new_leader is None:
             again = "the run was stopped before another one worked" if stopped else "had no leader again"
-            told.append(f"The cluster lost its leader {times} and {again}.")
+            sentences.append(f"The cluster lost its leader {times} and {again}.")
         else:
-            word = "after" if len(sudden) == 1 else "within"
-            longest = format_duration(max(loss.duration_ns for loss in sudden))
-            told.append(f"The cluster lost its leader {times} and was back {word} {longest}.")
+            word = "after" if len(unplanned) == 1 else "within"
+            longest = format_duration(max(failover.duration_ns for failover in unplanned))
+            sentences.append(f"The cluster lost its leader {times} and was back {word} {longest}.")
     if planned:
-        longest = format_duration(max(loss.duration_ns for loss in planned))
+        longest = format_duration(max(failover.duration_ns for failover in planned))
         upto = "in" if len(planned) == 1 else "each within"
-        told.append(f"The leader handed over {_times(len(planned))}, {upto} {longest}.")
-    return told or [
+        sentences.append(f"The leader handed over {_times(len(planned))}, {upto} {longest}.")
+    return sentences or [
         f"The cluster had a leader after {format_duration(facts.first_worked_ns)} and never lost it."
     ]
 
@@ -110,42 +116,46 @@ def _times(number: int) -> str:
 
 
 def events(metrics: Metrics) -> list[Event]:
-    """Return the losses of a leader, and the old leaders that went on writing, in order of time."""
+    """Return the failovers and the old leaders that kept writing, in time order."""
     records = metrics.facts.run.records
     crashes = {(record.at_ns, record.node) for record in records if type(record) is Crashed}
-    found = [_lost(loss, (loss.from_ns, loss.old_leader) in crashes) for loss in metrics.facts.failovers]
-    found += [_went_on(each, records) for each in old_leaders(records)]
-    return sorted(found, key=lambda event: event.at_ns)
+    result = [
+        _failover_event(failover, (failover.from_ns, failover.old_leader) in crashes)
+        for failover in metrics.facts.failovers
+    ]
+    result += [_old_leader_event(old, records) for old in old_leaders(records)]
+    return sorted(result, key=lambda event: event.at_ns)
 
 
-def _lost(loss: Failover, crashed: bool) -> Event:
-    """Return a loss as an event; it begins with its fault, which a leader may outlast for a while."""
-    effect = f"no leader for {format_duration(loss.duration_ns)}, "
-    if loss.new_leader is None:
-        effect = f"no working leader for {format_duration(loss.duration_ns)}, to the end of the run"
+def _failover_event(failover: Failover, crashed: bool) -> Event:
+    """Describe a failover. The event is dated from the fault, which the leader may survive for a while."""
+    effect = f"no leader for {format_duration(failover.duration_ns)}, "
+    if failover.new_leader is None:
+        effect = f"no working leader for {format_duration(failover.duration_ns)}, to the end of the run"
     else:
-        effect += f"then {loss.new_leader}{' again' if loss.same_leader else ''}"
-    if loss.led_on_ns >= 1_000_000_000:
-        effect = f"led on for {format_duration(loss.led_on_ns)}; {effect}"
-    return Event(loss.from_ns - loss.led_on_ns, _blame(loss, crashed), effect, loss.duration_ns)
+        effect += f"then {failover.new_leader}{' again' if failover.same_leader else ''}"
+    if failover.led_on_ns >= 1_000_000_000:
+        effect = f"led on for {format_duration(failover.led_on_ns)}; {effect}"
+    return Event(
+        failover.from_ns - failover.led_on_ns, _cause(failover, crashed), effect, failover.duration_ns
+    )
 
 
-def _blame(loss: Failover, crashed: bool) -> str:
-    fault = loss.fault
+def _cause(failover: Failover, crashed: bool) -> str:
+    fault = failover.fault
     if fault is None:
-        return (
-            f"{loss.old_leader} {'crashed' if crashed else 'gave up' if loss.planned else 'stopped working'}"
-        )
+        what = "crashed" if crashed else "gave up" if failover.planned else "stopped working"
+        return f"{failover.old_leader} {what}"
     victims = fault.targets
-    if loss.old_leader in victims:
-        victims = (loss.old_leader,)
+    if failover.old_leader in victims:
+        victims = (failover.old_leader,)
     who = " ".join(victims) if len(victims) < 3 else f"{len(victims)} nodes"
     return f"{who} {fault.past}"
 
 
 @dataclass(frozen=True, slots=True)
 class OldLeader:
-    """A leader whose writes a store accepted after those of a newer leader, from its first to its last."""
+    """A replaced leader that made stale writes. The times are those of its first and last stale write."""
 
     node: str
     term: int
@@ -156,31 +166,33 @@ class OldLeader:
 
 
 def old_leaders(records: Sequence[Record]) -> list[OldLeader]:
-    """Return the old leaders that did stale writes, in order of the first one."""
-    found: dict[tuple[str, int], list[EffectJudged]] = {}
+    """Return the leaders that made stale writes, ordered by their first one."""
+    by_leader: dict[tuple[str, int], list[EffectJudged]] = {}
     for record in records:
         if type(record) is EffectJudged and record.accepted and record.term < record.highest:
-            found.setdefault((record.node, record.term), []).append(record)
+            by_leader.setdefault((record.node, record.term), []).append(record)
     return [
         OldLeader(node, term, stale[0].highest, stale[0].at_ns, stale[-1].at_ns, len(stale))
-        for (node, term), stale in found.items()
+        for (node, term), stale in by_leader.items()
     ]
 
 
-def _went_on(old: OldLeader, records: Sequence[Record]) -> Event:
+def _old_leader_event(old: OldLeader, records: Sequence[Record]) -> Event:
     bound_ns = started(records).bound_ns
-    woke = [r.at_ns for r in records if type(r) is Resumed and r.node == old.node and r.at_ns <= old.from_ns]
+    resumed = [
+        r.at_ns for r in records if type(r) is Resumed and r.node == old.node and r.at_ns <= old.from_ns
+    ]
     newer = next((r.node for r in records if type(r) is Led and r.term == old.newer), "another leader")
     lasted = old.to_ns - old.from_ns
     effect = f"kept writing for {format_duration(lasted)}" if lasted else "did a stale write"
     effect += f" beside {newer}{_line(old, records)}"
-    if woke and old.from_ns - woke[-1] <= bound_ns:
-        return Event(woke[-1], f"{old.node} woke up", effect, inf)
+    if resumed and old.from_ns - resumed[-1] <= bound_ns:
+        return Event(resumed[-1], f"{old.node} resumed", effect, inf)
     return Event(old.from_ns, f"{old.node} was replaced", effect, inf)
 
 
 def _line(old: OldLeader, records: Sequence[Record]) -> str:
-    """Return `, at FILE:LINE` of the code that made the first stale write, if that is known."""
+    """Return `, at FILE:LINE` for the code that made the first stale write, or "" if it is unknown."""
     for record in records:
         if type(record) is Damaged and (record.node, record.term) == (old.node, old.term):
             _, made_at, line = record.detail.partition(MADE_AT)

@@ -1,4 +1,4 @@
-"""A run as a card for the cell of a notebook, and how templates become HTML."""
+"""The HTML summary that a notebook displays for a run, and the loading of HTML templates."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ if (frameElement) {
   new ResizeObserver(fit).observe(document.body);
   new MutationObserver(fit).observe(parent.document.body, { attributes: true });
 }"""
-"""Makes a frame as high as what is in it, and dark where the page around it says that it is."""
+"""A script that fits the iframe's height to its content and copies the colour scheme of the page."""
 
 
 def card(metrics: Metrics, verdict: Verdict, looks: Sequence[Any]) -> str:
-    """Return HTML with what happened, the verdict, the lanes, and the headline metrics."""
+    """Return HTML with the summary sentences, the verdict, the lanes and the headline metrics."""
     measured = ((name, metrics[name]) for name in headlines())
     return template(Path(__file__).with_name("notebook_card.html")).render(
         begun=started(metrics.facts.run.records),
@@ -43,29 +43,32 @@ def card(metrics: Metrics, verdict: Verdict, looks: Sequence[Any]) -> str:
 
 
 def framed(metrics: Metrics, looks: Sequence[Any]) -> str:
-    """Return the lanes in a frame of their own, with their script.
+    """Return the lanes and their script in an iframe.
 
-    So a notebook needs no extension for them and saves them, and a page of any style can have them.
+    The iframe needs no notebook extension, is saved with the notebook, and is isolated from the page's
+    styles.
     """
     page = [
         "<!doctype html><meta charset=utf-8><style>body { margin: 0 }", asset("lanes.css"), "</style>",
         element(metrics, looks), "<script type=module>", asset("lanes.js"), FITTED, "</script>",
     ]  # fmt: skip
     lanes = len(nodes_of(metrics.facts.run.records))
-    height = 80 + 48 * lanes + (150 + 42 * lanes if looks else 0)  # a guess, for where no script runs
+    height = (
+        80 + 48 * lanes + (150 + 42 * lanes if looks else 0)
+    )  # an estimate, for viewers that run no scripts
     style = f'title="Who led when" loading="lazy" style="width: 100%; height: {height}px; border: 0"'
     return f'<iframe {style} srcdoc="{escape("".join(page))}"></iframe>'
 
 
 @cache
 def template(path: Path) -> Template:
-    """Return a template of Jinja; every value put into it is escaped."""
+    """Load a Jinja template that escapes every value."""
     from jinja2 import Environment, StrictUndefined
 
-    made = Environment(
+    environment = Environment(
         autoescape=True,  # not the default of Jinja
         undefined=StrictUndefined,
         trim_blocks=True,
         lstrip_blocks=True,
     )
-    return made.from_string(path.read_text("utf-8"))
+    return environment.from_string(path.read_text("utf-8"))

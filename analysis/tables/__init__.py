@@ -1,9 +1,9 @@
-"""Tables as data frames, of one run or many, from memory, files or sweeps alike.
+"""Results as pandas DataFrames, for one run or many, from memory, files or sweeps.
 
-Every function takes a *source*: a `Result`, a path (a trace file, or the directory of a run, of several, or
-of a sweep), or a list of these. Rows begin with scenario, protocol and seed (and `vary.<path>` in sweeps).
-Columns ending in `_s` are seconds (float64; NaN: did not happen by the end of the run), counts and terms are
-`Int64` with `<NA>`, names `string`. An empty table has the same columns and types.
+Every function takes a *source*: a `Result`, a path (a trace file, or the directory of one run, several runs
+or a sweep), or a list of these. Columns ending in `_s` are seconds (float64, NaN if the event did not happen
+before the run ended). Counts and terms are `Int64`, and names are `string`. An empty table has the same
+columns and types as a full one.
 """
 
 from __future__ import annotations

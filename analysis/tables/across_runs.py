@@ -1,4 +1,4 @@
-"""What many runs say together: fail-over times, availability, and differences on the same seeds."""
+"""Statistics over many runs: failover times, availability, and paired differences."""
 
 from __future__ import annotations
 
@@ -9,124 +9,153 @@ import numpy as np
 import pandas as pd
 
 from analysis.confidence import Estimate, difference, mean
-from analysis.measures.columns import OUTCOME
+from analysis.measures.columns import OUTCOME, with_columns
 from analysis.measures.failovers import FailoverGroup, by_fault
 from analysis.measures.metrics import METRICS
 from analysis.tables.per_run import Source, run_columns, runs, table
 from sim.errors import UserError
 
 
-def grouped(found: pd.DataFrame, by: Sequence[str]) -> Iterator[tuple[tuple[Any, ...], pd.DataFrame]]:
-    """Yield (values of `by`, the rows that have them) in the order in which they appear.
+def grouped(table: pd.DataFrame, by: Sequence[str]) -> Iterator[tuple[tuple[Any, ...], pd.DataFrame]]:
+    """Yield the values of `by` and the rows of each group, in order of first appearance.
 
     Raises:
-        UserError: a column is not there.
+        UserError: The table has no such column.
     """
-    missing = next((name for name in by if name not in found.columns), None)
+    missing = next((name for name in by if name not in table.columns), None)
     if missing is not None:
-        raise UserError(f"no column {missing!r} to group by; there is {', '.join(map(str, found.columns))}")
+        raise UserError(f"no column {missing!r} to group by; there is {', '.join(map(str, table.columns))}")
     if not by:
-        yield (), found
+        yield (), table
         return
-    for key, rows in found.groupby(list(by), sort=False, dropna=False):
+    for key, rows in table.groupby(list(by), sort=False, dropna=False):
         yield key if isinstance(key, tuple) else (key,), rows
 
 
 def by_group(
-    found: pd.DataFrame,
+    table: pd.DataFrame,
     by: str | Sequence[str],
     columns: dict[str, str],
     rows_of: Callable[[pd.DataFrame], Any],
 ) -> pd.DataFrame:
-    """Return the rows that `rows_of` makes of each group, with the columns `by` before them."""
+    """Apply `rows_of` to each group and concatenate the results, with the columns `by` first."""
     keys = [by] if isinstance(by, str) else list(by)
     parts = [
         pd.DataFrame(rows_of(rows)).assign(**dict(zip(keys, key, strict=True)))
-        for key, rows in grouped(found, keys)
+        for key, rows in grouped(table, keys)
     ]
     parts = [part[[*keys, *columns]].astype(columns) for part in parts if len(part)]
     return pd.concat(parts, ignore_index=True) if parts else empty(dict.fromkeys(keys, "string") | columns)
 
 
 def empty(columns: dict[str, str]) -> pd.DataFrame:
-    """Return a table without rows that has these columns of these types."""
+    """Return an empty table with these columns and dtypes."""
     return pd.DataFrame({name: pd.Series(dtype=kind) for name, kind in columns.items()})
 
 
-# Fail-over times ---------------------------------------------------------------------------------
+# Failover times ----------------------------------------------------------------------------------
 
-LENGTHS = {
-    # The metric: the column of `failovers` that it comes from, and whether the losses were planned.
+_FAILOVER_METRICS = {
+    # For each metric: its column in `failovers`, and whether it applies to planned handovers.
     "failover_time": ("duration_s", False),
     "election_time": ("election_s", False),
     "recovery_time": ("recovery_s", False),
     "handover_time": ("duration_s", True),
 }
-_CAUSED = {
+_FAILOVER_TIMES = {
     "fault": "Int64", "cause": "string", "median_s": "float64", "low_s": "float64", "high_s": "float64",
     "worst_s": "float64", "runs": "int64", "not_recovered": "int64",
 }  # fmt: skip
 
 
+@with_columns
 def durations(source: Source, metric: str = "failover_time") -> pd.DataFrame:
-    """Return the losses of a leader that a metric is about, with `lasted_s`: how long it was, of each.
+    """Return the individual observations behind a failover metric, for example to plot their distribution.
 
-    metric: "failover_time", "election_time", "recovery_time" or "handover_time".
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, a list of these, or
+            a table from `failovers`.
+        metric: "failover_time", "election_time", "recovery_time" or "handover_time".
+
+    Returns:
+        A DataFrame with one row per failover to which the metric applies, and these columns:
+
+        {columns of key}
+        {columns of failovers}
+        - `lasted_s` (seconds): the value of the metric for this failover. It is a lower bound if the run
+          ended before the measured interval did.
 
     Raises:
-        UserError: there is no such time.
+        UserError: `metric` is not one of the four.
+        TraceError: A file is missing, corrupt or from another version.
 
-    >>> from analysis.examples import three_elections
-    >>> durations(three_elections(), "election_time")[["cause", "old_leader", "lasted_s"]]
-       cause old_leader  lasted_s
-    0  crash         n1      0.25
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.durations(leadersim.examples.three_elections(), "election_time")
+        >>> table[["cause", "old_leader", "lasted_s"]]
+           cause old_leader  lasted_s
+        0  crash         n1      0.25
     """
-    if metric not in LENGTHS:
-        raise UserError(f"metric {metric!r} is not one of {', '.join(LENGTHS)}")
-    column, planned = LENGTHS[metric]
-    found = table(source, "failovers")
-    found = found[(found["planned"] == planned) & found[column].notna()]
-    return found.assign(lasted_s=found[column])
+    if metric not in _FAILOVER_METRICS:
+        raise UserError(f"metric {metric!r} is not one of {', '.join(_FAILOVER_METRICS)}")
+    column, planned = _FAILOVER_METRICS[metric]
+    rows = table(source, "failovers")
+    rows = rows[(rows["planned"] == planned) & rows[column].notna()]
+    return rows.assign(lasted_s=rows[column])
 
 
 def failover_times(
     source: Source, metric: str = "failover_time", by: str | Sequence[str] = "protocol"
 ) -> pd.DataFrame:
-    """Return how long the cluster had no leader, by group and by the fault of the scenario.
+    """Return the median and the worst failover time for each fault, as `leadersim run --seeds N` prints them.
 
-    The numbers are those of `leadersim run --seeds N`:
+    The confidence interval comes from order statistics (Conover, Practical Nonparametric Statistics, §3.2). A
+    failover that had not ended by the end of its run enters with the time observed so far.
 
-    - fault, cause: the number of the fault, and its action; <NA> and "" if none hit the leader
-    - median_s, low_s, high_s: the median and its 95 % interval (see `analysis.confidence`), NaN where
-    the runs
-      are too few to tell
-    - worst_s: the longest
-    - runs: that had such a loss
-    - not_recovered: how many had no end, since no leader worked again
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, a list of these, or
+            a table from `failovers`.
+        metric: "failover_time", "election_time", "recovery_time" or "handover_time".
+        by: The column or columns to group by, such as "protocol" or "vary.network.loss".
 
-    metric: as in `durations`.
+    Returns:
+        A DataFrame with one row per group and fault. It has the columns of `by`, followed by:
 
-    >>> from analysis.examples import three_elections
-    >>> failover_times([three_elections()])[["protocol", "cause", "median_s", "worst_s", "not_recovered"]]
-      protocol  cause  median_s  worst_s  not_recovered
-    0     raft  crash      0.28     0.28           0
-    1     raft  crash      5.00     5.00           1
+        - `fault` (integer): index in the scenario's `faults:`; <NA> for failovers that no fault caused.
+        - `cause` (string): action of that fault, or empty.
+        - `median_s` (seconds): median duration.
+        - `low_s`, `high_s` (seconds): its 95 % confidence interval; NaN if there are too few runs.
+        - `worst_s` (seconds): longest duration.
+        - `runs` (integer): runs with such a failover.
+        - `not_recovered` (integer): failovers after which no leader worked again.
+
+    Raises:
+        UserError: There is no such metric or column.
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.failover_times(leadersim.examples.three_elections())
+        >>> table[["protocol", "cause", "median_s", "worst_s", "not_recovered"]]
+          protocol  cause  median_s  worst_s  not_recovered
+        0     raft  crash      0.28     0.28              0
+        1     raft  crash      5.00     5.00              1
     """
 
-    def rows_of(found: pd.DataFrame) -> list[dict[str, Any]]:
-        runs = found.groupby(run_columns(found), sort=False, dropna=False).ngroup()
-        told: list[dict[Any, Any]] = found.astype(object).where(found.notna(), None).to_dict("records")
-        return [_caused(each) for each in by_fault(zip(runs, told, strict=True), "lasted_s")]
+    def rows_of(rows: pd.DataFrame) -> list[dict[str, Any]]:
+        runs = rows.groupby(run_columns(rows), sort=False, dropna=False).ngroup()
+        records: list[dict[Any, Any]] = rows.astype(object).where(rows.notna(), None).to_dict("records")
+        return [_failover_row(group) for group in by_fault(zip(runs, records, strict=True), "lasted_s")]
 
-    return by_group(durations(source, metric), by, _CAUSED, rows_of)
+    return by_group(durations(source, metric), by, _FAILOVER_TIMES, rows_of)
 
 
-def _caused(found: FailoverGroup) -> dict[str, Any]:
-    low, high = _limits(found.median)
+def _failover_row(group: FailoverGroup) -> dict[str, Any]:
+    low, high = _limits(group.median)
     return {
-        "fault": found.fault, "cause": found.cause, "median_s": found.median.value, "low_s": low,
-        "high_s": high, "worst_s": found.worst, "runs": len(found.durations), "not_recovered": found.not_recovered,
-    }  # fmt: skip
+        "fault": group.fault, "cause": group.cause, "median_s": group.median.value, "low_s": low,
+        "high_s": high, "worst_s": group.worst, "runs": len(group.durations), "not_recovered":
+    group.not_recovered, }  # fmt: skip
 
 
 # Availability ------------------------------------------------------------------------------------
@@ -138,51 +167,77 @@ _AVAILABILITY = {
 
 
 def availability(source: Source, by: str | Sequence[str] = ("scenario", "protocol")) -> pd.DataFrame:
-    """Return for which share of the time there was a working leader, by group.
+    """Return the fraction of the time with a working leader, averaged over runs.
 
-    - runs: that had one
-    - period_s: of how many seconds it is the share: a run after its first working leader, on average
-    - availability: the mean share over runs, 0 to 1; low and high: its 95 % interval (see
-      `analysis.confidence`), NaN for fewer than 100 runs, and where all are alike, which proves nothing
-    - nines: -log10(1 - availability), so 3 for 99.9 % and infinite for 1, with its interval
-    - downtime_s: the time without a working leader, per run
+    Each run counts from its first working leader, and runs that never had one are left out. The confidence
+    interval is Student's, corrected for skew (Hall, Journal of the Royal Statistical Society B 54, 1992).
 
-    >>> from analysis.examples import two_leaders
-    >>> availability([two_leaders()], by="protocol").round(3)[["runs", "period_s", "availability", "nines"]]
-       runs  period_s  availability  nines
-    0     1      9.82         0.971  1.545
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, a list of these, or
+            a table from `runs`.
+        by: The column or columns to group by, such as "protocol" or "vary.network.loss".
+
+    Returns:
+        A DataFrame with one row per group. It has the columns of `by`, followed by:
+
+        - `runs` (integer): runs that had a working leader.
+        - `period_s` (seconds): mean time from the first working leader to the end of the run.
+        - `availability` (fraction): mean availability.
+        - `low`, `high` (fraction): its 95 % confidence interval; NaN for fewer than 100 runs, or if all runs
+          have the same value.
+        - `nines`, `nines_low`, `nines_high` (float): the three previous columns as numbers of nines.
+        - `downtime_s` (seconds): mean time without a working leader per run.
+
+    Raises:
+        UserError: There is no such column.
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.availability(leadersim.examples.split_brain(), by="protocol")
+        >>> table[["runs", "period_s", "availability", "nines"]].round(3)
+           runs  period_s  availability  nines
+        0     1      9.82         0.971  1.545
     """
     return by_group(
         runs(source), by, _AVAILABILITY,
-        lambda found: [_available(found.dropna(subset=["startup_time"]))] if len(found) else [],
+        lambda rows: [_available(rows.dropna(subset=["startup_time"]))] if len(rows) else [],
     )  # fmt: skip
 
 
-def nines(share: float) -> float:
-    """Return how many nines an availability has: 3.0 for 0.999; infinite for 1.
+def nines(fraction: float) -> float:
+    """Convert an availability to a number of nines.
 
-    >>> round(nines(0.999), 6)
-    3.0
+    Args:
+        fraction: The availability, from 0 to 1.
+
+    Returns:
+        -log10(1 - fraction), which is infinite for 1.
+
+    Example:
+        >>> import leadersim
+        >>> round(leadersim.nines(0.999), 6)
+        3.0
     """
-    return float("inf") if share >= 1 else float(-np.log10(1 - share))
+    return float("inf") if fraction >= 1 else float(-np.log10(1 - fraction))
 
 
-def _limits(found: Estimate | None) -> tuple[float, float]:
-    """Return the limits of an estimate; NaN where there are none."""
-    limits = (None, None) if found is None else (found.low, found.high)
+def _limits(estimate: Estimate | None) -> tuple[float, float]:
+    """Return the confidence limits of an estimate, with NaN for an unknown limit."""
+    limits = (None, None) if estimate is None else (estimate.low, estimate.high)
     low, high = (float("nan") if limit is None else limit for limit in limits)
     return low, high
 
 
-def _available(found: pd.DataFrame) -> dict[str, Any]:
-    estimate = mean(found["availability"].tolist()) if len(found) else None
-    share = float("nan") if estimate is None else estimate.value
+def _available(rows: pd.DataFrame) -> dict[str, Any]:
+    estimate = mean(rows["availability"].tolist()) if len(rows) else None
+    fraction = float("nan") if estimate is None else estimate.value
     low, high = _limits(estimate)
     return {
-        "runs": len(found), "period_s": (found["duration_s"] - found["startup_time"]).mean(),
-        "availability": share, "low": low, "high": high,
-        "nines": nines(share), "nines_low": nines(low), "nines_high": nines(high),
-        "downtime_s": found["downtime"].mean(),
+        "runs": len(rows), "period_s": (rows["duration_s"] - rows["startup_time"]).mean(),
+        "availability": fraction, "low": low, "high": high,
+        "nines": nines(fraction), "nines_low": nines(low), "nines_high": nines(high),
+        "downtime_s": rows["downtime"].mean(),
     }  # fmt: skip
 
 
@@ -209,39 +264,57 @@ def compare(
     baseline: str | None = None,
     metrics: Sequence[str] = COMPARED,
 ) -> pd.DataFrame:
-    """Return differences of metrics between the values of a column, under the same seeds.
+    """Compare metrics between protocols or settings, pairing the runs that have the same seed.
 
-    A pair is two runs that are alike in scenario, seed and every varied value, but not in `by` ("protocol",
-    "vary.network.loss"). One row per metric and value other than `baseline`, which is the first by default:
+    Two runs form a pair if they agree in scenario, protocol, seed and all varied settings, except in `by`.
+    The confidence interval is computed as in `availability`.
 
-    - metric, unit, other, baseline, pairs
-    - unpaired: runs of which only one side measured it. A run that elected no leader is the slowest of all,
-      and no pair shows it.
-    - baseline_mean, other_mean, ratio (of the means), difference (other minus baseline, in the unit)
-    - low, high: its 95 % interval (see `analysis.confidence`); NaN for fewer than 100 pairs
-    - lower_fraction: the share of pairs in which other is lower, ties counted half; 0.5 is no effect
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, a list of these, or
+            a table from `runs`.
+        by: The column whose values are compared, such as "protocol" or "vary.network.loss".
+        baseline: The value that the others are compared with. The default is the first one.
+        metrics: The names of the metrics to compare.
+
+    Returns:
+        A DataFrame with one row per metric and value other than the baseline, and these columns:
+
+        - `metric`, `unit` (string): the metric and its unit.
+        - `other`, `baseline` (string): the two values of `by`.
+        - `pairs` (integer): pairs in which both runs measured the metric.
+        - `unpaired` (integer): pairs in which only one did. Check this column: a run that never elected a
+          leader is the slowest of all, but does not enter the means.
+        - `baseline_mean`, `other_mean` (in `unit`): means over the pairs.
+        - `difference` (in `unit`): other_mean - baseline_mean.
+        - `low`, `high` (in `unit`): its 95 % confidence interval; NaN for fewer than 100 pairs.
+        - `ratio` (float): other_mean / baseline_mean.
+        - `lower_fraction` (fraction): pairs in which `other` is lower, with ties counted as half, so that 0.5
+          means no effect.
 
     Raises:
-        UserError: no such column, value or metric.
+        UserError: There is no such column, value or metric, or the runs cannot be paired unambiguously.
+        TraceError: A file is missing, corrupt or from another version.
 
-    >>> import pandas as pd
-    >>> table = pd.DataFrame({"scenario": "s", "protocol": ["a", "a", "b", "b"], "seed": [1, 2, 1, 2],
-    ...     "availability": [0.90, 0.80, 0.95, 0.87]})
-    >>> found = compare(table, metrics=["availability"])
-    >>> found[["other", "pairs", "difference", "lower_fraction"]].round(3)
-      other  pairs  difference  lower_fraction
-    0     b      2        0.06          0.0
+    Example:
+        >>> import leadersim
+        >>> import pandas as pd
+        >>> runs = pd.DataFrame({"protocol": ["a", "a", "b", "b"], "seed": [1, 2, 1, 2]})
+        >>> runs["availability"] = [0.90, 0.80, 0.95, 0.87]
+        >>> table = leadersim.compare(runs, metrics=["availability"])
+        >>> table[["other", "pairs", "difference", "lower_fraction"]].round(3)
+          other  pairs  difference  lower_fraction
+        0     b      2        0.06             0.0
     """
-    found = runs(source)
-    missing = [name for name in (by, *metrics) if name not in found.columns]
+    rows = runs(source)
+    missing = [name for name in (by, *metrics) if name not in rows.columns]
     if missing:
         raise UserError(f"no column {', '.join(missing)} in the table of runs")
-    values = [str(value) for value in found[by].unique()]
+    values = [str(value) for value in rows[by].unique()]
     first = baseline or next(iter(values), "")
     if baseline is not None and baseline not in values:
         raise UserError(f"baseline {baseline!r} is not one of {', '.join(values)}")
-    shared = [name for name in found.columns if name not in {*METRICS, *OUTCOME, *metrics, by}]
-    sides = {value: _side(found, by, value, shared) for value in values}
+    shared = [name for name in rows.columns if name not in {*METRICS, *OUTCOME, *metrics, by}]
+    sides = {value: _side(rows, by, value, shared) for value in values}
     rows = [
         {"other": other, "baseline": first} | _difference(sides[first], sides[other], metric)
         for other in values
@@ -251,9 +324,9 @@ def compare(
     return pd.DataFrame(rows)[[*_DIFFERENCES]].astype(_DIFFERENCES) if rows else empty(_DIFFERENCES)
 
 
-def _side(found: pd.DataFrame, by: str, value: str, shared: list[str]) -> pd.DataFrame:
-    """Return the runs of one value, indexed by what a pair has in common."""
-    side = found[found[by].astype("string") == value].set_index(shared)
+def _side(rows: pd.DataFrame, by: str, value: str, shared: list[str]) -> pd.DataFrame:
+    """Return the runs with one value of `by`, indexed by the columns on which runs are paired."""
+    side = rows[rows[by].astype("string") == value].set_index(shared)
     if not side.index.is_unique:
         alike = f"the same {', '.join(shared)}: nothing tells them apart"
         raise UserError(f"several runs have {by} {value}, and {alike}")
@@ -263,15 +336,15 @@ def _side(found: pd.DataFrame, by: str, value: str, shared: list[str]) -> pd.Dat
 def _difference(first: pd.DataFrame, other: pd.DataFrame, metric: str) -> dict[str, Any]:
     both = pd.DataFrame({"first": first[metric].astype("float64"), "other": other[metric].astype("float64")})
     pairs = both.dropna()
-    found = difference(pairs["other"].tolist(), pairs["first"].tolist()) if len(pairs) else None
-    low, high = _limits(found)
+    estimate = difference(pairs["other"].tolist(), pairs["first"].tolist()) if len(pairs) else None
+    low, high = _limits(estimate)
     lower = (pairs["other"] < pairs["first"]).mean() + (pairs["other"] == pairs["first"]).mean() / 2
     means = pairs.mean()
     return {
         "metric": metric, "unit": METRICS[metric].unit if metric in METRICS else "", "pairs": len(pairs),
         "unpaired": int((both["first"].isna() != both["other"].isna()).sum()),
         "baseline_mean": means["first"], "other_mean": means["other"],
-        "difference": float("nan") if found is None else found.value,
+        "difference": float("nan") if estimate is None else estimate.value,
         "low": low, "high": high,
         "ratio": means["other"] / means["first"] if means["first"] else float("nan"),
         "lower_fraction": lower,

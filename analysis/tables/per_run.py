@@ -1,4 +1,4 @@
-"""Tables with a row for each thing that happened, and where they come from: runs, their files, sweeps."""
+"""Tables with one row per event or per run, read from results, their files or sweeps."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pandas as pd
 import pyarrow as pa
 
 from analysis import sweep_files as parts
-from analysis.measures.columns import KEY, LEVELS, TABLES, frame, series
+from analysis.measures.columns import KEY, LEVELS, TABLES, frame, series, with_columns
 from analysis.result import Result, read_run, run_folders
 from sim.errors import TraceError, UserError
 from sim.trace.records import EffectJudged
@@ -20,161 +20,340 @@ from sim.trace.records import EffectJudged
 Source = Result | str | Path | pd.DataFrame | Iterable[Any]
 """A result, a path (trace file, directory of one run, of several, or of a sweep), or several of these.
 
-A data frame is taken to be the table that is asked for.
+A DataFrame is taken to be the requested table.
 """
 
 _NOT_IN_SWEEPS = ("anomalies", "events", *LEVELS)
 
 
+@with_columns
 def elections(source: Source) -> pd.DataFrame:
-    """Return one row per loss of a leader, in order of the fault (see
-    `analysis.measures.election_phases.Election`).
+    """Return the elections, with their duration by four definitions and by phase.
 
-    elected_s, announced_s, served_s, answered_s: seconds from the fault; NaN if it was not reached by end_s.
-    Raises TraceError, naming file and record, for a damaged, truncated or newer file.
+    `announced_s` is the definition used in Ongaro's dissertation (§9.4), and `served_s` is the one used in
+    the Omni-Paxos paper (EuroSys 2023).
 
-    >>> from analysis.examples import three_elections
-    >>> elections(three_elections())[["seed", "cause", "elected_s", "served_s", "not_recovered"]].round(3)
-       seed  cause  elected_s  served_s  not_recovered
-    0     1  start       0.15      0.18       False
-    1     1  crash       0.25      0.28       False
-    2     1  crash        NaN       NaN        True
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. A DataFrame is taken to be the `elections` table.
+
+    Returns:
+        A DataFrame with one row per election, starting with the initial one, and these columns:
+
+        {columns of key}
+        {columns of elections}
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.elections(leadersim.examples.three_elections())
+        >>> table[["seed", "cause", "elected_s", "served_s", "not_recovered"]].round(3)
+           seed  cause  elected_s  served_s  not_recovered
+        0     1  start       0.15      0.18          False
+        1     1  crash       0.25      0.28          False
+        2     1  crash        NaN       NaN           True
     """
     return table(source, "elections")
 
 
+@with_columns
 def failovers(source: Source) -> pd.DataFrame:
-    """Return one row per loss of the leader, from the last working leader to the next.
+    """Return the failovers: the periods from one working leader to the next.
 
-    fault, cause: the number of the fault in the scenario and its action; <NA> if none hit the leader. See
-    `analysis.measures.failovers.Failover` for the others.
+    A leader is working if it is running, has served in its term, reaches the majority or resource that it
+    needs, and has no write pending for longer than `client_timeout`. Unplanned gaps with less than
+    `client_timeout` of service between them count as one failover. The initial election is not a failover.
 
-    >>> from analysis.examples import three_elections
-    >>> failovers(three_elections())[["from_s", "duration_s", "cause", "old_leader", "new_leader"]].round(3)
-       from_s  duration_s  cause old_leader new_leader
-    0    10.0      0.28  crash         n1         n2
-    1    25.0      5.00  crash         n2       <NA>
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. A DataFrame is taken to be the `failovers` table.
+
+    Returns:
+        A DataFrame with one row per failover or planned handover, in time order, and these columns:
+
+        {columns of key}
+        {columns of failovers}
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.failovers(leadersim.examples.three_elections())
+        >>> table[["from_s", "duration_s", "cause", "old_leader", "new_leader"]].round(3)
+           from_s  duration_s  cause old_leader new_leader
+        0    10.0        0.28  crash         n1         n2
+        1    25.0        5.00  crash         n2       <NA>
     """
     return table(source, "failovers")
 
 
+@with_columns
 def leaderships(source: Source) -> pd.DataFrame:
-    """Return one row per interval in which a node thought that it leads, in order of its beginning.
+    """Return the intervals in which a node considered itself leader.
 
-    >>> from analysis.examples import two_leaders
-    >>> leaderships(two_leaders())[["node", "term", "from_s", "to_s", "ended_by"]]
-      node  term  from_s   to_s     ended_by
-    0   n1      1    0.15   8.01  higher term
-    1   n2      2    5.25  10.00          end
+    A crash ends a leadership, but a pause does not.
+
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. A DataFrame is taken to be the `leaderships` table.
+
+    Returns:
+        A DataFrame with one row per interval, ordered by its start, and these columns:
+
+        {columns of key}
+        {columns of leaderships}
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.leaderships(leadersim.examples.split_brain())
+        >>> table[["node", "term", "from_s", "to_s", "ended_by"]]
+          node  term  from_s   to_s     ended_by
+        0   n1      1    0.15   8.01  higher term
+        1   n2      2    5.25  10.00          end
     """
     return table(source, "leaderships")
 
 
+@with_columns
 def incidents(source: Source) -> pd.DataFrame:
-    """Return one row per incident of split brain; nodes and terms are tuples that belong together.
+    """Return the split-brain incidents.
 
-    kind: "overlap", "same_term", "stale_write" or "lost_write" (see `sim.metrics.SPLIT_BRAIN`).
+    There are four kinds. In an "overlap", two nodes, paused or not, consider themselves leader in different
+    terms at the same time, which Raft allows. "same_term" means that two nodes were leader in one term. A
+    "stale_write" is a write that a store accepted from a replaced leader. A "lost_write" is a committed or
+    acknowledged write that was lost or changed. The last two have no duration.
 
-    >>> from analysis.examples import two_leaders
-    >>> incidents(two_leaders())[["kind", "from_s", "duration_s", "nodes", "cause"]].round(3)
-              kind  from_s  duration_s     nodes                cause
-    0      overlap    5.25      2.76  (n1, n2)  partition (fault 0)
-    1  stale_write    7.00      0.00     (n1,)  partition (fault 0)
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. A DataFrame is taken to be the `incidents` table.
+
+    Returns:
+        A DataFrame with one row per incident, ordered by its start, and these columns:
+
+        {columns of key}
+        {columns of incidents}
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.incidents(leadersim.examples.split_brain())
+        >>> table[["kind", "from_s", "duration_s", "nodes", "cause"]].round(3)
+                  kind  from_s  duration_s     nodes                cause
+        0      overlap    5.25        2.76  (n1, n2)  partition (fault 0)
+        1  stale_write    7.00        0.00     (n1,)  partition (fault 0)
     """
     return table(source, "incidents")
 
 
+@with_columns
 def split_brain_writes(source: Source) -> pd.DataFrame:
-    """Return the incidents of split brain, each with the writes that resources accepted while it lasted.
+    """Return the split-brain incidents, with the number of writes that stores accepted during each.
 
-    `effects` counts those of the nodes of the incident (<NA> where they were not recorded: trace level
-    digest, and sweeps). `stale_writes` counts the stale writes, of whatever node. The first and the last
-    instant of the incident are included.
+    Writes at the first and at the last instant of an incident are included.
 
-    >>> from analysis.examples import two_leaders
-    >>> split_brain_writes(two_leaders())[["kind", "nodes", "terms", "duration_s", "writes", "stale_writes"]]
-              kind     nodes  terms  duration_s  effects  stale_writes
-    0      overlap  (n1, n2)  (1, 2)      2.76        3              1
-    1  stale_write     (n1,)    (1,)      0.00        1              1
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. A DataFrame is taken to be the `incidents` table.
+
+    Returns:
+        A DataFrame with one row per incident, ordered by its start, and these columns:
+
+        {columns of key}
+        {columns of incidents}
+        - `writes` (integer): accepted writes by the nodes of the incident; <NA> in sweeps and at trace level
+          `digest`, which do not record them.
+        - `stale_writes` (integer): stale writes by any node.
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.split_brain_writes(leadersim.examples.split_brain())
+        >>> table[["kind", "nodes", "terms", "duration_s", "writes", "stale_writes"]]
+                  kind     nodes   terms  duration_s  writes  stale_writes
+        0      overlap  (n1, n2)  (1, 2)        2.76       3             1
+        1  stale_write     (n1,)    (1,)        0.00       1             1
     """
     return collect(source, "incidents", _writes_of_run, _writes_of_table)
 
 
+@with_columns
 def anomalies(source: Source) -> pd.DataFrame:
-    """Return one row per anomaly that a resource suffered, in order of time: at_s, anomaly, resource, node, ...
+    """Return the anomalies that the workload observed at its resource, such as a job that ran twice.
 
-    anomaly is a metric of the workload ("detail.anomalies.<anomaly>"), amount how much it counts there. Raises UserError for
-    sweeps, which keep only the sums, among the metrics of `runs`.
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. A DataFrame is taken to be the `anomalies` table.
 
-    >>> from analysis.examples import nothing_happened
-    >>> anomalies(nothing_happened()).columns.tolist()
-    ['scenario', 'protocol', 'seed', 'at_s', 'anomaly', 'resource', 'node', 'term', 'amount', 'detail']
+    Returns:
+        A DataFrame with one row per anomaly, in time order, and these columns:
+
+        {columns of key}
+        {columns of anomalies}
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+        UserError: The source is a sweep. Sweeps keep only the totals, which are columns of `runs`.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.anomalies(leadersim.examples.nothing_happened())
+        >>> len(table)
+        0
     """
     return table(source, "anomalies")
 
 
+@with_columns
 def outages(source: Source) -> pd.DataFrame:
-    """Return one row per interval without service, by view: "system", "leadership" or "client".
+    """Return the intervals without service, as seen in three views.
 
-    with_majority_s: the part of it in which a majority was up and connected; no_majority_s: the rest.
+    In the "system" view there is no working leader (see `failovers`). In the "leadership" view no running
+    node considers itself leader. In the "client" view commands are not answered within `client_timeout`.
 
-    >>> from analysis.examples import three_elections
-    >>> outages(three_elections()).query("view == 'system'")[["from_s", "duration_s", "with_majority_s"]]
-       from_s  duration_s  with_majority_s
-    0     0.0      0.18           0.18
-    1    10.0      0.28           0.28
-    2    25.0      5.00           0.00
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. A DataFrame is taken to be the `outages` table.
+
+    Returns:
+        A DataFrame with one row per outage, ordered by view and then by time, and these columns:
+
+        {columns of key}
+        {columns of outages}
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.outages(leadersim.examples.three_elections())
+        >>> table.query("view == 'system'")[["from_s", "duration_s", "with_majority_s"]]
+           from_s  duration_s  with_majority_s
+        0     0.0        0.18             0.18
+        1    10.0        0.28             0.28
+        2    25.0        5.00             0.00
     """
     return table(source, "outages")
 
 
+@with_columns
 def operations(source: Source) -> pd.DataFrame:
-    """Return one row per client command in order of invocation; latency_s is NaN for one that never ended.
+    """Return the client commands.
 
-    Raises UserError for a run of a trace level below `summary`, and for sweeps, which keep none.
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. A DataFrame is taken to be the `operations` table.
 
-    >>> from analysis.examples import nothing_happened
-    >>> operations(nothing_happened()).empty
-    True
+    Returns:
+        A DataFrame with one row per command, in order of invocation, and these columns:
+
+        {columns of key}
+        {columns of operations}
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+        UserError: The source is a sweep, or a run with a trace level below `summary`.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.operations(leadersim.examples.nothing_happened())
+        >>> len(table)
+        0
     """
     return table(source, "operations")
 
 
+@with_columns
 def messages(source: Source) -> pd.DataFrame:
-    """Return one row per message in order of arrival or loss: sent_at_s, at_s, latency_s, source, target, ...
+    """Return the messages that nodes sent.
 
-    outcome: "delivered", "lost" (by the link), "cut" (by a partition), "down" (no process there), "ignored".
-    Raises UserError for a run of a trace level below `full`, and for sweeps, which keep none.
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. A DataFrame is taken to be the `messages` table.
 
-    >>> from analysis.examples import two_leaders
-    >>> messages(two_leaders())[["source", "target", "type", "outcome", "latency_s"]].round(4)
-      source target           type    outcome  latency_s
-    0     n2     n1  AppendEntries  delivered      0.005
-    1     n2     n1  AppendEntries        cut        NaN
+    Returns:
+        A DataFrame with one row per message, ordered by when it arrived or was dropped, and these columns:
+
+        {columns of key}
+        {columns of messages}
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+        UserError: The source is a sweep, or a run with a trace level below `full`.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.messages(leadersim.examples.split_brain())
+        >>> table[["source", "target", "type", "outcome", "latency_s"]].round(4)
+          source target           type    outcome  latency_s
+        0     n2     n1  AppendEntries  delivered      0.005
+        1     n2     n1  AppendEntries        cut        NaN
     """
     return table(source, "messages")
 
 
+@with_columns
 def events(source: Source) -> pd.DataFrame:
-    """Return one row per record that the trace level kept, in order of time; other fields are in `values`.
+    """Return all trace events that the trace level recorded.
 
-    >>> from analysis.examples import nothing_happened
-    >>> events(nothing_happened())["kind"].tolist()
-    ['run_started', 'started', 'started', 'started', 'run_ended']
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. A DataFrame is taken to be the `events` table.
+
+    Returns:
+        A DataFrame with one row per event, in time order, and these columns:
+
+        {columns of key}
+        {columns of events}
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+        UserError: The source is a sweep.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.events(leadersim.examples.nothing_happened())
+        >>> table["kind"].tolist()
+        ['run_started', 'started', 'started', 'started', 'run_ended']
     """
     return table(source, "events")
 
 
+@with_columns
 def runs(source: Source) -> pd.DataFrame:
-    """Return one row per run: its verdict and every metric of `leadersim show metrics` in its unit.
+    """Return the verdict and all metrics of each run.
 
-    Columns scenario, protocol, (`vary.*`,) seed, digest, verdict ("pass", "fail", "inconclusive", or
-    "crashed" in a sweep), reason, violated, error, and the metrics: seconds, shares from 0 to 1, counts.
+    A metric is NaN or <NA> if the run had nothing to measure, or ended before the measured interval did.
 
-    >>> from analysis.examples import two_leaders
-    >>> runs(two_leaders())[["scenario", "seed", "leader_changes", "split_brain_time"]]
-      scenario  seed  leader_changes  split_brain_time
-    0  example     1               1               0.0
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. A DataFrame is taken to be the `runs` table.
+
+    Returns:
+        A DataFrame with one row per run, and these columns:
+
+        {columns of key}
+        {columns of outcome}
+        {columns of metrics}
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.runs(leadersim.examples.split_brain())
+        >>> table[["scenario", "seed", "leader_changes", "split_brain_time"]]
+          scenario  seed  leader_changes  split_brain_time
+        0  example     1               1               0.0
     """
     return table(source, "runs")
 
@@ -188,7 +367,7 @@ def _of_run(run: Result, name: str) -> pd.DataFrame:
 
 def _run(run: Result) -> pd.DataFrame:
     verdict = run.verdict
-    told = {
+    outcome = {
         "digest": run.digest,
         "verdict": verdict.status,
         "reason": next(iter(verdict.reasons), ""),
@@ -198,44 +377,49 @@ def _run(run: Result) -> pd.DataFrame:
     }
     return pd.DataFrame(
         {
-            name: series([told[name] if name in told else run.metrics[name]], kind)
+            name: series([outcome[name] if name in outcome else run.metrics[name]], kind)
             for name, kind in TABLES["runs"].items()
         }
     )
 
 
 def _writes_of_run(run: Result) -> pd.DataFrame:
-    found = run.metrics.facts.incidents
+    incidents = run.metrics.facts.incidents
     accepted = [r for r in (*run.records, *run.details) if type(r) is EffectJudged and r.accepted]
-    within = [[effect for effect in accepted if each.from_ns <= effect.at_ns <= each.to_ns] for each in found]
-    effects = [
-        sum(effect.node in each.nodes for effect in inside) if run.level in ("summary", "full") else None
-        for each, inside in zip(found, within, strict=True)
+    within = [
+        [write for write in accepted if incident.from_ns <= write.at_ns <= incident.to_ns]
+        for incident in incidents
     ]
-    stale = [sum(effect.term < effect.highest for effect in inside) for inside in within]
-    return run.incidents.assign(writes=series(effects, "int"), stale_writes=series(stale, "int"))
+    counts = [
+        sum(write.node in incident.nodes for write in inside) if run.level in ("summary", "full") else None
+        for incident, inside in zip(incidents, within, strict=True)
+    ]
+    stale = [sum(write.term < write.highest for write in inside) for inside in within]
+    return run.incidents.assign(writes=series(counts, "int"), stale_writes=series(stale, "int"))
 
 
-def _writes_of_table(found: pd.DataFrame) -> pd.DataFrame:
-    """Return the ledger of incidents alone: the stale writes are among them."""
-    effects = series([None] * len(found), "int")
-    if not len(found):
-        return found.assign(writes=effects, stale_writes=effects)
-    run = found.groupby(run_columns(found), sort=False, dropna=False).ngroup().to_numpy()
-    from_ns, to_ns = ((found[name] * 1e9).round().astype("int64").to_numpy() for name in ("from_s", "to_s"))
-    span = int(to_ns.max()) + 1  # runs one after the other on one line
-    stale = (found["kind"] == "stale_write").to_numpy(dtype=bool)
+def _writes_of_table(incidents: pd.DataFrame) -> pd.DataFrame:
+    """Add the write counts to a table of incidents, whose own rows include the stale writes."""
+    unknown = series([None] * len(incidents), "int")
+    if not len(incidents):
+        return incidents.assign(writes=unknown, stale_writes=unknown)
+    run = incidents.groupby(run_columns(incidents), sort=False, dropna=False).ngroup().to_numpy()
+    from_ns, to_ns = (
+        (incidents[name] * 1e9).round().astype("int64").to_numpy() for name in ("from_s", "to_s")
+    )
+    span = int(to_ns.max()) + 1  # lays the runs end to end on one time axis
+    stale = (incidents["kind"] == "stale_write").to_numpy(dtype=bool)
     at = np.sort(run[stale] * span + from_ns[stale])
     upto = np.searchsorted(at, run * span + to_ns, side="right")
     before = np.searchsorted(at, run * span + from_ns, side="left")
-    return found.assign(writes=effects, stale_writes=series(upto - before, "int"))
+    return incidents.assign(writes=unknown, stale_writes=series(upto - before, "int"))
 
 
 # Many runs ---------------------------------------------------------------------------------------
 
 
 def table(source: Source, name: str) -> pd.DataFrame:
-    """Return one table of everything in a source."""
+    """Return the table `name` for all runs in a source."""
     return collect(source, name, partial(_of_run, name=name))
 
 
@@ -245,9 +429,10 @@ def collect(
     of_one: Callable[[Result], pd.DataFrame],
     of_table: Callable[[pd.DataFrame], pd.DataFrame] = lambda table: table,
 ) -> pd.DataFrame:
-    """Return one table of everything in a source.
+    """Return one table for all runs in a source.
 
-    `of_one` makes it of a run, and `of_table` of the table `name` of a sweep, or of one that was given.
+    `of_one` builds the table from a single run. `of_table` builds it from the table `name`, which is either
+    read from a sweep or given as the source.
     """
     if isinstance(source, pd.DataFrame):
         return of_table(source)
@@ -266,28 +451,28 @@ def _parts(
     if isinstance(source, pd.DataFrame):
         yield of_table(source)
     elif isinstance(source, Result):
-        found = of_one(source)
+        rows = of_one(source)
         for place, (column, kind) in enumerate(KEY.items()):
             value = source.name if column == "scenario" else getattr(source, column)
-            found.insert(place, column, series([value] * len(found), kind))
-        yield found
+            rows.insert(place, column, series([value] * len(rows), kind))
+        yield rows
     elif isinstance(source, str | Path):
         path = Path(source)
         if is_sweep(path):
             yield of_table(_swept(path, name))
             return
-        for folder in run_folders(path) or [path]:  # read only when its turn comes
+        for folder in run_folders(path) or [path]:  # keeps one run in memory at a time
             yield from _parts(read_run(folder), name, of_one, of_table)
     elif isinstance(source, Iterable):
-        for each in source:
-            yield from _parts(each, name, of_one, of_table)
+        for item in source:
+            yield from _parts(item, name, of_one, of_table)
     else:
         raise UserError(f"expected a result, a path or several of them, found {type(source).__name__}")
 
 
-def run_columns(found: pd.DataFrame) -> list[str]:
-    """Return the columns that say of which run a row is."""
-    return [name for name in found.columns if name in KEY or name.startswith("vary.")]
+def run_columns(rows: pd.DataFrame) -> list[str]:
+    """Return the columns that identify the run of a row."""
+    return [name for name in rows.columns if name in KEY or name.startswith("vary.")]
 
 
 def _empty(name: str) -> pd.DataFrame:
@@ -298,16 +483,16 @@ def _empty(name: str) -> pd.DataFrame:
 
 
 def is_sweep(path: Path) -> bool:
-    """Return whether a directory is one that `leadersim run --seeds N --out` left."""
+    """Return whether a directory was written by `leadersim run --seeds N --out`."""
     return (path / parts.DESCRIPTION).is_file()
 
 
 def _swept(path: Path, name: str) -> pd.DataFrame:
-    """Return a whole table of a sweep, in the order of cells and seeds; empty if nothing is finished.
+    """Read a whole table of a sweep, ordered by configuration and seed. It is empty if no run has finished.
 
     Raises:
-        UserError: sweeps do not keep it.
-        TraceError: naming file, if the directory is of a newer version, or a part is missing or damaged.
+        UserError: Sweeps do not keep this table.
+        TraceError: The directory is from another version, or a part is missing or corrupt.
     """
     if name in _NOT_IN_SWEEPS:
         level = LEVELS.get(name, ("digest",))[0]
@@ -321,9 +506,9 @@ def _swept(path: Path, name: str) -> pd.DataFrame:
     if not finished:
         return _empty(name)
     stored = KEY | TABLES[name] | {"seed": "seed"}
-    found = pa.concat_tables([parts.read(path, name, part, stored, whole=True) for part in finished])
-    kinds = {column.name: TABLES[name].get(column.name) or _kind(column.type) for column in found.schema}
-    return pd.DataFrame({column: _column(found.column(column), kind) for column, kind in kinds.items()})
+    rows = pa.concat_tables([parts.read(path, name, part, stored, whole=True) for part in finished])
+    kinds = {column.name: TABLES[name].get(column.name) or _kind(column.type) for column in rows.schema}
+    return pd.DataFrame({column: _column(rows.column(column), kind) for column, kind in kinds.items()})
 
 
 def _kind(type_: pa.DataType) -> str:
@@ -340,5 +525,5 @@ def _column(values: pa.ChunkedArray, kind: str) -> pd.Series[Any]:
         whole = values.fill_null(0).to_numpy().astype("int64", copy=False)
         numbers = pd.Series(whole).astype("Int64")
         return numbers if missing is None else numbers.mask(missing)
-    found: pd.Series[Any] = values.to_pandas()
-    return found.astype("string") if kind == "text" else found
+    converted: pd.Series[Any] = values.to_pandas()
+    return converted.astype("string") if kind == "text" else converted

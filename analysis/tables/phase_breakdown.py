@@ -1,4 +1,4 @@
-"""Where the time of each fail-over went, phase by phase, and how much of it was waiting for disks."""
+"""The phases of each failover, including the time spent waiting for disks."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any
 import pandas as pd
 
 from analysis.measures.availability import Interval, overlaps_ns
-from analysis.measures.columns import series
+from analysis.measures.columns import series, with_columns
 from analysis.measures.election_phases import Election
 from analysis.result import Result
 from analysis.tables.across_runs import by_group
@@ -20,37 +20,52 @@ from sim.trace.records import Crashed, Message, Record, Saved, Synced
 PHASES = (
     "led_on", "detection", "failed_rounds", "candidacy", "votes", "disk", "first_service", "client_discovery"
 )  # fmt: skip
-"""In the order of time. The waits for disks lie within votes and first service, and are taken off these."""
+"""The phases in time order. Disk waits occur during votes and first service, and are subtracted from them."""
 
 _AT = attrgetter("at_ns")
 
 
+@with_columns
 def failover_phases(source: Source) -> pd.DataFrame:
-    """Return one row per fail-over: how long each phase of it took, in order of the fault.
+    """Split each election into consecutive phases, from the fault to the first success seen by a client.
 
-    Columns scenario, protocol, (`vary.*`,) seed, fault_at_s, cause, new_leader, the phases in seconds and
-    total_s, their sum: from the fault to the first success of a client, or as far as it came. NaN: the phase
-    was not finished by the end of the run, or the protocol has none of the kind. `not_recovered`: no leader
-    served.
+    The split refines that of Ongaro's dissertation (§9.4). A phase is NaN if it had not finished by the end
+    of the run, or if the protocol has no such phase.
 
-    - led_on_s: from the fault until the old leader stopped working; a lease holder may go on for long
-    - detection_s: from there to the first candidacy, or to the next leader where there are no candidates
-    - failed_rounds_s: from there to the first candidacy in the term that was won (split votes)
-    - candidacy_s: from there to the winner's own candidacy
-    - votes_s: from there until the winner thinks it leads, without waits for disks
-    - disk_s: waits for disks in votes and first service (see `DiskWaits`); NaN unless the trace is `full`,
-      and then not taken off these two
-    - first_service_s: from there to the first commit, without waits for disks
-    - client_discovery_s: from there to the first success that a client sees
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, a list of these, or
+            a table from `elections`.
 
-    Source: Dissertation §9.4 splits off detection and votes.
+    Returns:
+        A DataFrame with one row per election, starting with the initial one, and these columns:
 
-    >>> from analysis.examples import three_elections
-    >>> failover_phases(three_elections())[["cause", "detection_s", "votes_s", "total_s"]].round(3)
-       cause  detection_s  votes_s  total_s
-    0  start          0.1     0.05      0.2
-    1  crash          0.2     0.05      0.3
-    2  crash          NaN      NaN      NaN
+        {columns of key}
+        - `fault_at_s` (seconds), `cause`, `new_leader` (string): as in `elections`.
+        - `led_on_s` (seconds): from the fault until the old leader stopped working, which can take long for
+          the holder of a lease.
+        - `detection_s` (seconds): until the first candidacy or, in a protocol without candidates, until the
+          next leader.
+        - `failed_rounds_s` (seconds): until the first candidacy in the winning term (split votes).
+        - `candidacy_s` (seconds): until the winner's own candidacy.
+        - `votes_s` (seconds): until the winner considered itself leader.
+        - `disk_s` (seconds): time waiting for disks, which is subtracted from `votes_s` and
+          `first_service_s`. Below trace level `full` it is NaN, and those two columns include it.
+        - `first_service_s` (seconds): until the first commit.
+        - `client_discovery_s` (seconds): until the first success that a client saw.
+        - `total_s` (seconds): from the fault to the end of the last finished phase.
+        - `not_recovered` (boolean): whether the run ended before a new leader served.
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.failover_phases(leadersim.examples.three_elections())
+        >>> table[["cause", "detection_s", "votes_s", "total_s"]].round(3)
+           cause  detection_s  votes_s  total_s
+        0  start          0.1     0.05      0.2
+        1  crash          0.2     0.05      0.3
+        2  crash          NaN      NaN      NaN
     """
     if isinstance(source, pd.DataFrame) and "client_discovery_s" in source.columns:
         return source
@@ -58,51 +73,71 @@ def failover_phases(source: Source) -> pd.DataFrame:
 
 
 def phases(source: Source, by: str | Sequence[str] = "protocol") -> pd.DataFrame:
-    """Return the mean of each phase over the fail-overs that completed it, by group.
+    """Return the mean duration of each phase of a failover. The initial election is left out.
 
-    Columns `by`, phase (in the order of `PHASES`), mean_s (seconds; NaN if none completed it), failovers
-    (that did) and open (that had not served by the end of the run). The start of the run is no fail-over.
-    `source` may be a table from `failover_phases`.
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, a list of these, or
+            a table from `failover_phases`.
+        by: The column or columns to group by, such as "protocol" or "vary.network.loss".
 
-    >>> from analysis.examples import three_elections
-    >>> phases(three_elections()).query("failovers > 0")[["phase", "mean_s", "failovers", "not_recovered"]].round(3)
-                  phase  mean_s  failovers  open
-    0            led_on    0.00          2     1
-    1         detection    0.20          1     1
-    2     failed_rounds    0.00          1     1
-    3         candidacy    0.00          1     1
-    4             votes    0.05          1     1
-    6     first_service    0.03          1     1
-    7  client_discovery    0.02          1     1
+    Returns:
+        A DataFrame with one row per group and phase. It has the columns of `by`, followed by:
+
+        - `phase` (string): a phase of `failover_phases`, without the suffix `_s`.
+        - `mean_s` (seconds): mean over the failovers that finished the phase; NaN if none did.
+        - `failovers` (integer): failovers that finished the phase.
+        - `not_recovered` (integer): failovers in which no new leader had served by the end of the run.
+
+    Raises:
+        UserError: There is no such column.
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.phases(leadersim.examples.three_elections())
+        >>> table.query("failovers > 0")[["phase", "mean_s", "failovers", "not_recovered"]].round(3)
+                      phase  mean_s  failovers  not_recovered
+        0            led_on    0.00          2              1
+        1         detection    0.20          1              1
+        2     failed_rounds    0.00          1              1
+        3         candidacy    0.00          1              1
+        4             votes    0.05          1              1
+        6     first_service    0.03          1              1
+        7  client_discovery    0.02          1              1
     """
 
-    def rows_of(found: pd.DataFrame) -> list[dict[str, Any]]:
-        lengths = {phase: found[f"{phase}_s"].dropna() for phase in PHASES}
-        is_open = int(found["not_recovered"].sum())
+    def rows_of(rows: pd.DataFrame) -> list[dict[str, Any]]:
+        durations = {phase: rows[f"{phase}_s"].dropna() for phase in PHASES}
+        not_recovered = int(rows["not_recovered"].sum())
         return [
-            {"phase": phase, "mean_s": each.mean(), "failovers": len(each), "not_recovered": is_open}
-            for phase, each in lengths.items()
+            {
+                "phase": phase,
+                "mean_s": values.mean(),
+                "failovers": len(values),
+                "not_recovered": not_recovered,
+            }
+            for phase, values in durations.items()
         ]
 
-    found = failover_phases(source)
+    rows = failover_phases(source)
     columns = {"phase": "string", "mean_s": "float64", "failovers": "int64", "not_recovered": "int64"}
-    return by_group(found[found["cause"] != "start"], by, columns, rows_of)
+    return by_group(rows[rows["cause"] != "start"], by, columns, rows_of)
 
 
 def _of_run(run: Result) -> pd.DataFrame:
-    table, found = run.elections, run.metrics.facts.elections
+    table, elections = run.elections, run.metrics.facts.elections
     if run.level != "full" or not run.details:
         return _phases(table)
     waits = DiskWaits(run.records, run.details)
-    return _phases(table, [*map(waits.votes_ns, found)], [*map(waits.first_service_ns, found)])
+    return _phases(table, [*map(waits.votes_ns, elections)], [*map(waits.first_service_ns, elections)])
 
 
 def _phases(
     table: pd.DataFrame, votes_ns: Sequence[int | None] = (), served_ns: Sequence[int | None] = ()
 ) -> pd.DataFrame:
-    """Return the phases of elections; waits for disks, if known, are taken off votes and service."""
+    """Compute the phases from a table of elections, subtracting the waits for disks where they are known."""
     unknown = [None] * len(table)
-    votes, service = (series(each or unknown, "float") / 1e9 for each in (votes_ns, served_ns))
+    votes, service = (series(waits_ns or unknown, "float") / 1e9 for waits_ns in (votes_ns, served_ns))
     return table[[*run_columns(table), "fault_at_s", "cause", "new_leader"]].assign(
         led_on_s=table["led_on_s"],
         detection_s=(table["detection_s"].fillna(table["elected_s"]) - table["led_on_s"]).clip(lower=0),
@@ -121,12 +156,11 @@ def _phases(
 
 
 class DiskWaits:
-    """Tells for the elections of one run how long two phases waited for disks; needs a full trace.
+    """Measures how long the phases "votes" and "first service" waited for disks. It needs a full trace.
 
-    A phase ends when something happens to a node: the winner thinks it leads, or serves. Two disks lie on the
-    way there: that of the node itself, and that of the sender of the message that arrived at that very
-    instant. This message was the last vote, or the last acknowledgement, of a majority. The wait is the time
-    in the phase in which one of the two disks was writing.
+    Each of these phases ends when a message arrives at the winner: the vote or acknowledgement that completes
+    a majority. Two disks are on that critical path, the winner's and the sender's. The wait is the time
+    within the phase in which at least one of them was writing.
     """
 
     def __init__(self, records: Sequence[Record], details: Sequence[Record]) -> None:
@@ -135,11 +169,11 @@ class DiskWaits:
         self._delivered = sorted(delivered, key=_AT)
 
     def votes_ns(self, election: Election) -> int | None:
-        """Return the part of the votes that waited for disks."""
+        """Return the time that the phase "votes" waited for disks."""
         return self._within(election, election.winning_candidacy_ns, election.elected_ns, election.new_leader)
 
     def first_service_ns(self, election: Election) -> int | None:
-        """Return the part of the first service that waited for disks."""
+        """Return the time that the phase "first service" waited for disks."""
         return self._within(election, election.elected_ns, election.served_ns, election.serving_leader)
 
     def _within(
@@ -160,21 +194,21 @@ class DiskWaits:
 
 
 def writes_under_way(records: Sequence[Record], details: Sequence[Record]) -> dict[str, list[Interval]]:
-    """Return for each node the maximal intervals in which something was written and not yet durable."""
+    """Return, for each node, the maximal intervals in which it had writes that were not yet durable."""
     crashes = [record for record in records if type(record) is Crashed]
     writes = [record for record in details if type(record) in (Saved, Synced)]
     pending: dict[str, int] = {}
     since: dict[str, int] = {}
-    found: dict[str, list[Interval]] = {}
+    intervals: dict[str, list[Interval]] = {}
     for record in sorted([*writes, *crashes], key=_AT):
         node, before = record.node, pending.get(record.node, 0)
         after = _pending_after(record, before)
         if after and not before:
             since[node] = record.at_ns
         elif before and not after:
-            found.setdefault(node, []).append((since[node], record.at_ns))
+            intervals.setdefault(node, []).append((since[node], record.at_ns))
         pending[node] = after
-    return found
+    return intervals
 
 
 def _pending_after(record: Record, before: int) -> int:
@@ -184,10 +218,10 @@ def _pending_after(record: Record, before: int) -> int:
 
 
 def _union(intervals: Sequence[Interval]) -> list[Interval]:
-    found: list[Interval] = []
+    merged: list[Interval] = []
     for since, to in sorted(intervals):
-        if found and since <= found[-1][1]:
-            found[-1] = found[-1][0], max(found[-1][1], to)
+        if merged and since <= merged[-1][1]:
+            merged[-1] = merged[-1][0], max(merged[-1][1], to)
         else:
-            found.append((since, to))
-    return found
+            merged.append((since, to))
+    return merged

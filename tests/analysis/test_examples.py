@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import doctest
+import re
 from importlib import import_module
 from inspect import isfunction
 
@@ -10,11 +11,13 @@ import pandas as pd
 import pytest
 
 from analysis import tables
+from analysis.examples import split_brain, three_elections
+from analysis.measures.columns import TABLES as COLUMNS
+from analysis.result import Result
 
 MODULES = (
-    "analysis.measures.columns",
     "analysis.tables.across_runs",
-    "analysis.tables.failover_phases",
+    "analysis.tables.phase_breakdown",
     "analysis.tables.per_run",
     "analysis.measures.metrics",
 )
@@ -35,3 +38,24 @@ def test_examples_in_docstrings_hold(name: str) -> None:
 def test_every_public_function_has_an_example(name: str) -> None:
     """So that the reader sees what comes out."""
     assert ">>>" in (getattr(tables, name).__doc__ or "")
+
+
+@pytest.mark.parametrize("name", [name for name in TABLES if name != "nines"])
+def test_table_function_documents_every_column(name: str) -> None:
+    """The columns are those of a real table, so a new one cannot stay undocumented."""
+    function = getattr(tables, name)
+    options = {"by": []} if name in ("availability", "failover_times", "phases") else {}
+    source = [three_elections()] if name != "messages" else [split_brain()]
+    assert set(function(source, **options).columns) - documented(function) == set()
+
+
+@pytest.mark.parametrize("name", [name for name in COLUMNS if name != "runs"])
+def test_result_table_documents_exactly_its_columns(name: str) -> None:
+    """A table of one run has no columns for scenario, protocol and seed."""
+    assert set(getattr(split_brain(), name).columns) == documented(getattr(Result, name))
+
+
+def documented(table: object) -> set[str]:
+    """Return the columns that a docstring lists with a unit or type, as in "- `from_s` (seconds): ..."."""
+    heads = re.findall(r"^ *- (`.*?\)):", table.__doc__ or "", re.MULTILINE)
+    return {name for head in heads for name in re.findall(r"`([\w.]+)`(?=,| \()", head)}

@@ -15,7 +15,7 @@ from matplotlib.figure import Figure
 from matplotlib.text import Text
 
 from analysis import plots, tables
-from analysis.examples import nothing_happened, three_elections, two_leaders
+from analysis.examples import nothing_happened, split_brain, three_elections
 from analysis.measures.state_history import bands
 from analysis.plots.style import HUES
 from leadersim.cli.commands.report import KINDS as NAMES
@@ -48,7 +48,7 @@ def table(**columns: Any) -> pd.DataFrame:
 
 def test_lanes_have_the_colour_of_whose_leadership_it_is() -> None:
     """n1 leads in the first colour, n2 in the second, and n2 followed n1 before. A cut is hatched."""
-    ax = plots.lanes(two_leaders())
+    ax = plots.lanes(split_brain())
     patches: list[Any] = list(ax.patches)
     lanes = [bar for bar in patches if bar.get_height() < 1]  # the others are faults
     bars = {(round(bar.get_y() + bar.get_height() / 2), round(bar.get_x(), 2)): bar for bar in lanes}
@@ -90,7 +90,7 @@ def test_failover_phases_has_a_bar_per_phase_and_says_how_many_are_open() -> Non
 
 def test_availability_of_one_run_shows_faults_and_no_client() -> None:
     """Nobody sent a command, so nothing is claimed of clients."""
-    ax = plots.availability_over_time(two_leaders())
+    ax = plots.availability_over_time(split_brain())
 
     assert {"system", "leadership", "no client commands", "n1 | n2, n3"} <= set(texts(ax))
 
@@ -107,16 +107,16 @@ def test_availability_of_several_runs_is_a_share() -> None:
 
 def test_incidents_are_counted_by_level() -> None:
     """One interval of 2.76 s, one instant."""
-    found = texts(plots.split_brain(two_leaders()))
+    found = texts(plots.split_brain(split_brain()))
 
     assert {"1 (2.76s)", "1", "0"} <= set(found)
 
 
 def test_incidents_of_many_runs_are_counted_for_each_time() -> None:
     """Two runs have two leaders from 5.25 s to 8.01 s, and no other incident is more frequent."""
-    other = two_leaders()
+    other = split_brain()
     other.records[0] = replace(other.records[0], seed=2)
-    ax = plots.split_brain([two_leaders(), other, nothing_happened()])
+    ax = plots.split_brain([split_brain(), other, nothing_happened()])
     bars: list[Any] = list(ax.patches)
     at_6s = [bar for bar in bars if bar.get_x() <= 6 < bar.get_x() + bar.get_width()]
 
@@ -126,7 +126,7 @@ def test_incidents_of_many_runs_are_counted_for_each_time() -> None:
 
 def test_messages_by_type_or_at_least_in_total() -> None:
     """Types where the trace is full."""
-    full = two_leaders()
+    full = split_brain()
     full.costs.messages = 20
 
     assert {"2/s (n = 1)", "AppendEntries"} <= {text.strip() for text in texts(plots.message_cost(full))}
@@ -136,7 +136,7 @@ def test_messages_by_type_or_at_least_in_total() -> None:
 
 def test_latency_matrix_has_medians() -> None:
     """5 ms from n2 to n1; no message the other way."""
-    assert "5ms" in texts(plots.latency_matrix(two_leaders()))
+    assert "5ms" in texts(plots.latency_matrix(split_brain()))
 
 
 def test_heat_map_finds_what_was_varied() -> None:
@@ -165,7 +165,7 @@ def test_faults_without_an_end_last_to_the_end() -> None:
         (10 * 10**9, 30 * 10**9),
         (25 * 10**9, 30 * 10**9),
     ]
-    assert [(band.from_ns, band.to_ns) for band in bands(two_leaders().records)] == [(5 * 10**9, 8 * 10**9)]
+    assert [(band.from_ns, band.to_ns) for band in bands(split_brain().records)] == [(5 * 10**9, 8 * 10**9)]
 
 
 EMPTY: dict[str, tuple[Callable[[], Any], str]] = {
@@ -198,18 +198,18 @@ def test_kinds_are_those_of_the_command() -> None:
 def test_options_of_another_kind_are_refused() -> None:
     """As is a picture of one run of several."""
     with pytest.raises(UserError, match="latency takes no options, not --by"):
-        plots.draw("latency", two_leaders(), by="seed")
+        plots.draw("latency", split_brain(), by="seed")
     with pytest.raises(UserError, match="cdf takes --metric, --by, not --x"):
         plots.draw("cdf", [], x="y")
     with pytest.raises(UserError, match="lanes shows one run"):
-        plots.draw("lanes", [two_leaders()])
+        plots.draw("lanes", [split_brain()])
 
 
 def test_axes_that_are_given_are_used() -> None:
     """So that pictures can be put side by side, with a legend within."""
     left, right = Figure().subplots(1, 2)
 
-    assert plots.lanes(two_leaders(), ax=left) is left
+    assert plots.lanes(split_brain(), ax=left) is left
     assert plots.failover_cdf(three_elections(), ax=right) is right
 
 
@@ -227,7 +227,7 @@ def in_notebook(monkeypatch: pytest.MonkeyPatch) -> Iterator[Any]:
 def test_in_a_notebook_the_figure_shows_itself(in_notebook: Any) -> None:
     """pyplot knows it there; elsewhere nobody has to close it."""
     assert in_notebook.get_fignums() == []
-    plots.lanes(two_leaders())
+    plots.lanes(split_brain())
     assert len(in_notebook.get_fignums()) == 1
 
 
@@ -236,7 +236,7 @@ def test_picture_is_the_same_bytes_every_time() -> None:
     written = []
     for _ in range(2):
         into = BytesIO()
-        plots.save(plots.lanes(two_leaders()), into, kind="svg")
+        plots.save(plots.lanes(split_brain()), into, kind="svg")
         written.append(into.getvalue())
 
     assert written[0] == written[1]

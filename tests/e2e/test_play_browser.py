@@ -75,7 +75,7 @@ def test_a_cut_does_damage_and_a_fence_prevents_it(browser: Any, server: Server)
     """Two clicks tell what a fence is for. Back undoes the second."""
     opened = Play(browser, server)
     opened.page.get_by_role("button", name="Cut n5 off").click()
-    opened.headline("Two leaders wrote at the same time")
+    opened.headline("Split brain: two leaders wrote at the same time")
     opened.until(lambda: "partition=" in opened.page.url)
     opened.page.get_by_role("button", name="Let a fence refuse them").click()
     opened.headline("The store refused 179 writes of old leaders")
@@ -219,7 +219,7 @@ def test_who_hears_the_page_misses_nothing(browser: Any, server: Server) -> None
 
     assert [role for role, name, has in heard if "focusable" in has and not name] == []
     for part in (
-        "heading: Two leaders wrote at the same time",
+        "heading: Split brain: two leaders wrote at the same time",
         "cell: no leader for 0.18 s from 12.0 s to 12.2 s; two leaders from 12.2 s to 30.0 s",
         "slider: n5 cut off from 12.0 s for 18.0 s",
         "button: Cut off n3 too",

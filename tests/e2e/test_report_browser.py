@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from analysis.examples import two_leaders
+from analysis.examples import split_brain
 from analysis.report import report
 from leadersim import run
 from tests.e2e.browsing import Page
@@ -23,7 +23,7 @@ def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a report of two runs: a short one with all messages, and a hand-made one with incidents."""
     found = tmp_path_factory.mktemp("report") / "report.html"
     short = ["duration=4s", "faults.0.at=1s", "faults.1.at=3s", "faults.1.for=500ms", "workload.rate=20/s"]
-    found.write_text(report([run("leader-crash", trace="full", overrides=short), two_leaders()]))
+    found.write_text(report([run("leader-crash", trace="full", overrides=short), split_brain()]))
     return found
 
 
@@ -148,7 +148,7 @@ def test_fifty_thousand_messages_stay_fluid(browser: Any, tmp_path: Path) -> Non
     """
     from sim.trace.records import Message
 
-    made = two_leaders()
+    made = split_brain()
     names = ("n1", "n2", "n3")
     made.details = [
         Message(

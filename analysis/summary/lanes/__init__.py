@@ -1,9 +1,7 @@
-"""Who led whom, as lanes over time: what the page, reports, notebooks and terminals draw of a run.
+"""The data behind the lanes: one row per node over time, as drawn in pages, reports, notebooks and terminals.
 
-The same everywhere: colour is whose leadership it is, pattern is the condition of a node, red is damage.
-
-    parts(records) -> list[Part]       what each node was, from one moment to the next
-    drawing(metrics) -> dict           everything that `<leader-lanes>` shows, as plain data
+All renderers use the same encoding. Colour identifies a leadership, pattern shows a node's condition, and red
+marks an anomaly. `parts` splits each lane into segments, and `drawing` returns the input of `<leader-lanes>`.
 """
 
 from __future__ import annotations
@@ -35,10 +33,11 @@ NOBODY = -1
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """What a node was in [from, to).
+    """A segment [from, to) of a node's lane.
 
-    role: "serves" is a member of a lock service that leads the others; "none" has no process.
-    reign: the leadership that it belongs to, by its place in `reigns`; `NOBODY` if it knows no leader.
+    Attributes:
+        role: "serves" is the leader of a coordination service, and "none" is a node without a process.
+        reign: The index in `reigns` of the leadership that the node holds or follows, or `NOBODY`.
     """
 
     node: str
@@ -50,14 +49,19 @@ class Part:
 
 
 def reigns(led: Sequence[Leadership]) -> dict[tuple[str, int], int]:
-    """Return the place of each (node, term) that led, in order of time: what has a colour of its own."""
-    return {one: place for place, one in enumerate(dict.fromkeys((one.node, one.term) for one in led))}
+    """Number each (node, term) that had the leadership, in time order. Each number gets its own colour."""
+    return {
+        leadership: index
+        for index, leadership in enumerate(
+            dict.fromkeys((leadership.node, leadership.term) for leadership in led)
+        )
+    }
 
 
 def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) -> list[Part]:
-    """Return the lanes of all contenders and servers, node by node, each in order of time.
+    """Return the segments of all contenders and servers, node by node and in time order.
 
-    A follower belongs to the leader that it last heard of. A campaign or a crash makes it forget.
+    A follower belongs to the last leader that it heard of, until it campaigns or crashes.
     """
     places = reigns(leaderships(records) if led is None else led)
     heard: dict[str, list[tuple[int, int]]] = {}
@@ -67,21 +71,21 @@ def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) ->
             heard.setdefault(record.node, []).append((record.at_ns, place))
         elif type(record) in (Campaigned, Crashed):
             heard.setdefault(record.node, []).append((record.at_ns, NOBODY))
-    found: list[Part] = []
+    segments: list[Part] = []
     for stay in stays(records):
         role, condition = _ROLES[stay.state]
-        if role == "follows" and stay.term:  # a paused node that led goes on thinking so
+        if role == "follows" and stay.term:  # a paused leader still considers itself leader
             role = "leads"
         reign = places.get((stay.node, stay.term), NOBODY)
         if role == "leads" and reign == NOBODY:
             role = "serves"
         known = heard.get(stay.node, []) if role == "follows" else []
-        found += _split(Part(stay.node, role, condition, reign, stay.from_ns, stay.to_ns), known)
-    return found
+        segments += _split(Part(stay.node, role, condition, reign, stay.from_ns, stay.to_ns), known)
+    return segments
 
 
 _ROLES: dict[str, tuple[Role, Condition]] = {
-    # What `analysis.measures.state_history.STATES` calls it: a role and a condition.
+    # The role and condition for each of `analysis.measures.state_history.STATES`.
     "crashed": ("none", "crashed"),
     "not started": ("none", "not started"),
     "paused": ("follows", "paused"),
@@ -95,7 +99,7 @@ _ROLES: dict[str, tuple[Role, Condition]] = {
 
 
 def _split(part: Part, heard: Sequence[tuple[int, int]]) -> Iterator[Part]:
-    """Yield the part, or pieces of it where it changed sides."""
+    """Yield the segment, split wherever the node began to follow another leader."""
     since, reign = part.from_ns, part.reign
     for at_ns, now in heard:
         if at_ns >= part.to_ns:
@@ -112,7 +116,7 @@ def _split(part: Part, heard: Sequence[tuple[int, int]]) -> Iterator[Part]:
 
 @dataclass(frozen=True, slots=True)
 class Strike:
-    """One application of a fault: its number in the scenario, what it made of which nodes, and when."""
+    """One occurrence of a fault: its index in the scenario, label, affected nodes and interval."""
 
     number: int
     what: str
@@ -122,31 +126,31 @@ class Strike:
 
 
 def strikes(records: Sequence[Record]) -> list[Strike]:
-    """Return every application of a fault by its start. A cut strikes the nodes that lost the most links."""
+    """Return the occurrences of faults in order. A partition is shown on the nodes that lost most links."""
     lost: dict[int, Counter[str]] = {}
     for record in records:
         if type(record) is LinksCut:
             lost.setdefault(record.at_ns, Counter()).update(node for link in record.links for node in link)
-    found = []
+    occurrences = []
     for band in bands(records):
         nodes = band.targets
         what = band.past.removeprefix("was ").removeprefix("had a ")
         if band.category == "partition" and band.from_ns in lost:
             links = lost[band.from_ns]
-            nodes = nodes or tuple(links)  # a ring names nobody
-            nodes = tuple(node for node in nodes if links[node] == max(links[each] for each in nodes))
-        found.append(Strike(band.number, what, nodes, band.from_ns, band.to_ns))
-    return found
+            nodes = nodes or tuple(links)  # a ring partition has no targets
+            nodes = tuple(node for node in nodes if links[node] == max(links[other] for other in nodes))
+        occurrences.append(Strike(band.number, what, nodes, band.from_ns, band.to_ns))
+    return occurrences
 
 
-# All of it, as data ------------------------------------------------------------------------------
+# The viewer's input ------------------------------------------------------------------------------
 
 
 def drawing(metrics: Metrics) -> dict[str, Any]:
-    """Return what `<leader-lanes>` draws. Times are µs, nodes and reigns places in their lists."""
+    """Return the input of `<leader-lanes>`. Times are in µs, and nodes and leaderships are list indices."""
     facts = metrics.facts
     records = facts.run.records
-    begun, led = started(records), facts.leaderships
+    start, led = started(records), facts.leaderships
     nodes, places = nodes_of(records), reigns(led)
     lane = {node: place for place, node in enumerate(nodes)}
     judged = [record for record in records if type(record) is EffectJudged and record.node in lane]
@@ -154,10 +158,10 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
         "end": _us(end_ns(records)),
         "digest": facts.run.digest,
         "nodes": nodes,
-        "contenders": len(begun.contenders),
-        "resources": list(begun.resources),
+        "contenders": len(start.contenders),
+        "resources": list(start.resources),
         "reigns": [
-            [lane[node], *_span([one for one in led if (one.node, one.term) == (node, term)])]
+            [lane[node], *_span([item for item in led if (item.node, item.term) == (node, term)])]
             for node, term in places
         ],
         "parts": [
@@ -170,14 +174,14 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
             if type(record) is Served and (record.node, record.term) in places
         ],
         "faults": [
-            [one.number, one.what, [lane[n] for n in one.nodes if n in lane], *_times(one)]
-            for one in strikes(records)
+            [item.number, item.what, [lane[n] for n in item.nodes if n in lane], *_times(item)]
+            for item in strikes(records)
         ],
-        "losses": [_times(loss) for loss in facts.failovers],
+        "losses": [_times(failover) for failover in facts.failovers],
         "two_leaders": [[_us(since), _us(to)] for since, to in facts.timeline.split_brain],
         "stale": [[lane[r.node], _us(r.at_ns)] for r in judged if r.accepted and r.term < r.highest],
         "refused": [[lane[r.node], _us(r.at_ns)] for r in judged if not r.accepted],
-        "harms": [[_us(at_ns), text] for at_ns, text in _harms(records)],
+        "harms": [[_us(at_ns), text] for at_ns, text in _anomalies(records)],
         "moments": [
             [len(nodes) if title == STALE else lane[node], *map(_us, times), title, places[node, term]]
             for node, term, times, title in _moments(records, led)
@@ -189,8 +193,8 @@ def _us(at_ns: int) -> int:
     return at_ns // 1000
 
 
-def _times(one: Any) -> tuple[int, int]:
-    return _us(one.from_ns), _us(one.to_ns)
+def _times(interval: Any) -> tuple[int, int]:
+    return _us(interval.from_ns), _us(interval.to_ns)
 
 
 def _span(led: Sequence[Leadership]) -> tuple[int, int]:
@@ -198,11 +202,11 @@ def _span(led: Sequence[Leadership]) -> tuple[int, int]:
 
 
 _SHOWN = ("convergence", "stale_write", "exclusive_leadership")
-"""The properties whose breach the lanes show: no leader, stale writes, two leaders."""
+"""The properties whose violation is visible in the lanes: no leader, stale writes and split brain."""
 
 
-def _harms(records: Sequence[Record]) -> Iterator[tuple[int, str]]:
-    """Yield what the lanes do not show of the damage, each kind where it first happened."""
+def _anomalies(records: Sequence[Record]) -> Iterator[tuple[int, str]]:
+    """Yield the first occurrence of each kind of anomaly or violation that the lanes do not already show."""
     seen = set()
     for record in records:
         if type(record) is Violated and record.property not in _SHOWN:
@@ -216,10 +220,10 @@ def _harms(records: Sequence[Record]) -> Iterator[tuple[int, str]]:
             yield record.at_ns, name.replace("_", " ")
 
 
-# What is worth a closer look ---------------------------------------------------------------------
+# Trace excerpts ----------------------------------------------------------------------------------
 
 NEAR_NS = 25_000_000
-"""So much is shown before and after a moment that has no length of its own."""
+"""How much an excerpt shows before and after an instantaneous event."""
 FAR_NS = 400_000_000
 STALE = "The first stale write"
 
@@ -227,23 +231,25 @@ STALE = "The first stale write"
 def _moments(
     records: Sequence[Record], led: Sequence[Leadership]
 ) -> Iterator[tuple[str, int, tuple[int, int, int], str]]:
-    """Yield (node, term, (at, from, to), title) for each election, and for the first stale write.
+    """Yield (node, term, (at, from, to), title) for each election and the first stale write.
 
-    An election is shown from the first campaign in its term until the leader has served.
+    An election's excerpt runs from the winner's candidacy until it has served, plus a margin.
     """
-    begun: dict[tuple[str, int], int] = {}
+    campaigned: dict[tuple[str, int], int] = {}
     served: dict[tuple[str, int], int] = {}
     for record in records:
         if type(record) is Campaigned:
-            begun.setdefault((record.node, record.term), record.at_ns)
+            campaigned.setdefault((record.node, record.term), record.at_ns)
         elif type(record) is Served:
             served.setdefault((record.node, record.term), record.at_ns)
     for node, term in reigns(led):
-        at_ns = next(one.from_ns for one in led if (one.node, one.term) == (node, term))
-        from_ns = max(begun.get((node, term), at_ns - NEAR_NS), at_ns - FAR_NS)
+        at_ns = next(
+            leadership.from_ns for leadership in led if (leadership.node, leadership.term) == (node, term)
+        )
+        from_ns = max(campaigned.get((node, term), at_ns - NEAR_NS), at_ns - FAR_NS)
         to_ns = min(served.get((node, term), at_ns + NEAR_NS), at_ns + FAR_NS)
-        air = max(2_000_000, (to_ns - from_ns) // 8)
-        yield node, term, (at_ns, max(0, from_ns - air), to_ns + air), f"How {node} was elected"
+        margin_ns = max(2_000_000, (to_ns - from_ns) // 8)
+        yield node, term, (at_ns, max(0, from_ns - margin_ns), to_ns + margin_ns), f"How {node} was elected"
     stale = next((r for r in records if type(r) is EffectJudged and r.accepted and r.term < r.highest), None)
     if stale is not None and (stale.node, stale.term) in reigns(led):
         since, to = max(0, stale.at_ns - NEAR_NS // 2), stale.at_ns + NEAR_NS // 3

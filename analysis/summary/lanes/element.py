@@ -1,4 +1,4 @@
-"""`<leader-lanes>`: the lanes of a run, with one moment magnified, in a page that has no engine."""
+"""The HTML element `<leader-lanes>`, which shows the lanes and one trace excerpt in a static page."""
 
 from __future__ import annotations
 
@@ -18,40 +18,40 @@ Excerpt = Callable[[int, int], Sequence[Record]]
 
 
 def element(metrics: Metrics, looks: Sequence[Any]) -> str:
-    """Return the element as HTML; `looks` are what `close_up` returns.
+    """Return the element as HTML. `looks` is the result of `close_up`.
 
-    A page has `asset("lanes.css")` and `asset("lanes.js")` once.
+    The page must include `asset("lanes.css")` and `asset("lanes.js")` once.
     """
-    found = {**drawing(metrics), "looks": looks}
-    data = json.dumps(found, separators=(",", ":"), default=str).replace("<", "\\u003c")
+    picture = {**drawing(metrics), "looks": looks}
+    data = json.dumps(picture, separators=(",", ":"), default=str).replace("<", "\\u003c")
     return f'<leader-lanes><script type="application/json">{data}</script></leader-lanes>'
 
 
 @cache
 def asset(name: str) -> str:
-    """Return a file beside this one."""
+    """Return the contents of a file in this package."""
     return Path(__file__).with_name(name).read_text("utf-8")
 
 
 def close_up(metrics: Metrics, excerpt: Excerpt | None) -> list[Any]:
-    """Return [[the place of a moment in the drawing, its messages]] for the one moment that is worth it.
+    """Return `[[index in the drawing, messages]]` for the most notable trace excerpt, or [] if there is none.
 
-    That is the first stale write; else an election that broke a promise; else the one after the first loss of
-    a leader; else the first one.
-    Where the run has no messages, `excerpt` is asked for them: for all details between two times.
+    In order of preference, that is the first stale write, an election that violated a property, the election
+    after the first failover, or the initial election. If the trace has no messages, `excerpt` is called to
+    get all trace events between two times.
     """
-    found, run = drawing(metrics), metrics.facts.run
-    lost_at = found["losses"][0][0] if found["losses"] else 0
-    later = [i for i, moment in enumerate(found["moments"]) if moment[4] != STALE and moment[1] >= lost_at]
-    stale = [i for i, moment in enumerate(found["moments"]) if moment[4] == STALE]
+    picture, run = drawing(metrics), metrics.facts.run
+    lost_at = picture["losses"][0][0] if picture["losses"] else 0
+    later = [i for i, moment in enumerate(picture["moments"]) if moment[4] != STALE and moment[1] >= lost_at]
+    stale = [i for i, moment in enumerate(picture["moments"]) if moment[4] == STALE]
     broken_us = {record.at_ns // 1000 for record in run.records if type(record) is Violated}
-    wrong = [i for i, moment in enumerate(found["moments"]) if moment[1] in broken_us]
+    wrong = [i for i, moment in enumerate(picture["moments"]) if moment[1] in broken_us]
     place = next(iter([*stale, *wrong, *later]), None)
     if place is None:
         return []
-    _, _, from_us, to_us, *_ = found["moments"][place]
-    begun = started(run.records)
-    among = {*begun.contenders, *begun.servers, *begun.resources}
+    _, _, from_us, to_us, *_ = picture["moments"][place]
+    start = started(run.records)
+    among = {*start.contenders, *start.servers, *start.resources}
     if any(type(record) is Message for record in run.details):
         near = [record for record in run.details if from_us * 1000 <= record.at_ns <= to_us * 1000]
     elif excerpt is not None:

@@ -1,4 +1,4 @@
-"""The messages around a moment of a run, in words, each with what caused it: what the magnifier shows."""
+"""The messages of a trace excerpt, each with a short label and its cause."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from typing import Any
 
 from sim.trace.records import Message, Record, Saved, Synced, TimerFired
 
-MOST = 1500
-SAID = {
-    # The class of a message: what its sender says. Other classes go by their names.
+MAX_MESSAGES = 1500
+LABELS = {
+    # Labels by message class. Other classes are labelled with their name.
     "PreVote": "would you?",
     "RequestVote": "vote for me?",
     "AppendEntries": "I lead",
@@ -25,67 +25,70 @@ SAID = {
     "Effect": "write",
 }
 ANSWERS = ("vote_granted", "granted", "renewed", "accepted", "success")
-"""Fields of replies that say yes or no. Where Kubernetes refuses a write, the reply has no Lease."""
-UNTOLD = frozenset({"Acknowledged"})
-"""What TCP says by itself."""
+"""The fields of replies that mean yes or no. A Kubernetes WriteReply means no if it has no Lease."""
+HIDDEN = frozenset({"Acknowledged"})
+"""TCP's own messages, which are not shown."""
 
 
 def messages(details: Sequence[Record], among: Container[str]) -> list[list[Any]]:
-    """Return [source, target, type, words, outcome, sent, arrived, fields, cause] for each.
+    """Return [source, target, type, label, outcome, sent, arrived, fields, cause] for each message.
 
-    Only what the nodes in `among` say to each other is told; times are µs. The cause is the place of the
-    message that reached the sender at that instant, or what it was saving until then; or the name of the
-    timer that fired; or None if it lies before.
+    Only messages between the nodes in `among` are included, and times are in µs. The cause is the index of
+    the message that triggered the sender, the name of the timer that did, or None if it precedes the excerpt.
     """
-    found = (one for one in details if type(one) is Message and one.type not in UNTOLD)
-    told = (one for one in found if one.source in among and one.target in among)
-    sent = sorted(told, key=attrgetter("sent_at_ns"))[:MOST]
+    visible = (record for record in details if type(record) is Message and record.type not in HIDDEN)
+    relevant = (record for record in visible if record.source in among and record.target in among)
+    sent = sorted(relevant, key=attrgetter("sent_at_ns"))[:MAX_MESSAGES]
     causes = _causes(details, sent)
     return [
         [
-            one.source, one.target, one.type, words(one.type, one.fields), one.outcome,
-            one.sent_at_ns // 1000, one.at_ns // 1000, shortened(one.fields),
-            causes.get((one.source, one.sent_at_ns)),
+            record.source, record.target, record.type, words(record.type, record.fields), record.outcome,
+            record.sent_at_ns // 1000, record.at_ns // 1000, shortened(record.fields),
+            causes.get((record.source, record.sent_at_ns)),
         ]
-        for one in sent
+        for record in sent
     ]  # fmt: skip
 
 
 def _causes(details: Sequence[Record], sent: Sequence[Message]) -> dict[tuple[str, int], int | str]:
-    """Return what made each process act at each instant: a message, by its place, or a timer.
+    """Return what triggered each process at each instant: the index of a message, or the name of a timer.
 
-    What a process sends after a save leaves when the save is durable. So the cause of the save counts then.
+    Messages sent after a save leave only when the save is durable, so they inherit the cause of the save.
     """
-    found: dict[tuple[str, int], int | str] = {
-        (one.node, one.at_ns): one.name for one in details if type(one) is TimerFired
+    causes: dict[tuple[str, int], int | str] = {
+        (record.node, record.at_ns): record.name for record in details if type(record) is TimerFired
     }
-    found |= {(one.target, one.at_ns): i for i, one in enumerate(sent) if one.outcome == "delivered"}
+    causes |= {
+        (record.target, record.at_ns): i for i, record in enumerate(sent) if record.outcome == "delivered"
+    }
     saving: defaultdict[str, deque[int]] = defaultdict(deque)
-    for one in details:
-        if type(one) is Saved:
-            saving[one.node].append(one.at_ns)
-        elif type(one) is Synced:
-            saves = [saving[one.node].popleft() for _ in range(min(one.records, len(saving[one.node])))]
-            if saves and (one.node, saves[-1]) in found:
-                found.setdefault((one.node, one.at_ns), found[one.node, saves[-1]])
-    return found
+    for record in details:
+        if type(record) is Saved:
+            saving[record.node].append(record.at_ns)
+        elif type(record) is Synced:
+            saves = [
+                saving[record.node].popleft() for _ in range(min(record.records, len(saving[record.node])))
+            ]
+            if saves and (record.node, saves[-1]) in causes:
+                causes.setdefault((record.node, record.at_ns), causes[record.node, saves[-1]])
+    return causes
 
 
 def words(kind: str, fields: Mapping[str, Any]) -> str:
-    """Return what a message says.
+    """Return a short label for a message.
 
     >>> words("RequestVote", {}), words("RenewReply", {"renewed": False}), words("LeaderInfo", {"term": 1})
     ('vote for me?', 'no', 'leader info')
     """
-    said = ("lease",) if kind == "WriteReply" else ANSWERS
-    answers = [fields[name] for name in said if name in fields]
+    answer_fields = ("lease",) if kind == "WriteReply" else ANSWERS
+    answers = [fields[name] for name in answer_fields if name in fields]
     if answers:
         return "yes" if answers[0] else "no"
-    return SAID.get(kind) or re.sub("(?<=[a-z])(?=[A-Z])", " ", kind).lower()
+    return LABELS.get(kind) or re.sub("(?<=[a-z])(?=[A-Z])", " ", kind).lower()
 
 
 def shortened(fields: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the fields of a message; a long list is replaced by its length."""
+    """Return the fields of a message, with long lists replaced by their length."""
     return {
         name: f"{len(value)} items" if isinstance(value, list) and len(value) > 3 else value
         for name, value in fields.items()

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from analysis.examples import nothing_happened, two_leaders
+from analysis.examples import nothing_happened, split_brain
 from analysis.report.perfetto import perfetto
 from analysis.result import Result
 from leadersim import run
@@ -55,7 +55,7 @@ def test_perfetto_trace_keeps_the_rules_of_the_format(result: Result) -> None:
 
 def test_window_holds_both_its_ends() -> None:
     """Only what happened from 5.2 to 5.25 s: n2's candidacy and its victory."""
-    events = json.loads(perfetto(two_leaders(), 5200 * MS, 5250 * MS))["traceEvents"]
+    events = json.loads(perfetto(split_brain(), 5200 * MS, 5250 * MS))["traceEvents"]
 
     assert [(each["name"], each["ts"]) for each in events if each["ph"] == "i"] == [
         ("campaigned", 5_200_000),

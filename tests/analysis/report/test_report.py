@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from analysis.examples import nothing_happened, two_leaders
+from analysis.examples import nothing_happened, split_brain
 from analysis.measures.metrics import format_metric
 from analysis.report import moment, report
 from analysis.report.timeline import clock_errors, packed, timeline
@@ -50,7 +50,7 @@ def test_report_has_verdict_evidence_and_the_way_back(result: Result) -> None:
 
 def test_report_is_whole_in_itself() -> None:
     """No address of anything outside, and a policy that would forbid it; pictures are SVG within."""
-    page = report([two_leaders()])
+    page = report([split_brain()])
 
     assert "default-src 'none'" in page
     assert not re.search(r"""(src|href)=["'](?!data:|#)""", page)
@@ -70,7 +70,7 @@ def test_diagram_has_every_message(result: Result) -> None:
 
 def test_incidents_link_to_their_moment() -> None:
     """The fragment names run and time; the diagram understands it."""
-    page = report([two_leaders()])
+    page = report([split_brain()])
 
     assert 'href="#r0-t5.25"' in page
     assert moment(0, 10_203_456_789) == "r0-t10.203456789"
@@ -79,7 +79,7 @@ def test_incidents_link_to_their_moment() -> None:
 
 def test_everything_from_outside_is_escaped() -> None:
     """Also within the data of the diagram, which is compressed into letters."""
-    evil = two_leaders()
+    evil = split_brain()
     begun = evil.records[0]
     evil.records = [type(begun)(*("<script>alert(1)</script>" if name == "scenario" else getattr(begun, name)
                                   for name in type(begun).__slots__)), *evil.records[1:]]  # fmt: skip

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 
-from analysis.examples import three_elections, two_leaders
+from analysis.examples import split_brain, three_elections
 from analysis.summary.lanes import drawing, parts, strikes
-from analysis.summary.lanes.messages import SAID, UNTOLD, messages
+from analysis.summary.lanes.messages import HIDDEN, LABELS, messages
 from protocols.api import MS
 from sim.trace.records import Message, Saved, Synced, TimerFired
 from tests.support.paths import ROOT
@@ -16,7 +16,7 @@ def test_a_lane_has_the_colour_of_the_leader_that_a_node_knows() -> None:
     """n1 leads, and leads on while it is cut off; then it follows n2, of which it has heard by then."""
     found = [
         (part.node, part.role, part.condition, part.reign, part.from_ns // MS)
-        for part in parts(two_leaders().records)
+        for part in parts(split_brain().records)
     ]
 
     assert [each[1:] for each in found if each[0] == "n1"] == [
@@ -31,14 +31,14 @@ def test_a_lane_has_the_colour_of_the_leader_that_a_node_knows() -> None:
 
 def test_a_cut_strikes_the_side_that_lost_the_most() -> None:
     """A partition names every node; only n1 lost its links to all others."""
-    (cut,) = strikes(two_leaders().records)
+    (cut,) = strikes(split_brain().records)
 
     assert (cut.what, cut.nodes, cut.from_ns, cut.to_ns) == ("partitioned", ("n1",), 5000 * MS, 8000 * MS)
 
 
 def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:
     """Losses, two leaders and damage are those of the analysis; each election can be magnified."""
-    found = drawing(two_leaders().metrics)
+    found = drawing(split_brain().metrics)
 
     assert found["reigns"] == [[0, 150_000, 8_010_000], [1, 5_250_000, 10_000_000]]
     assert found["stale"] == [[0, 7_000_000]]
@@ -78,5 +78,5 @@ def test_words_are_of_messages_that_there_are() -> None:
     texts = (file.read_text("utf-8") for part in ("protocols", "sim") for file in (root / part).rglob("*.py"))
     classes = {name for text in texts for name in re.findall(r"^class (\w+)", text, re.MULTILINE)}
 
-    assert {*SAID, *UNTOLD} - classes == set()
-    assert all(re.fullmatch("[a-zA-Z ]+[?]?", words) for words in SAID.values())
+    assert {*LABELS, *HIDDEN} - classes == set()
+    assert all(re.fullmatch("[a-zA-Z ]+[?]?", words) for words in LABELS.values())

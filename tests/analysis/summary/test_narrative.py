@@ -77,12 +77,12 @@ def test_stale_writes_come_before_the_loss() -> None:
     )
 
     assert sentences == [
-        "Two leaders wrote at the same time for 0.50 s: 2 stale writes.",
+        "Split brain: two leaders wrote at the same time for 0.50 s, with 2 stale writes.",
         "The cluster lost its leader once and was back after 2.0 s.",
     ]
     assert found == [
         ("n1 was paused", "no leader for 2.0 s, then n2"),
-        ("n1 woke up", "kept writing for 0.50 s beside n2"),
+        ("n1 resumed", "kept writing for 0.50 s beside n2"),
     ]
 
 

@@ -10,7 +10,7 @@ import pandas.testing
 import pytest
 
 from analysis import tables
-from analysis.examples import nothing_happened, two_leaders
+from analysis.examples import nothing_happened, split_brain
 from analysis.result import Result, read, read_run
 from leadersim import run
 from leadersim.sweeps import sweep
@@ -105,7 +105,7 @@ def test_table_passes_through(results: list[Result]) -> None:
 
 def test_writes_of_a_sweep_counts_like_that_of_runs() -> None:
     """Two runs, of which one has an accepted stale write; the incidents table alone finds it again."""
-    runs = [two_leaders(), nothing_happened(), two_leaders()]
+    runs = [split_brain(), nothing_happened(), split_brain()]
     runs[2].records = [*runs[2].records]
     runs[2].records[0] = type(runs[2].records[0])(
         0, "example", "raft", 2, 10**10, *[("n1", "n2", "n3")] * 2, (), (), 1
