@@ -91,7 +91,8 @@ def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Change, str]]:
     """Yield each parameter to change, with the change and its cost."""
     for kind, factor, cost in STEPS:
         for field in fields_of_kind(parameters, kind):
-            yield field, *(field.metadata["mitigation"] or (factor, cost))
+            declared = field.metadata["mitigation"]
+            yield (field, declared[0], declared[1]) if declared else (field, factor, cost)
     if not any(field.metadata["kind"] for field in fields(parameters)):
         # Only the units are known. A name such as `ttl` is no evidence of what a change costs.
         for field in fields(parameters):

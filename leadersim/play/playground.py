@@ -28,6 +28,7 @@ from leadersim.runner.single import run
 from protocols.api import MS, SECOND
 from sim.cluster.topology import Topology
 from sim.errors import BusyLoop, ScenarioError, UserError
+from sim.faults import FAULTS
 from sim.run import excerpt, simulate
 from sim.scenario import Fault, Scenario
 from sim.scenario.loading import names
@@ -134,7 +135,8 @@ class Playground:
         if put["who"] is not None and kind in BY_HAND:
             entry[kind] = _aimed(kind, entry.get(kind), [str(name) for name in put["who"]])
         if put["for"] is not None:
-            entry["restart_after" if kind in ("crash", "stop") else "for"] = written_duration(
+            restarts = "restart_after" in FAULTS.get(kind, Fault).model_fields
+            entry["restart_after" if restarts else "for"] = written_duration(
                 float(put["for"]) * SECOND, "s", MS
             )
         return entry

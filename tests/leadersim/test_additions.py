@@ -83,7 +83,9 @@ def test_a_saved_run_keeps_the_wording_without_the_class(
         patch.setitem(FAULTS, "migrate", Migrate)
         run(scenario_file(tmp_path, MIGRATION)).write(tmp_path / "saved")
 
-    (start,) = (record for record in read(tmp_path / "saved").records if type(record) is FaultStarted)
+    saved = read(tmp_path / "saved")
+    assert not isinstance(saved, list)
+    (start,) = (record for record in saved.records if type(record) is FaultStarted)
     assert (start.noun, start.past, start.category) == ("migration", "was migrated", "pause")
 
 

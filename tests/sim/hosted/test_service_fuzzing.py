@@ -38,7 +38,7 @@ def test_shrinking_a_service_ends_with_its_budget() -> None:
 
     def fails(case: dict[str, object]) -> int | None:
         tried.append(case)
-        return TWO.shown_at(case)
+        return TWO.occurs_at(case)
 
     shrink(scenario("THREAD", CUT) | {"seed": 1}, fails, budget_s=0.2)
 
