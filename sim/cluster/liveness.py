@@ -8,7 +8,7 @@ from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults.network import around
 from sim.scenario.model import Liveness
-from sim.schema.selectors import Moment, Nodes, Selector, resolve
+from sim.schema.selectors import Nodes, Selector, SelectorContext, resolve
 from sim.trace.records import Led, Served
 
 
@@ -90,7 +90,7 @@ class LivenessPhase:
         if selector is None:
             return ()
         stream = self._world.seed.stream("converge without")
-        return resolve(selector, Moment(self._world, stream, named=named))
+        return resolve(selector, SelectorContext(self._world, stream, named=named))
 
     # Listeners ----------------------------------------------------------------------------------
 

@@ -12,7 +12,7 @@ from sim.faults.base import ActiveFault, Held, TimeRange
 from sim.rng.distributions import Distribution, Exponential
 from sim.rng.sampling import Draws, Sampler
 from sim.rng.streams import Stream
-from sim.schema.selectors import Moment, resolve_all
+from sim.schema.selectors import SelectorContext, resolve_all
 from sim.trace.records import FaultEnded
 
 
@@ -79,7 +79,7 @@ class Nemesis:
         world, heal_at_ns = self._world, self._heal_at_ns
         if world.now > self._scenario.duration_ns or (heal_at_ns is not None and world.now >= heal_at_ns):
             return
-        groups = resolve_all(fault.selectors, Moment(world, stream, event_node))
+        groups = resolve_all(fault.selectors, SelectorContext(world, stream, event_node))
         on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all)
         world.trace.milestone(fault.start_record(world.now, index, on.targets, fault.description))
         if fault.lasts:

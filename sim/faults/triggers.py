@@ -17,7 +17,7 @@ from pydantic_core import CoreSchema, core_schema
 from protocols.api import NOTES
 from sim.schema.base import Model, PositiveDuration, mistakes, nearest
 from sim.schema.quantities import found
-from sim.schema.selectors import Moment, Someone, resolve
+from sim.schema.selectors import SelectorContext, Someone, resolve
 from sim.trace.expectation import OPERATORS
 from sim.trace.records import kind_of
 
@@ -157,7 +157,7 @@ class Trigger(Model):
     def _matches(self, node: str, values: tuple[Any, ...], world: World, stream: Stream) -> bool:
         if self.event == "restarted" and values[0] == 0:
             return False  # the first start of a process is no restart
-        if self.node is not None and node not in resolve(self.node, Moment(world, stream, node)):
+        if self.node is not None and node not in resolve(self.node, SelectorContext(world, stream, node)):
             return False
         if self.term is not None and not self.term.holds(values[self._term_position]):
             return False

@@ -80,7 +80,7 @@ Selector = Single | Several
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class SelectorContext:
     """The context in which selectors are resolved: the current world, and the fault that is starting."""
 
     world: World
@@ -126,7 +126,7 @@ class Moment:
         return (*fixed, *self.stream.sample(others, min(len(others), size - len(fixed))))
 
 
-WORDS: dict[str, Callable[[Moment], Nodes]] = {
+WORDS: dict[str, Callable[[SelectorContext], Nodes]] = {
     # The node that believes it is the leader; of several, the one with the highest term.
     "leader": lambda m: m.leader,
     # The leader of the coordination service's own servers. In Raft it is the same as `leader`.
@@ -158,32 +158,32 @@ EACH = {"each contender": "contenders", "each server": "servers"}
 """The words that make a fault's rate apply per node, and the role of those nodes."""
 
 
-def resolve(selector: Selector, moment: Moment) -> Nodes:
+def resolve(selector: Selector, context: SelectorContext) -> Nodes:
     """Return the nodes that a selector currently matches, in a deterministic order; () if there are none."""
     if isinstance(selector, Several):
-        return tuple(dict.fromkeys(node for part in selector.parts for node in resolve(part, moment)))
+        return tuple(dict.fromkeys(node for part in selector.parts for node in resolve(part, context)))
     if isinstance(selector, Word):
-        return WORDS[selector.word](moment)
+        return WORDS[selector.word](context)
     if isinstance(selector, Node):
         return (selector.name,)
     if isinstance(selector, Region):
-        return tuple(node for node, region in moment.world.regions.items() if region == selector.name)
-    nodes: Nodes = getattr(moment.world.group, selector.name)
+        return tuple(node for node, region in context.world.regions.items() if region == selector.name)
+    nodes: Nodes = getattr(context.world.group, selector.name)
     return nodes
 
 
-def resolve_all(selectors: tuple[Selector, ...], moment: Moment) -> tuple[Nodes, ...]:
+def resolve_all(selectors: tuple[Selector, ...], context: SelectorContext) -> tuple[Nodes, ...]:
     """Resolve all selectors of one fault. `others` and `another follower` are resolved after the rest."""
 
     first = {
-        i: resolve(selector, moment)
+        i: resolve(selector, context)
         for i, selector in enumerate(selectors)
         if not words_of(selector) & {*_REST}
     }
 
     named = tuple(dict.fromkeys(node for nodes in first.values() for node in nodes))
 
-    later = replace(moment, named=named)
+    later = replace(context, named=named)
 
     return tuple(first[i] if i in first else resolve(selector, later) for i, selector in enumerate(selectors))
 

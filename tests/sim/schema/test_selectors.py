@@ -11,11 +11,11 @@ from protocols.api import Group
 from sim.rng.streams import Seed
 from sim.schema.selectors import (
     WORDS,
-    Moment,
     Node,
     Region,
     Role,
     Selector,
+    SelectorContext,
     Several,
     Word,
     resolve,
@@ -46,9 +46,9 @@ class Stage:
         return self.service_leading
 
 
-def moment(stage: Stage | None = None, seed: int = 1, event_node: str = "") -> Moment:
+def moment(stage: Stage | None = None, seed: int = 1, event_node: str = "") -> SelectorContext:
     cluster: Any = Stage() if stage is None else stage
-    return Moment(cluster, Seed(seed).stream("a fault"), event_node)
+    return SelectorContext(cluster, Seed(seed).stream("a fault"), event_node)
 
 
 def word(text: str, stage: Stage | None = None, seed: int = 1, event_node: str = "") -> tuple[str, ...]:
