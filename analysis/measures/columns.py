@@ -165,6 +165,7 @@ def with_columns(function: _Function) -> _Function:
 
     def listed(match: re.Match[str]) -> str:
         indent, table = match.groups()
+        columns: list[tuple[str, str, str]]
         if table == "metrics":
             columns = [(name, metric.unit, metric.doc) for name, metric in METRICS.items()]
         else:

@@ -315,13 +315,15 @@ def compare(
         raise UserError(f"baseline {baseline!r} is not one of {', '.join(values)}")
     shared = [name for name in rows.columns if name not in {*METRICS, *OUTCOME, *metrics, by}]
     sides = {value: _side(rows, by, value, shared) for value in values}
-    rows = [
+    differences = [
         {"other": other, "baseline": first} | _difference(sides[first], sides[other], metric)
         for other in values
         if other != first
         for metric in metrics
     ]
-    return pd.DataFrame(rows)[[*_DIFFERENCES]].astype(_DIFFERENCES) if rows else empty(_DIFFERENCES)
+    if not differences:
+        return empty(_DIFFERENCES)
+    return pd.DataFrame(differences)[[*_DIFFERENCES]].astype(_DIFFERENCES)
 
 
 def _side(rows: pd.DataFrame, by: str, value: str, shared: list[str]) -> pd.DataFrame:

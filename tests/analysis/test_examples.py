@@ -44,7 +44,7 @@ def test_every_public_function_has_an_example(name: str) -> None:
 def test_table_function_documents_every_column(name: str) -> None:
     """The columns are those of a real table, so a new one cannot stay undocumented."""
     function = getattr(tables, name)
-    options = {"by": []} if name in ("availability", "failover_times", "phases") else {}
+    options: dict[str, list[str]] = {"by": []} if name in ("availability", "failover_times", "phases") else {}
     source = [three_elections()] if name != "messages" else [split_brain()]
     assert set(function(source, **options).columns) - documented(function) == set()
 
