@@ -72,7 +72,7 @@ gallery: .venv/.installed-dev ## run libraries that elect leaders under faults, 
 matrix: .venv/.installed-dev ## compare digests across Pythons, with oldest and newest dependencies
 	$(BIN)/python -m tests.tools.matrix
 
-wheel: .venv/.installed-dev ## build dist/*.whl and use it beside a sim.py of the user's
+wheel: .venv/.installed-dev ## build dist/*.whl; test it and `make setup` beside a user's own sim.py
 	$(BIN)/python -m tests.tools.wheel
 
 page: ## build the pages of `leadersim play` and of reports from page/src; needs Node
@@ -92,16 +92,20 @@ clean: ## remove all that make made
 	rm -rf page/node_modules .venv .matrix .cache .pytest_cache .hypothesis out dist
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +
 
-# Stamps: each is renewed when pyproject.toml changes.
-.venv/.installed-user: .venv/.created pyproject.toml
-	@echo "Installing leadersim into .venv; the first time takes a minute."
-	@$(PIP) --editable .
+# Users get a copy in the layout of the wheel, renewed when a source changes: an editable installation would
+# clash with their own modules called sim, analysis or protocols. Developers keep their editable one.
+PACKAGES := $(wildcard leadersim sim protocols analysis scenarios hatch_build.py)
+SOURCES := $(if $(PACKAGES),$(shell find $(PACKAGES) -name __pycache__ -prune -o -print))
+
+.venv/.installed-user: .venv/.created pyproject.toml $(SOURCES)
+	@if [ -e .venv/.installed-dev ]; then $(MAKE) --silent .venv/.installed-dev; else \
+	  echo "Installing leadersim into .venv; the first time takes a minute."; $(PIP) .; fi
 	@touch $@
 
 .venv/.installed-dev: .venv/.created pyproject.toml
 	@echo "Installing leadersim and its development tools into .venv; the first time takes minutes."
 	@$(PIP) --editable '.[dev]'
-	@touch .venv/.installed-user $@
+	@touch $@
 
 .venv/.created:
 	@command -v $(PYTHON) >/dev/null \

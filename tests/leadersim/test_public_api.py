@@ -13,8 +13,7 @@ import pytest
 
 import leadersim
 from tests.support.paths import ROOT
-
-MODULES = [leadersim, *(getattr(leadersim, name) for name in leadersim._SUBMODULES)]
+from tests.support.public_api import MODULES
 
 
 def python(code: str) -> subprocess.CompletedProcess[str]:

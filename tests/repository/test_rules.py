@@ -1,4 +1,4 @@
-"""The house rules hold everywhere, and each of them can fail."""
+"""The repository rules hold everywhere, and each of them can fail."""
 
 from __future__ import annotations
 
@@ -9,13 +9,10 @@ import pytest
 from tests.support.repository_rules import (
     FileRule,
     Source,
-    functions_are_short,
     names_say_something,
     no_module_is_quoted,
     nothing_but_the_seed_decides,
-    nothing_is_printed,
     parse,
-    public_things_have_docstrings,
     sources,
 )
 from tests.support.repository_rules_data import message_classes, messages_stay_as_sent, sets_decide_no_order
@@ -26,23 +23,12 @@ EVERYTHING = (*LIBRARY, "tests")
 
 # Where each rule holds, a snippet on which it fires, and the closest correct code, on which it must not.
 RULES: dict[FileRule, tuple[tuple[str, ...], str, str]] = {
-    functions_are_short: (
-        EVERYTHING,
-        "def f():\n" + "    x = 1\n" * 60,
-        'def f():\n    """Long\n\n    story.\n    """\n' + "    x = 1\n" * 59,
-    ),
     names_say_something: (EVERYTHING, "class NodeManager: ...", "class Nodes: ..."),
-    public_things_have_docstrings: (
-        LIBRARY,
-        '"""Module."""\nclass A:\n    """A."""\n    def b(self): ...',
-        '"""Module."""\nclass A:\n    """A."""\n    def _b(self): ...',
-    ),
     nothing_but_the_seed_decides: (
         ENGINE,
         "import numpy as np\nnp.random.default_rng()",
         "def f(host): host.random.random(); host.id; host.time()",
     ),
-    nothing_is_printed: (LIBRARY, "print(1)", "report.print(1)"),
     no_module_is_quoted: (
         LIBRARY,
         "import_module(f'analysis.{name}')",
@@ -129,11 +115,6 @@ def test_what_answers_services_may_name_what_they_ask() -> None:
     assert lines(nothing_but_the_seed_decides, "import time\ntime.time()", "sim/hosted/scheduler.py") == [2]
 
 
-def test_command_line_may_print() -> None:
-    """Output to the user is what leadersim/cli is for."""
-    assert lines(nothing_is_printed, "print(1)", "leadersim/cli/commands/run.py") == []
-
-
 @pytest.mark.parametrize(
     "offence",
     [
@@ -195,12 +176,6 @@ def test_every_plain_change_of_a_message_is_found(offence: str) -> None:
 def test_messages_of_the_contract_are_known() -> None:
     """The rule would be idle if it did not recognise the decorators that are really in use."""
     assert {"Request", "Reply", "Entry"} <= message_classes(sources("protocols"))
-
-
-def test_module_without_docstring_is_found() -> None:
-    """An empty __init__ needs none; a module with code does."""
-    assert lines(public_things_have_docstrings, "x = 1") == [1]
-    assert lines(public_things_have_docstrings, "") == []
 
 
 def test_vague_module_name_is_found() -> None:

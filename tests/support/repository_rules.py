@@ -1,7 +1,7 @@
-"""The house rules that no ready-made tool checks, as functions from a syntax tree to findings.
+"""Repository rules that ruff does not check, as functions from a syntax tree to findings.
 
 `FileRule`s look at one file. They approximate: a rule may miss a clever offence, but must fire on the
-plain one (see test_repository_rules.py) and be quiet on correct code.
+plain one (see tests/repository/test_rules.py) and be quiet on correct code.
 """
 
 from __future__ import annotations
@@ -14,8 +14,6 @@ from functools import cache
 from pathlib import Path
 
 from tests.support.paths import ROOT
-
-MAX_FUNCTION_LINES = 60
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 
@@ -64,27 +62,7 @@ def _sources(folder: str) -> tuple[Source, ...]:
     return tuple(parse(path.relative_to(ROOT).as_posix(), path.read_text("utf-8")) for path in paths)
 
 
-# Sizes and names ---------------------------------------------------------------------------------
-
-
-def functions_are_short(source: Source) -> Iterator[Finding]:
-    """A function has at most 60 lines, docstring not counted."""
-    for function in _functions(source.tree):
-        lines = _length(function)
-        if lines > MAX_FUNCTION_LINES:
-            message = f"{function.name} has {lines} lines; the limit is {MAX_FUNCTION_LINES}"
-            yield Finding(source.path, function.lineno, message)
-
-
-def _length(function: Function) -> int:
-    first = function.body[0]
-    has_docstring = ast.get_docstring(function, clean=False) is not None
-    docstring = _last_line(first) - first.lineno + 1 if has_docstring else 0
-    return _last_line(function) - function.lineno + 1 - docstring
-
-
-def _last_line(node: ast.stmt) -> int:
-    return node.end_lineno or node.lineno
+# Names -------------------------------------------------------------------------------------------
 
 
 VAGUE_MODULES = {"utils", "util", "helpers", "helper", "manager", "misc", "common"}
@@ -98,30 +76,6 @@ def names_say_something(source: Source) -> Iterator[Finding]:
     for node in ast.walk(source.tree):
         if isinstance(node, ast.ClassDef) and node.name.endswith(VAGUE_ENDINGS):
             yield Finding(source.path, node.lineno, f"name {node.name} after what it is")
-
-
-def public_things_have_docstrings(source: Source) -> Iterator[Finding]:
-    """Modules with code, public classes and public functions (methods too) have a docstring."""
-    if source.tree.body and not ast.get_docstring(source.tree):
-        yield Finding(source.path, 1, "the module has no docstring")
-    for node in _public(source.tree):
-        if not ast.get_docstring(node):
-            yield Finding(source.path, node.lineno, f"{node.name} has no docstring")
-
-
-def _public(scope: ast.Module | ast.ClassDef) -> Iterator[Function | ast.ClassDef]:
-    for node in scope.body:
-        if isinstance(node, Function | ast.ClassDef) and not node.name.startswith("_"):
-            if not _inherits_its_docstring(node):
-                yield node
-            if isinstance(node, ast.ClassDef):
-                yield from _public(node)
-
-
-def _inherits_its_docstring(node: Function | ast.ClassDef) -> bool:
-    """Overrides and overloads, and setters, are described where they come from."""
-    names = {ast.unparse(decorator).rpartition(".")[2] for decorator in node.decorator_list}
-    return not names.isdisjoint({"override", "overload", "setter", "register"})
 
 
 # What breaks determinism -------------------------------------------------------------------------
@@ -186,15 +140,6 @@ def _ban(name: str) -> str | None:
     return next((BANNED[prefix] for prefix in prefixes if prefix in BANNED), None)
 
 
-def nothing_is_printed(source: Source) -> Iterator[Finding]:
-    """Only the command line prints: data goes to stdout, and there must be nothing else on it."""
-    if source.is_in("leadersim/cli"):
-        return
-    for node in ast.walk(source.tree):
-        if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == "print":
-            yield Finding(source.path, node.lineno, "print outside leadersim/cli: return the text")
-
-
 _MODULE = re.compile(r"(analysis|protocols|sim)\.[\w.]*(:\w+)?")
 
 
@@ -203,7 +148,3 @@ def no_module_is_quoted(source: Source) -> Iterator[Finding]:
     for node in ast.walk(source.tree):
         if isinstance(node, ast.Constant) and isinstance(node.value, str) and _MODULE.fullmatch(node.value):
             yield Finding(source.path, node.lineno, f"import {node.value}, or name it after __package__")
-
-
-def _functions(tree: ast.AST) -> Iterator[Function]:
-    return (node for node in ast.walk(tree) if isinstance(node, Function))
