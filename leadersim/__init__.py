@@ -169,7 +169,7 @@ def _installed_version() -> str:
     try:
         return version("leadersim")
     except PackageNotFoundError:
-        return "0+checkout"
+        return "checkout"
 
 
 if not TYPE_CHECKING:  # a type checker that saw `__getattr__` would accept any name

@@ -1,4 +1,4 @@
-"""`python -m leadersim` is `leadersim`."""
+"""Make `python -m leadersim` equivalent to the `leadersim` command."""
 
 from __future__ import annotations
 

@@ -1,10 +1,8 @@
-"""What the faults of a year do to a cluster: `leadersim year`.
+"""Estimate what faults do to a cluster in a year: `leadersim year`.
 
-    import leadersim
-    leadersim.year("my.yaml").table
-
-Simulating every hour takes hours. Here only the incidents are simulated, each in a world of its own, until
-the yearly figures are sure enough.
+Simulating a whole year would take hours, so only the incidents are simulated, each as a separate run.
+`arrivals` computes how many incidents of each kind a year has, `strata` turns an incident into a scenario,
+and `estimator` combines the results by stratified sampling.
 """
 
 from __future__ import annotations
@@ -34,16 +32,17 @@ if TYPE_CHECKING:
     from sim.scenario import Scenario
 
 GOALS = ("downtime", "split_brain_time", "stale_writes", "lost_writes")
-"""The figures that are to be sure, if there are any."""
-FIRST = ((1.0, 20), (0.1, 8), (0.0, 2))
-"""So many incidents of a kind are simulated at first, if a year has at least so many of them."""
+"""The figures that must reach the requested relative error, unless they are zero."""
+INITIAL_SIZES = ((1.0, 20), (0.1, 8), (0.0, 2))
+"""Pairs of (minimum incidents per year, initial sample size). The first pair that a stratum meets applies."""
 MAX_INCIDENTS = 3000
-"""So many at most, however sure the figures are then."""
+"""The default limit on the number of simulated incidents."""
 GROWTH = 4
+"""The largest factor by which a sample grows in one round."""
 PAIRS = 60
-"""Of each kind so many incidents are enough to compare two settings: the others would be the same, too."""
+"""The most incidents per stratum that are rerun to compare two settings. Paired runs need fewer samples."""
 
-Watched = Callable[[str, Callable[[], float]], AbstractContextManager[None]]
+ProgressBar = Callable[[str, Callable[[], float]], AbstractContextManager[None]]
 
 
 def year(
@@ -54,80 +53,133 @@ def year(
     protocol: str | None = None,
     jobs: int | None = None,
     max_incidents: int = MAX_INCIDENTS,
-    watched: Watched = progress,
+    watched: ProgressBar = progress,
 ) -> Year:
-    """Return what the faults of a scenario do in a year, each figure to +-`within`.
+    """Estimate the failovers, downtime, split brain and anomalies of a year, like `leadersim year`.
 
-    Each fault says how often it comes: `rate: 24/year` or `seen: 4 in 18 months`. `jobs` processes work at
-    once, by default one per core; this changes no number. At most `most` incidents are simulated.
+    Every fault of the scenario must state its frequency, as `rate: 24/year` or `seen: 4 in 18 months`. Faults
+    are assumed to arrive independently, as Poisson processes. Only the incidents are simulated, by stratified
+    sampling with Neyman allocation (Neyman, 1934).
+
+    Args:
+        scenario: A loaded `Scenario`, the path of a file, the name of a shipped scenario such as
+            "leader-crash", or a mapping with the keys of a scenario file.
+        relative_error: The target half-width of the 95 % confidence intervals, as a fraction of the mean. It
+            applies to downtime, split-brain time, stale writes and lost writes.
+        overrides: Changes to the scenario such as "protocol.nodes=7", like `--set`.
+        protocol: The name of a protocol to use instead of the scenario's, like `--protocol`.
+        jobs: The number of worker processes. The default is one per core. It does not affect the results.
+        max_incidents: Stop after about this many incidents even if the target is not reached. The first
+            round, of up to 20 incidents of each kind, always runs.
+        watched: Shows the progress. It is called with a label and a function that returns the fraction done,
+            and returns a context manager. The default shows a bar in notebooks.
+
+    Returns:
+        The estimate. Its `table` has one row per figure.
 
     Raises:
-        ScenarioError: the scenario, or an override, is not valid.
-        UserError: a fault has no rate or no end.
+        ScenarioError: The scenario or an override is invalid.
+        UserError: A fault has no rate or no end, faults are almost always active, or no leader is elected
+            even without faults.
+
+    Example:
+        >>> import leadersim
+        >>> scenario = {
+        ...     "duration": "1min",
+        ...     "protocol": {"name": "kubernetes", "nodes": 2},
+        ...     "faults": [{"rate": "12/year", "crash": "leader", "restart_after": "1min"}],
+        ... }
+        >>> estimate = leadersim.year(scenario, max_incidents=20, jobs=1)
+        >>> round(estimate.figures["failovers"].mean)
+        12
     """
-    found = Year(loaded(scenario, overrides, protocol), jobs, watched)
-    found.simulate(relative_error, max_incidents)
-    return found
+    estimate = Year(loaded(scenario, overrides, protocol), jobs, watched)
+    estimate.simulate(relative_error, max_incidents)
+    return estimate
 
 
 class Year:
-    """The simulated incidents of a year, and what follows from them."""
+    """The simulated incidents of a year and the estimates from them, as `year` returns them.
+
+    The figures are `failovers`, `downtime` (seconds), `split_brain_incidents`, `split_brain_time` (seconds),
+    `stale_writes`, `lost_writes`, and the anomalies that the scenario's workload counts.
+
+    Attributes:
+        scenario: The scenario whose faults were simulated.
+        rows: One dictionary per simulated incident: its number (`seed`), its `cause`, and its figures.
+        has_figures: Whether every kind of incident has been sampled. From then on, even an interrupted
+            simulation has figures.
+    """
 
     def __init__(
         self,
         scenario: Scenario,
         jobs: int | None = None,
-        watched: Watched = progress,
+        watched: ProgressBar = progress,
         incidents: Incidents | None = None,
     ) -> None:
         self.scenario = scenario
         self.incidents = incidents = incidents or Incidents.of(scenario)
         self.rows: list[Row] = []
-        """A row for each simulated incident: its number (`seed`), its cause, and its figures."""
         counted = {cause.name: cause.counted for cause in incidents.arrivals.causes}
         self.samples = [Sample(kind, counted.get(kind.cause)) for kind in incidents.kinds]
         self.has_figures = False
-        """Whether every kind of incident has been sampled, so that an interrupted simulation has figures."""
         self._jobs = jobs
         self._watched = watched
 
     @cached_property
     def figures(self) -> dict[str, Yearly]:
-        """What a year has of each figure."""
+        """The estimate of each figure's yearly total, by the name of the figure."""
         return {name: yearly(self.samples, name) for name in self.incidents.figures}
 
     @cached_property
     def prediction_intervals(self) -> dict[str, tuple[float, float]]:
-        """Between what nine years in ten lie."""
+        """The 90 % prediction interval of each figure: nine years in ten fall between these limits."""
         return {name: prediction_interval(self.samples, name) for name in self.incidents.figures}
 
     @property
     def table(self) -> pd.DataFrame:
-        """A row for each figure: mean, 95 % interval, between what nine years in ten lie, main cause."""
+        """A data frame with one row per figure. Times are in seconds per year, the rest in counts per year.
+
+        The columns are `mean`; `low` and `high`, its 95 % confidence interval; `prediction_low` and
+        `prediction_high`, the 90 % prediction interval of a single year; and `cause`, the fault that
+        contributes most.
+        """
         import pandas as pd
 
         rows = {
             name: {
-                "mean": each.mean, "low": each.low, "high": each.high,
+                "mean": figure.mean, "low": figure.low, "high": figure.high,
                 "prediction_low": self.prediction_intervals[name][0], "prediction_high": self.prediction_intervals[name][1],
-                "cause": next(iter(each.causes), ""),
+                "cause": next(iter(figure.causes), ""),
             }
-            for name, each in self.figures.items()
+            for name, figure in self.figures.items()
         }  # fmt: skip
         return pd.DataFrame.from_dict(rows, orient="index")
 
     def worst(self) -> Row:
-        """Return the row of the worst incident: by damage, then two leaders, then the time without one."""
+        """Return the row of the worst incident, ranked by anomalies, then split brain, then downtime."""
         names = (*self.incidents.anomalies, "lost_writes", "stale_writes", "split_brain_time", "downtime")
         return max(self.rows, key=lambda row: tuple(row[name] for name in names))
 
     def incident(self, number: int) -> dict[str, Any]:
-        """Return an incident as an ordinary scenario, which `leadersim.run` replays."""
+        """Return an incident as an ordinary scenario, which `leadersim.run` can replay.
+
+        Args:
+            number: The number of the incident, from 1. It is the `seed` of its row.
+        """
         calms = next((row["calms"] for row in self.rows if row["seed"] == number), 1)
         return self.incidents.scenario(number, calms)[0]
 
     def simulate_incident(self, number: int) -> Row:
-        """Simulate one incident and return its row."""
+        """Simulate one incident and add it to `rows`. The estimates do not change.
+
+        Args:
+            number: The number of the incident, from 1.
+
+        Returns:
+            Its row.
+        """
         sample = self.samples[(number - 1) % len(self.samples)]
         (row,) = measure(self.incidents, number)["runs"]
         self.rows.append({"cause": sample.kind.cause, "who": sample.kind.who, **row})
@@ -136,9 +188,17 @@ class Year:
     # Simulating -----------------------------------------------------------------------------------
 
     def simulate(self, relative_error: float, max_incidents: int) -> None:
-        """Simulate incidents of each kind, and more where they help most, until the figures are sure."""
+        """Sample every kind of incident, then add samples where they reduce the error most.
+
+        `year` calls this once. It must be called before the figures are read.
+
+        Args:
+            relative_error: The target half-width of the confidence intervals, as a fraction of the mean.
+            max_incidents: The approximate limit on the number of simulated incidents.
+        """
         wanted = [
-            next(size for least, size in FIRST if kind.per_year >= least) for kind in self.incidents.kinds
+            next(size for min_per_year, size in INITIAL_SIZES if kind.per_year >= min_per_year)
+            for kind in self.incidents.kinds
         ]
         with closing(_IncidentRunner(self.incidents, self._jobs)) as runner:
             while True:
@@ -146,12 +206,16 @@ class Year:
                 self.has_figures = True
                 sizes = [sample.size for sample in self.samples]
                 left = max_incidents - sum(sizes)
-                asked = needed(self.samples, GOALS, relative_error)
-                more = [min(want, GROWTH * size) - size for want, size in zip(asked, sizes, strict=True)]
+                needed_sizes = needed(self.samples, GOALS, relative_error)
+                more = [
+                    min(want, GROWTH * size) - size for want, size in zip(needed_sizes, sizes, strict=True)
+                ]
                 if left <= 0 or not any(more):
                     break
-                share = min(1.0, left / sum(more))
-                wanted = [size + -int(-each * share // 1) for size, each in zip(sizes, more, strict=True)]
+                fraction = min(1.0, left / sum(more))
+                wanted = [
+                    size + -int(-extra * fraction // 1) for size, extra in zip(sizes, more, strict=True)
+                ]
 
     def _take(self, runner: _IncidentRunner, wanted: Sequence[int]) -> None:
         spans = [
@@ -172,22 +236,33 @@ class Year:
     # Other settings -------------------------------------------------------------------------------
 
     def compare(self, settings: Sequence[str]) -> list[dict[str, Change | None]]:
-        """Return for each setting how it changes the figures: the same incidents are simulated with it."""
-        found = []
+        """Rerun the same incidents with each of these settings, and estimate how the figures change.
+
+        Args:
+            settings: Overrides such as "protocol.ttl=10s". Each is tried on its own.
+
+        Returns:
+            For each setting, a dictionary from the name of a figure to its change, or to None if the figure
+            was zero. A change has `share`, the relative change (-0.5 is half as much), and `error`, the
+            half-width of its 95 % confidence interval.
+        """
+        changes = []
         for setting in settings:
             other = Year(self.scenario, self._jobs, self._watched, self.incidents.under(setting))
             with closing(_IncidentRunner(other.incidents, self._jobs)) as runner:
                 other._take(runner, [min(sample.size, PAIRS) for sample in self.samples])
-            found.append({name: change(self.samples, other.samples, name) for name in self.incidents.figures})
-        return found
+            changes.append(
+                {name: change(self.samples, other.samples, name) for name in self.incidents.figures}
+            )
+        return changes
 
     def mitigations(self) -> list[Mitigation]:
-        """Return the single settings and mitigations that are worth trying."""
+        """Return the changes that are worth trying with `compare`. Each has a `setting` and a `cost`."""
         return mitigations(self.scenario)
 
 
 class _IncidentRunner:
-    """Runs incidents: here at first, and in worker processes once that pays."""
+    """Runs incidents in this process, and switches to worker processes once there is enough work."""
 
     def __init__(self, incidents: Incidents, jobs: int | None) -> None:
         self._incidents = incidents
@@ -200,7 +275,7 @@ class _IncidentRunner:
         """Yield the rows of each span, in order.
 
         Raises:
-            RuntimeError: an incident crashed, by a bug of leadersim or of a protocol.
+            RuntimeError: A bug in leadersim or in the protocol ended an incident.
         """
         if self._pool.workers == 1:
             self._pool = pool_for(
@@ -224,5 +299,5 @@ class _IncidentRunner:
         self._seconds_per_run = done.seconds_per_run
 
     def close(self) -> None:
-        """End the workers."""
+        """Stop the workers."""
         self._pool.close()

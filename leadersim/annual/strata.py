@@ -1,9 +1,12 @@
-"""Incidents as scenarios: incident 7 of a year is the same run wherever and whenever it is made."""
+"""Divide incidents into strata, turn an incident into a scenario, and measure it.
+
+An incident is determined by its number, so it is the same run in any process and at any time.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, replace
 from pathlib import Path
 from typing import Any
 
@@ -25,20 +28,21 @@ from sim.trace.run_data import Run
 from sim.workloads.registry import keeps_log
 
 CALM_NS = 60 * SECOND
+"""The minimum time that a cluster gets to recover after a fault."""
 SPREAD_NS = 5 * SECOND
-"""Processes start one by one within this time, so that their timers are not in phase."""
+"""Processes start at random times within this period, so that their timers are not in phase."""
 SETTLED_NS = 15 * SECOND
-"""The first fault strikes so long after the first leader works, or later by up to a period of its timers."""
-LEAST_CHANCE_NS = 10 * SECOND
+"""The time from the first working leader to the first fault. A random delay of one timer period is added."""
+MIN_JITTER_NS = 10 * SECOND
 QUIET_NS = 600 * SECOND
-"""The length of an incident without a fault."""
+"""The duration of an incident without a fault."""
 LONGER = 10
-"""An incident that is not over is simulated again, for so many times as long a calm."""
+"""If the cluster has not recovered, the incident is rerun with a recovery period this many times as long."""
 IDLE_MIN = 0.001
 """The least fraction of time without a fault. An incident has 1 / fraction faults on average."""
 GOLDEN = 0.6180339887498949
 PLAIN_RUN = ("liveness", "stop_when", "preconditions", "expect", "faults")
-"""What belongs to a plain run of the scenario."""
+"""The scenario keys that apply only to an ordinary run, and are removed from incidents."""
 ANYONE = ("a contender", "each contender")
 FIGURES = (
     "failovers",
@@ -48,12 +52,12 @@ FIGURES = (
     "stale_writes",
     "lost_writes",
 )
-"""What is measured of each incident, beside the harm that only its workload knows."""
+"""The quantities measured in each incident, in addition to the workload's own anomalies."""
 
 
 @dataclass(frozen=True, slots=True)
 class Kind:
-    """Incidents that are alike: one fault of a band, which hits `who`; or else several faults, or none."""
+    """A stratum: incidents with one fault from `band` that hits `who`, with several faults, or with none."""
 
     cause: str
     per_year: float
@@ -63,7 +67,7 @@ class Kind:
 
     @property
     def family(self) -> tuple[str, str]:
-        """What it shares with the other bands of its cause."""
+        """The key shared by strata that differ only in their band of durations."""
         return self.cause, self.who
 
 
@@ -72,25 +76,31 @@ SEVERAL, QUIET = "several faults at once", "no fault"
 
 @dataclass(frozen=True)
 class Incidents:
-    """All incidents of a scenario, by number.
+    """All possible incidents of a scenario, numbered from 1.
 
-    values: the scenario as a file has it. lead_ns: when the first fault may strike; chance_ns: for how long.
+    Attributes:
+        values: The scenario as a mapping, with the keys of a file.
+        arrivals: The arrival process of its faults.
+        kinds: The strata.
+        lead_ns: The earliest time of an incident's first fault.
+        jitter_ns: The length of the window in which the first fault occurs.
+        anomalies: The names of the anomalies that the workload counts, beyond `FIGURES`.
     """
 
     values: dict[str, Any]
     arrivals: Arrivals
     kinds: tuple[Kind, ...]
     lead_ns: int
-    chance_ns: int
+    jitter_ns: int
     anomalies: tuple[str, ...] = field(default=())
 
     @classmethod
     def of(cls, scenario: Scenario) -> Incidents:
-        """Return the incidents of a scenario; a few runs without faults tell when it has settled.
+        """Return the incidents of a scenario. A few fault-free runs measure how long its start-up takes.
 
         Raises:
-            UserError: a fault has no rate or no end, faults hardly ever pause, or there is no leader even
-                without faults.
+            UserError: A fault has no rate or no end, faults are almost always active, or no leader is elected
+                even without faults.
         """
         causes = causes_of(scenario)
         timer_ns = _longest_timer(scenario)
@@ -101,13 +111,15 @@ class Incidents:
                 f"less than {IDLE_MIN:.1%} of the time. There are no separate incidents; use `leadersim run`"
             )
         values = _without_faults(scenario)
-        start_ns, is_restless = _settle(values)
+        start_ns, has_churn = _settle(values)
         n = len(topology_of(scenario).group.contenders)
         kinds = []
         for band in arrivals.bands:
             cause = causes[band.cause]
             entry = scenario.written["faults"][cause.index]
-            parts = {"leader": 1 / n, "a follower": 1 - 1 / n} if _anyone(entry) == 1 else {"": 1.0}
+            parts = (
+                {"leader": 1 / n, "a follower": 1 - 1 / n} if _count_any_contender(entry) == 1 else {"": 1.0}
+            )
             kinds += [
                 Kind(cause.name, arrivals.per_year(band) * share, band, who)
                 for who, share in parts.items()
@@ -115,11 +127,11 @@ class Incidents:
             ]
         if len(causes) > 0:
             kinds.append(Kind(SEVERAL, arrivals.several_per_year))
-        if is_restless or not causes:
+        if has_churn or not causes:
             kinds.append(Kind(QUIET, arrivals.idle * YEAR_S * SECOND / QUIET_NS, is_quiet=True))
-        damage = scenario.workload.spec.anomalies if scenario.workload else {}
+        declared = scenario.workload.spec.anomalies if scenario.workload else {}
         anomalies = tuple(
-            name for name in damage if "." not in name and name not in ("stale_writes", "updates_lost")
+            name for name in declared if "." not in name and name not in ("stale_writes", "updates_lost")
         )
         entries = {"faults": _absolute(scenario.written.get("faults", ()), Path(scenario.source).parent)}
         return cls(
@@ -127,36 +139,36 @@ class Incidents:
             arrivals,
             tuple(kinds),
             start_ns + SETTLED_NS,
-            max(LEAST_CHANCE_NS, timer_ns),
+            max(MIN_JITTER_NS, timer_ns),
             anomalies,
         )
 
     @property
     def figures(self) -> tuple[str, ...]:
-        """The names of all that is measured."""
+        """The names of all measured quantities."""
         return (*FIGURES, *self.anomalies)
 
     def under(self, setting: str) -> Incidents:
-        """Return the same incidents with another value of the scenario, such as `protocol.ttl=10s`."""
+        """Return the same incidents with an override such as `protocol.ttl=10s`."""
         return replace(self, values=from_dict(self.values, overrides=[setting]).written)
 
     def number(self, kind: int, position: int) -> int:
-        """Return the number of the incident at a position of a kind, both from 0."""
+        """Return the number of an incident from its stratum and its position there, both from 0."""
         return position * len(self.kinds) + kind + 1
 
     def share(self, position: int) -> float:
-        """Return which share of the lengths a position stands for: evenly spread, however many there are."""
+        """Return the duration quantile of a position. The golden-ratio sequence spreads any prefix evenly."""
         return (0.5 + position * GOLDEN) % 1
 
     def scenario(self, number: int, calms: int = 1) -> tuple[dict[str, Any], int]:
-        """Return an incident as a scenario file has it, and when its first fault strikes."""
+        """Return an incident as a scenario mapping, and the time of its first fault in nanoseconds."""
         position, kind = divmod(number - 1, len(self.kinds))
-        which, stream = self.kinds[kind], Seed(number).stream("incident")
-        first_ns = self.lead_ns + stream.randrange(0, self.chance_ns)
+        stratum, stream = self.kinds[kind], Seed(number).stream("incident")
+        first_ns = self.lead_ns + stream.randrange(0, self.jitter_ns)
         strikes: list[Strike] = []
-        if which.band is not None:
-            strikes = [(0, which.band.cause, self.arrivals.one(which.band, self.share(position)))]
-        elif not which.is_quiet:
+        if stratum.band is not None:
+            strikes = [(0, stratum.band.cause, self.arrivals.one(stratum.band, self.share(position)))]
+        elif not stratum.is_quiet:
             strikes = self.arrivals.several(stream)
         last_ns = max((at_ns + length_ns for at_ns, _, length_ns in strikes), default=QUIET_NS)
         calm_ns = calms * self.arrivals.calm_ns if strikes else 0
@@ -167,29 +179,29 @@ class Incidents:
                 **self.values.get("nodes", {}),
                 "start": {"uniform": ("0s", written_duration(SPREAD_NS, "s", MS))},
             },
-            "faults": tuple(self._entry(first_ns, strike, which.who) for strike in strikes),
+            "faults": tuple(self._entry(first_ns, strike, stratum.who) for strike in strikes),
         }
         return self.values | changed, first_ns
 
     def _entry(self, first_ns: int, strike: Strike, who: str) -> dict[str, Any]:
-        """Return a fault as an entry of `faults:` that strikes once."""
+        """Return a fault as an entry of `faults:` that occurs once."""
         at_ns, position, length_ns = strike
         cause = self.arrivals.causes[position]
         entry = {k: v for k, v in self.values["faults"][cause.index].items() if k not in ("rate", "seen")}
-        # A range of times is not taken for a contradiction where two faults hit one node.
+        # The loader rejects conflicting faults on one node at fixed times, but not at ranges of times.
         at = written_duration(first_ns + at_ns, "s", MS)
         timing = at if not at_ns else f"{at}..{written_duration(first_ns + at_ns + 1_000_000, 's', MS)}"
         key = "restart_after" if "restart_after" in entry else "for"
         length = {key: written_duration(max(length_ns, 1_000_000), "s", MS)} if key in entry else {}
-        return {"at": timing, **_aimed(entry, who), **length}
+        return {"at": timing, **_retargeted(entry, who), **length}
 
 
 def measure(incidents: Incidents, number: int) -> Rows:
-    """Simulate an incident and return its row; one that is not over goes on without new faults."""
+    """Simulate an incident and return its row. Rerun it for longer if the cluster has not recovered."""
     for calms in (1, LONGER):
         values, first_ns = incidents.scenario(number, calms)
         scenario = from_dict(values)
-        # Only what can happen to a log takes invariants to see.
+        # Invariants are needed only to detect lost writes, which requires a replicated log.
         trace: Level = "digest" if keeps_log(scenario.protocol.spec) else "off"
         run = simulate(scenario, number, trace, digest=False)
         facts = Facts(run)
@@ -206,30 +218,31 @@ def measure(incidents: Incidents, number: int) -> Rows:
 
 
 def _is_over(facts: Facts) -> bool:
-    line = facts.timeline
-    two = line.split_brain
-    return line.leaders[-1][1] != "" and not (two and two[-1][1] == line.to_ns)
+    timeline = facts.timeline
+    overlaps = timeline.split_brain
+    return timeline.leaders[-1][1] != "" and not (overlaps and overlaps[-1][1] == timeline.to_ns)
 
 
 def figures_of(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = ()) -> Row:
-    """Return what went wrong from an instant on; times in seconds.
+    """Return the figures of a run from `since_ns` on, with times in seconds.
 
-    A write that was under way when a fault struck has waited since before, up to the bound.
+    Counting starts one client timeout earlier, because a write that was in flight when the fault occurred has
+    been waiting since before it.
     """
-    line = facts.timeline
+    timeline = facts.timeline
     since_ns -= started(run.records).bound_ns
-    gaps = [to - since for since, to in line.system_gaps if since >= since_ns]
-    two = [to - since for since, to in line.split_brain if since >= since_ns]
-    stale = [each for each in facts.incidents_of("stale_write") if each.from_ns >= since_ns]
-    damaged = [each for each in facts.of(Damaged) if each.at_ns >= since_ns]
+    gaps = [to - since for since, to in timeline.system_gaps if since >= since_ns]
+    overlaps = [to - since for since, to in timeline.split_brain if since >= since_ns]
+    stale = [event for event in facts.incidents_of("stale_write") if event.from_ns >= since_ns]
+    damaged = [event for event in facts.of(Damaged) if event.at_ns >= since_ns]
     return {
-        "failovers": sum(loss.from_ns >= since_ns for loss in facts.failovers),
+        "failovers": sum(failover.from_ns >= since_ns for failover in facts.failovers),
         "downtime": sum(gaps) / SECOND,
-        "split_brain_incidents": len(two),
-        "split_brain_time": sum(two) / SECOND,
+        "split_brain_incidents": len(overlaps),
+        "split_brain_time": sum(overlaps) / SECOND,
         "stale_writes": len(stale),
         "lost_writes": Metrics(run)["lost_writes"] or 0,
-        **{name: sum(each.amount for each in damaged if each.harm == name) for name in names},
+        **{name: sum(event.amount for event in damaged if event.harm == name) for name in names},
     }
 
 
@@ -238,12 +251,12 @@ def figures_of(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = (
 
 def _without_faults(scenario: Scenario) -> dict[str, Any]:
     values = {key: value for key, value in scenario.written.items() if key not in PLAIN_RUN}
-    found: dict[str, Any] = _absolute(values, Path(scenario.source).parent)
-    return found
+    absolute: dict[str, Any] = _absolute(values, Path(scenario.source).parent)
+    return absolute
 
 
 def _absolute(value: Any, folder: Path, key: str = "") -> Any:
-    """Return values in which measured data are found from any folder."""
+    """Return scenario values with the paths of data files made absolute."""
     if isinstance(value, Mapping):
         return {name: _absolute(part, folder, name) for name, part in value.items()}
     if isinstance(value, tuple):
@@ -253,46 +266,44 @@ def _absolute(value: Any, folder: Path, key: str = "") -> Any:
 
 
 def _longest_timer(scenario: Scenario) -> int:
-    """Return the longest time among the settings of the protocol: what it waits for at most."""
-    from dataclasses import fields
-
+    """Return the longest duration among the protocol's parameters, which bounds its timeouts."""
     parameters = scenario.protocol.parameters
     times = [
-        getattr(parameters, each.name)
-        for each in fields(parameters)
-        if each.metadata["unit"] == "duration" and each.metadata["kind"] != "hold_time"
+        getattr(parameters, setting.name)
+        for setting in fields(parameters)
+        if setting.metadata["unit"] == "duration" and setting.metadata["kind"] != "hold_time"
     ]
     return max(times, default=0)
 
 
 def _settle(values: dict[str, Any]) -> tuple[int, bool]:
-    """Return when a leader works at the latest, and whether it is lost again without a fault."""
-    start_ns, is_restless = 0, False
+    """Return the time by which a leader is working, and whether anything goes wrong without faults."""
+    start_ns, has_churn = 0, False
     for seed in range(3):
         run = simulate(from_dict({**values, "duration": "10min", "faults": ()}), seed, digest=False)
         facts = Facts(run)
         if facts.first_worked_ns is None:
             raise UserError(f"{values['name']}: no leader within 10min, even without a fault")
         start_ns = max(start_ns, facts.first_worked_ns)
-        is_restless |= any(figures_of(run, facts, start_ns + SPREAD_NS).values())
-    return start_ns + SPREAD_NS, is_restless
+        has_churn |= any(figures_of(run, facts, start_ns + SPREAD_NS).values())
+    return start_ns + SPREAD_NS, has_churn
 
 
-def _anyone(value: Any) -> int:
-    """Return how many times an entry names any contender."""
+def _count_any_contender(value: Any) -> int:
+    """Return how many selectors in a fault's entry mean an arbitrary contender."""
     if isinstance(value, Mapping):
-        return sum(_anyone(part) for key, part in value.items() if key != "description")
+        return sum(_count_any_contender(part) for key, part in value.items() if key != "description")
     if isinstance(value, tuple):
-        return sum(map(_anyone, value))
+        return sum(map(_count_any_contender, value))
     return isinstance(value, str) and " ".join(value.split()) in ANYONE
 
 
-def _aimed(value: Any, who: str) -> Any:
-    """Return an entry that hits `who` in place of any contender; "": as it says, once."""
+def _retargeted(value: Any, who: str) -> Any:
+    """Return a fault's entry with `who` in place of an arbitrary contender. "" keeps the choice random."""
     if isinstance(value, Mapping):
-        return {key: part if key == "description" else _aimed(part, who) for key, part in value.items()}
+        return {key: part if key == "description" else _retargeted(part, who) for key, part in value.items()}
     if isinstance(value, tuple):
-        return tuple(_aimed(part, who) for part in value)
+        return tuple(_retargeted(part, who) for part in value)
     if isinstance(value, str) and " ".join(value.split()) in ANYONE:
         return who or "a contender"
     return "a server" if value == "each server" else value

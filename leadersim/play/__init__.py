@@ -1,1 +1,1 @@
-"""`leadersim play`: a page on which faults are moved by hand, and the engine runs again at once."""
+"""`leadersim play`: a web page on which the user drags faults and sees the run again immediately."""

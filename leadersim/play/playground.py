@@ -1,8 +1,8 @@
-"""What the page can ask for: a run of a scenario file with the faults, protocol and fence that it shows.
+"""The calls that the page can make: run a scenario file with the page's faults, protocol and fencing.
 
 The page never sends a scenario. It sends a *setup*: a key of `protocols`, a seed, whether the store is
-fenced, and faults of `BY_HAND` or of the file, each with a time, a length and nodes. So neither a page nor a
-link can name code or files of this machine.
+fenced, and a list of faults that are `EDITABLE` or come from the file, each with a time, a duration and
+nodes. Neither a page nor a link can therefore name code or files on this machine.
 """
 
 from __future__ import annotations
@@ -38,33 +38,33 @@ from sim.schema.trust import Trusted
 Setup = Mapping[str, Any]
 """{protocol: key, seed: 7, fenced: true or null, faults: [{kind, of, at, for, who}]}; times in seconds.
 
-`of` is the place of a fault in the file, null for a new one. What else is null stays as the file has it.
+`of` is the index of a fault in the file, or null for a new one. Any other null keeps the file's value.
 """
 
 DEFAULT = "five-nodes-and-a-store"
-"""The example that the page begins with."""
+"""The example that the page opens by default."""
 CALLS = ("start", "draw", "glance", "look", "copy")
 """The methods of `Playground` that the page calls."""
-BY_HAND = ("partition", "pause", "crash", "clock")
-"""The faults that can be added, and aimed at other nodes."""
-MOST_FAULTS = 50
+EDITABLE = ("partition", "pause", "crash", "clock")
+"""The faults that the user can add, and move to other nodes."""
+MAX_FAULTS = 50
 SLOW = "-25%"
-"""How wrong the rate of a clock is that is made slow by hand."""
+"""The rate error of a clock fault that is added on the page."""
 
-BESIDE: dict[str, tuple[str, dict[str, Any]]] = {
-    # What the address calls it: its name on the page, and its block in a scenario.
+ALTERNATIVES: dict[str, tuple[str, dict[str, Any]]] = {
+    # The key in the URL -> the title on the page, and the `protocol:` block.
     "raft": ("Raft", {"name": "raft"}),
     "check-quorum": ("Raft + CheckQuorum", {"name": "raft", "pre_vote": True, "check_quorum": True}),
     "lease": ("Lease 10 s", {"name": "lock-server", "ttl": "10s", "rate_bound": "1%"}),
     "kubernetes": ("Kubernetes", {"name": "kubernetes"}),
     "zookeeper": ("ZooKeeper", {"name": "zookeeper-election", "session_timeout": "10s"}),
 }
-"""The protocols that the same faults are tried on, beside the one of the file."""
+"""The protocols that the page offers in addition to the file's own."""
 
 
 @dataclass(frozen=True)
 class Playground:
-    """A scenario file, with changes as of `--set` and `--protocol`, and the calls of the page."""
+    """A scenario file with its `--set` and `--protocol` options. The page calls the methods in `CALLS`."""
 
     path: Path
     overrides: tuple[str, ...] = ()
@@ -73,22 +73,22 @@ class Playground:
 
     @cached_property
     def own(self) -> Scenario:
-        """The scenario as the file has it; ScenarioError if there is a mistake in it."""
+        """The scenario without the page's changes. Raises ScenarioError if it is invalid."""
         return load(self.path, self.overrides, self.protocol, trusted=self.trusted)
 
     @cached_property
     def protocols(self) -> dict[str, tuple[str, dict[str, Any]]]:
-        """The name and the block of each protocol that can run this scenario; the first is the file's own."""
+        """The title and scenario block of each protocol that can run this scenario, the file's own first."""
         name = self.own.protocol.name
-        same = next((key for key, (_, block) in BESIDE.items() if block["name"] == name), "own")
-        found: dict[str, tuple[str, dict[str, Any]]] = {}
-        found[same] = (BESIDE[same][0] if same in BESIDE else name, {})
+        own_key = next((key for key, (_, block) in ALTERNATIVES.items() if block["name"] == name), "own")
+        offered: dict[str, tuple[str, dict[str, Any]]] = {}
+        offered[own_key] = (ALTERNATIVES[own_key][0] if own_key in ALTERNATIVES else name, {})
         nodes = len(Topology(self.own).group.contenders)
-        for key, (title, block) in BESIDE.items():
+        for key, (title, block) in ALTERNATIVES.items():
             sized = {**block, "nodes": nodes}
-            if key != same and self._can_run(sized):
-                found[key] = title, sized
-        return found
+            if key != own_key and self._can_run(sized):
+                offered[key] = title, sized
+        return offered
 
     def _can_run(self, protocol: dict[str, Any]) -> bool:
         try:
@@ -104,14 +104,14 @@ class Playground:
     # From a setup to a scenario -----------------------------------------------------------------
 
     def scenario(self, setup: Setup) -> Scenario:
-        """Return the scenario that a setup means.
+        """Return the scenario that a setup describes.
 
         Raises:
-            UserError: it is not one of those that the page can make.
+            UserError: The setup is malformed or gives an invalid scenario.
         """
         try:
             _, protocol = self.protocols[setup["protocol"]]
-            faults = [self._fault(each) for each in setup["faults"][:MOST_FAULTS]]
+            faults = [self._fault(fault) for fault in setup["faults"][:MAX_FAULTS]]
             changes: dict[str, Any] = {"faults": faults, **({"protocol": protocol} if protocol else {})}
             if setup["fenced"] is not None:
                 changes["workload.fenced"] = bool(setup["fenced"])
@@ -119,32 +119,32 @@ class Playground:
             raise UserError(f"not a setup of this page: {error!r}") from None
         try:
             return self._load(changes)
-        except ScenarioError as error:  # who moves a fault knows neither the file nor its keys
+        except ScenarioError as error:  # file positions and keys mean nothing on the page
             raise UserError("; ".join(problem.message for problem in error.problems)) from None
 
-    def _fault(self, put: Mapping[str, Any]) -> dict[str, Any]:
-        """Return an entry of `faults:`, from the file or new, with the time, length and nodes of `put`."""
-        if put["of"] is None:
-            kind, entry = str(put["kind"]), {}
-            if kind not in BY_HAND:
+    def _fault(self, edit: Mapping[str, Any]) -> dict[str, Any]:
+        """Return an entry of `faults:`, new or from the file, with the time, duration and nodes of `edit`."""
+        if edit["of"] is None:
+            kind, entry = str(edit["kind"]), {}
+            if kind not in EDITABLE:
                 raise ValueError(f"{kind} cannot be added by hand")
         else:
-            kind, entry = self.own.faults[put["of"]].name, dict(self.own.written["faults"][put["of"]])
-        if put["at"] is not None:
-            entry["at"] = written_duration(float(put["at"]) * SECOND, "s", MS)
-        if put["who"] is not None and kind in BY_HAND:
-            entry[kind] = _aimed(kind, entry.get(kind), [str(name) for name in put["who"]])
-        if put["for"] is not None:
+            kind, entry = self.own.faults[edit["of"]].name, dict(self.own.written["faults"][edit["of"]])
+        if edit["at"] is not None:
+            entry["at"] = written_duration(float(edit["at"]) * SECOND, "s", MS)
+        if edit["who"] is not None and kind in EDITABLE:
+            entry[kind] = _targeting(kind, entry.get(kind), [str(name) for name in edit["who"]])
+        if edit["for"] is not None:
             restarts = "restart_after" in FAULTS.get(kind, Fault).model_fields
             entry["restart_after" if restarts else "for"] = written_duration(
-                float(put["for"]) * SECOND, "s", MS
+                float(edit["for"]) * SECOND, "s", MS
             )
         return entry
 
     # The calls of the page ----------------------------------------------------------------------
 
     def start(self) -> dict[str, Any]:
-        """Return what the page needs to know of the file before the first run."""
+        """Return what the page needs to know about the file before the first run."""
         workload = self.own.workload
         return {
             "name": self.own.name,
@@ -156,8 +156,8 @@ class Playground:
                 "seed": self.own.seed,
                 "fenced": getattr(workload.parameters, "fenced", None) if workload else None,
                 "faults": [
-                    _by_hand(place, fault, entry)
-                    for place, (fault, entry) in enumerate(
+                    _for_page(index, fault, entry)
+                    for index, (fault, entry) in enumerate(
                         zip(self.own.faults, self.own.written.get("faults", ()), strict=True)
                     )
                 ],
@@ -165,88 +165,88 @@ class Playground:
         }
 
     def draw(self, setup: Setup) -> dict[str, Any]:
-        """Run, and return what the lanes show, and what happened in sentences."""
+        """Run a setup, and return the data of the lanes and a description in sentences."""
         result = run(self.scenario(setup), seed=int(setup["seed"]))
         return {**drawing(result.metrics), "answer": answer(result.metrics)}
 
     def glance(self, setup: Setup) -> list[int]:
-        """Run, and return [stale writes, µs with two leaders, µs without a leader after the start]."""
-        found = simulate(self.scenario(setup), int(setup["seed"]), digest=False)
-        facts = Facts(found)
+        """Run a setup, and return [stale writes, µs of split brain, µs of downtime in failovers]."""
+        finished = simulate(self.scenario(setup), int(setup["seed"]), digest=False)
+        facts = Facts(finished)
         return [
-            len(stale_writes(found.records)),
+            len(stale_writes(finished.records)),
             sum(to - since for since, to in facts.timeline.split_brain) // 1000,
-            sum(loss.down_ns for loss in facts.failovers) // 1000,
+            sum(failover.down_ns for failover in facts.failovers) // 1000,
         ]
 
     def look(self, setup: Setup, from_us: int, to_us: int) -> list[list[Any]]:
-        """Return the messages sent between two moments."""
+        """Return the messages sent between two times."""
         scenario = self.scenario(setup)
         group = Topology(scenario).group
         details = excerpt(scenario, int(setup["seed"]), int(from_us) * 1000, int(to_us) * 1000)
         return messages(details, {*group.contenders, *group.servers, *group.resources})
 
     def copy(self, setup: Setup) -> str:
-        """Return the scenario as a file, with a line for each key and each fault."""
+        """Return the scenario as YAML text, with one line for each key and each fault."""
         written = {**self.scenario(setup).written, "seed": int(setup["seed"])}
         lines = []
         for key, value in written.items():
             if key == "faults" and value:
-                lines += ["faults:", *(f"  - {_flow(one)}" for one in value)]
+                lines += ["faults:", *(f"  - {_flow(fault)}" for fault in value)]
             else:
                 lines.append(f"{key}: {_flow(value)}")
         return "\n".join(lines) + "\n"
 
 
 def example(link: str) -> tuple[Path, str]:
-    """Return the example that a copied link is about, and what the link says of it.
+    """Return the shipped scenario that a shared link refers to, and the link's fragment.
 
-    A link may come from anybody: it never names a file.
+    Links are untrusted, so they can name only shipped scenarios and never a file.
     """
-    found = urldefrag(link).fragment
-    name = parse_qs(found).get("scenario", [DEFAULT])[0]
-    files = [path for each, path in names().items() if each.rpartition("/")[2] == name]
+    fragment = urldefrag(link).fragment
+    name = parse_qs(fragment).get("scenario", [DEFAULT])[0]
+    files = [path for shipped, path in names().items() if shipped.rpartition("/")[2] == name]
     if not files:
         raise UserError(f"this link is about {name}, which is no example: ask its sender for the YAML")
-    return files[0], found
+    return files[0], fragment
 
 
 def reply(answer: Callable[..., Any], arguments: str | bytes) -> str:
-    """Return the answer to a JSON list of arguments as JSON, or {"error": sentence} for a mistake."""
+    """Call `answer` with a JSON list of arguments. Return its result, or {"error": message}, as JSON."""
     try:
-        found = answer(*json.loads(arguments))
+        response = answer(*json.loads(arguments))
     except (UserError, BusyLoop, TypeError, ValueError, OverflowError) as error:
-        told = str(error)
-        found = {"error": f"{told[:1].upper()}{told[1:]}."}
-    except Exception as error:  # such as one of a protocol of the user's own
+        message = str(error)
+        response = {"error": f"{message[:1].upper()}{message[1:]}."}
+    except Exception as error:  # for example, from the user's own protocol
         traceback.print_exc()
-        found = {"error": f"{type(error).__name__}: {error} (more in the terminal)"}
-    return json.dumps(found, separators=(",", ":"), default=str)
+        response = {"error": f"{type(error).__name__}: {error} (more in the terminal)"}
+    return json.dumps(response, separators=(",", ":"), default=str)
 
 
-def _aimed(kind: str, before: Any, who: list[str]) -> Any:
-    """Return the value of a fault that acts on `who`."""
+def _targeting(kind: str, before: Any, who: list[str]) -> Any:
+    """Return the value of a fault's action key that makes it act on the nodes `who`."""
     if kind == "partition":
         return [who, ["others"]]
     target = who if len(who) != 1 else who[0]
     return {"rate": SLOW, **(before or {}), "of": target} if kind == "clock" else target
 
 
-def _by_hand(place: int, fault: Fault, entry: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a fault of the file as the page holds it; what is null there cannot be said in its terms."""
+def _for_page(index: int, fault: Fault, entry: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a fault of the file in the page's format. Values that the page cannot express are null."""
     moves, length = fault.at is not None, fault.duration_ns
     return {
-        "of": place,
+        "of": index,
         "kind": fault.name,
         "moves": moves,
         "at": None if fault.fixed_at is None else fault.fixed_at / 1e9,
         "for": length / 1e9 if moves and isinstance(length, int) else None,
-        "who": _who(fault.name, entry[fault.name]) if fault.name in BY_HAND else None,
+        "who": _who(fault.name, entry[fault.name]) if fault.name in EDITABLE else None,
     }
 
 
 def _who(kind: str, value: Any) -> list[str] | None:
-    """Return the nodes of a fault, if the page could have written it so."""
+    """Return the nodes of a fault, or None if the page cannot express its selector."""
     if kind == "partition":
         value = value[0] if len(value) == 2 and value[1] in ("others", ("others",)) else None
     elif kind == "clock":

@@ -1,8 +1,8 @@
-"""The page and the engine behind it, on this machine alone, with nothing but the standard library.
+"""The local HTTP server of `leadersim play`, built on the standard library.
 
-Only 127.0.0.1 is listened on. A call needs the token, which is in the fragment of the first address: browsers
-never send that, and no log has it. The `Host` is checked, since a foreign page can point a name of its own at
-127.0.0.1. Four fixed files are served, so that no path of a request reaches the disk.
+It listens only on 127.0.0.1. Every call needs the token, which the page gets in the URL fragment; browsers
+never send a fragment, so it appears in no log. The `Host` header is checked to prevent DNS rebinding. Only
+the fixed `FILES` are served, so no path from a request reaches the file system.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from leadersim.sweeps.pools import LocalPool, cores
 from sim.errors import UserError
 
 FILES = {"/": "text/html", "/play.js": "text/javascript", "/play.css": "text/css"}
-MOST_BYTES = 100_000
+MAX_REQUEST_BYTES = 100_000
 IDLE_TIMEOUT_S = 30
 """A connection that sends nothing for this long is closed. Each open connection occupies a thread."""
 LOOPBACK = re.compile(r"(localhost|127\.0\.0\.1|\[::1\])(:[0-9]+)?", re.IGNORECASE)
@@ -40,7 +40,7 @@ class Server(ThreadingHTTPServer):
     allow_reuse_address = sys.platform != "win32"  # there it would let two servers listen on one port
 
     def __init__(self, playground: Playground, token: str, port: int = 0) -> None:
-        """Listen on `port`, or on any that is free; OSError if it is taken."""
+        """Listen on `port`, or on any free port if it is 0. Raise OSError if it is in use."""
         self.playground, self.token = playground, token
         self._running, self._submitting, self._closed = Lock(), Lock(), False
         self._workers: LocalPool | None = None
@@ -48,11 +48,11 @@ class Server(ThreadingHTTPServer):
 
     @property
     def address(self) -> str:
-        """Where the page is."""
+        """The URL of the page."""
         return f"http://127.0.0.1:{self.server_port}/"
 
     def answer(self, call: str, *arguments: Any) -> Any:
-        """Do a call of the page: one run at a time here, and seeds by the hundred in other processes."""
+        """Execute a call. `glance` comes for many seeds and runs in workers; others run here, one by one."""
         if call == "glance":
             return self._glance(arguments)
         with self._running:
@@ -69,8 +69,8 @@ class Server(ThreadingHTTPServer):
             return future.result()
         except (CancelledError, BrokenExecutor):
             self._close_workers(workers)  # the next call starts new ones
-            told = "leadersim play has ended" if self._closed else "a worker process died; try again"
-            raise UserError(told) from None
+            message = "leadersim play has ended" if self._closed else "a worker process died; try again"
+            raise UserError(message) from None
 
     def _close_workers(self, workers: LocalPool | None) -> None:
         with self._submitting:
@@ -79,7 +79,7 @@ class Server(ThreadingHTTPServer):
                 workers.close()
 
     def server_close(self) -> None:
-        """Stop listening, and end the workers."""
+        """Stop listening and stop the workers."""
         super().server_close()
         with self._submitting:
             self._closed = True
@@ -96,29 +96,29 @@ class _Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     timeout = IDLE_TIMEOUT_S
     disable_nagle_algorithm = True
-    wbufsize = -1  # an answer goes out in one piece
+    wbufsize = -1  # buffer each response and send it in one piece
 
     def do_GET(self) -> None:
         """Send one of the files."""
         kind = FILES.get(self.path)
-        if kind is None or not self._is_ours():
+        if kind is None or not self._has_loopback_host():
             return self._send(404, b"", "text/plain")
         self._send(200, Path(__file__).with_name(self.path[1:] or "index.html").read_bytes(), kind)
 
     def do_POST(self) -> None:
-        """Do a call: its arguments are a JSON list, its answer is JSON, {"error": text} for a mistake."""
+        """Execute a call. The body is a JSON list of arguments; the response is JSON."""
         call, size = self.path[1:], self.headers.get("Content-Length", "0").strip()
         if not re.fullmatch("[0-9]{1,18}", size):
             self.close_connection = True
             return self._send(400, b"", "text/plain")
-        known = hmac.compare_digest(self.headers.get("X-Token", "").encode(), self.server.token.encode())
-        if not (self._is_ours() and known and call in CALLS and int(size) <= MOST_BYTES):
+        has_token = hmac.compare_digest(self.headers.get("X-Token", "").encode(), self.server.token.encode())
+        if not (self._has_loopback_host() and has_token and call in CALLS and int(size) <= MAX_REQUEST_BYTES):
             self.close_connection = True
             return self._send(403, b"", "text/plain")
-        found = reply(partial(self.server.answer, call), self.rfile.read(int(size)))
-        self._send(200, found.encode(), "application/json")
+        response = reply(partial(self.server.answer, call), self.rfile.read(int(size)))
+        self._send(200, response.encode(), "application/json")
 
-    def _is_ours(self) -> bool:
+    def _has_loopback_host(self) -> bool:
         return LOOPBACK.fullmatch(self.headers.get("Host", "").strip()) is not None
 
     def _send(self, status: int, body: bytes, kind: str) -> None:
@@ -138,4 +138,4 @@ class _Handler(BaseHTTPRequestHandler):
         self.wfile.flush()
 
     def log_message(self, format: str, *args: Any) -> None:
-        """Say nothing: the terminal is the user's."""
+        """Suppress the request log, which would clutter the user's terminal."""

@@ -1,7 +1,7 @@
-"""A progress bar in the cell of a notebook, for what takes longer than a moment.
+"""A progress bar for long computations in a notebook.
 
-A thread looks at how far it is and redraws; nothing of a run changes by being watched. Outside of notebooks
-nothing happens, and IPython is not imported.
+A background thread polls the progress and redraws the bar, which does not affect the simulation. Outside a
+notebook nothing is shown and IPython is not imported.
 """
 
 from __future__ import annotations
@@ -24,32 +24,32 @@ def in_notebook() -> bool:
 
 
 @contextmanager
-def progress(label: str, share: Callable[[], float]) -> Iterator[None]:
-    """Show a bar while the block runs: `share` says how much of it is done, from 0 to 1."""
+def progress(label: str, fraction_done: Callable[[], float]) -> Iterator[None]:
+    """Show a bar while the block runs. `fraction_done` returns the progress, from 0 to 1."""
     if not in_notebook():
         yield
         return
-    over = Event()
-    thread = Thread(target=_redraw, args=(label, share, over), daemon=True)
+    finished = Event()
+    thread = Thread(target=_redraw, args=(label, fraction_done, finished), daemon=True)
     thread.start()
     try:
         yield
     finally:
-        over.set()
+        finished.set()
         thread.join()
 
 
-def _redraw(label: str, share: Callable[[], float], over: Event) -> None:
-    shown: Any = None
+def _redraw(label: str, fraction_done: Callable[[], float], finished: Event) -> None:
+    handle: Any = None
     display = import_module("IPython.display")
-    while not over.wait(REFRESH_S):
-        drawn = display.HTML(bar(label, share()))
-        if shown is None:
-            shown = display.display(drawn, display_id=True)
+    while not finished.wait(REFRESH_S):
+        html = display.HTML(bar(label, fraction_done()))
+        if handle is None:
+            handle = display.display(html, display_id=True)
         else:
-            shown.update(drawn)
-    if shown is not None:
-        shown.update(display.HTML(""))
+            handle.update(html)
+    if handle is not None:
+        handle.update(display.HTML(""))
 
 
 def bar(label: str, done: float) -> str:

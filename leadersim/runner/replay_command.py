@@ -11,17 +11,17 @@ from pathlib import Path
 
 
 def flags(protocol: str | None, overrides: Iterable[str], trust: bool = False) -> tuple[str, ...]:
-    """Return the flags that a run needs, apart from the seed; `trust`: its scenario runs code of its own."""
-    named = ("--protocol", protocol) if protocol else ()
+    """Return the flags other than `--seed` that repeat a run. `trust` adds `--trust`."""
+    protocol_flags = ("--protocol", protocol) if protocol else ()
     return (
-        *named,
-        *(part for each in overrides for part in ("--set", each)),
+        *protocol_flags,
+        *(part for override in overrides for part in ("--set", override)),
         *(["--trust"] if trust else []),
     )
 
 
 def command(source: Path | str, seed: int, changes: Iterable[str] = ()) -> str:
-    """Return the command, quoted for a shell; `changes` are `flags`."""
+    """Return the `leadersim run` command, quoted for a shell. `changes` is the result of `flags`."""
     return quoted(["leadersim", "run", shortest(source), "--seed", str(seed), *changes])
 
 
@@ -34,12 +34,12 @@ def quoted(arguments: Iterable[str]) -> str:
 
 
 def explaining(replay: str) -> str:
-    """Return the command that explains the run of a `command`."""
+    """Turn a `leadersim run` command into the `leadersim explain` command for the same run."""
     return replay.replace("leadersim run", "leadersim explain", 1)
 
 
 def shortest(source: Path | str) -> str:
-    """Return what one would type for a path: a shipped scenario by its name, a file from here on.
+    """Return a path as a user would type it: relative if possible, or the name of a shipped scenario.
 
     Relative paths have forward slashes, so that a baseline saved on Windows can be checked elsewhere.
     """
@@ -48,7 +48,7 @@ def shortest(source: Path | str) -> str:
         return str(source).replace(os.sep, "/")
     if path.is_relative_to(Path.cwd()):
         return path.relative_to(Path.cwd()).as_posix()
-    from sim.scenario.loading import folder  # the engine, which pytest loads only if there is a scenario
+    from sim.scenario.loading import folder  # late, so that the pytest plugin does not load the engine
 
     shipped = path.is_relative_to(folder())
     return path.relative_to(folder()).with_suffix("").as_posix() if shipped else str(path)

@@ -1,10 +1,11 @@
-"""`leadersim.run`: one scenario, one seed -> one Result."""
+"""Run one scenario with one seed: `leadersim.run` and `leadersim.verify_determinism`."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
@@ -29,37 +30,51 @@ def run(
     protocol: str | None = None,
     overrides: Sequence[str] = (),
 ) -> Result:
-    """Run a scenario once and return what happened.
+    """Run a scenario once, like the command `leadersim run`.
 
-    `scenario` is a loaded Scenario, a path, a name from the library ("leader-crash"), or a mapping
-    of the same shape as a file. `seed` replaces the scenario's own. `trace` says how much is kept
-    (`off` has no digest and checks no invariants); it changes nothing in what happens. `protocol`
-    and `overrides` ("protocol.nodes=7") change what is loaded, like --protocol and --set.
+    Args:
+        scenario: A loaded `Scenario`, the path of a file, the name of a shipped scenario such as
+            "leader-crash", or a mapping with the keys of a scenario file.
+        seed: The seed of all randomness in the run. The default is the scenario's own.
+        trace: How much the run records: "off", "digest", "summary" or "full". The level does not change what
+            happens. With "off" there is no digest, and invariants are not checked.
+        protocol: The name of a protocol to use instead of the scenario's, like `--protocol`.
+        overrides: Changes to the scenario such as "protocol.nodes=7", like `--set`.
+
+    Returns:
+        The result, with its verdict, metrics and trace. A violated invariant makes the verdict "fail"; it
+        does not raise an exception.
 
     Raises:
-        ScenarioError: the scenario, or an override, is not valid.
-        UserError: there is no such trace level, or the scenario was loaded already and cannot change.
+        ScenarioError: The scenario or an override is invalid.
+        UserError: The trace level is unknown, or `protocol` or `overrides` is given for a loaded scenario.
+
+    Example:
+        >>> import leadersim
+        >>> result = leadersim.run("leader-crash-stop", seed=7)
+        >>> result.seed, result.verdict.status
+        (7, 'pass')
     """
     if trace not in LEVELS:
         raise UserError(f"trace level {trace!r} is not one of {', '.join(LEVELS)}")
-    ready = loaded(scenario, overrides, protocol)
-    chosen = ready.seed if seed is None else seed
+    resolved = loaded(scenario, overrides, protocol)
+    run_seed = resolved.seed if seed is None else seed
     is_file = isinstance(scenario, str | Path)
-    again = (
+    replay = (
         replay_command.command(
-            str(scenario), chosen, replay_command.flags(protocol, overrides, ready.needs_trust)
+            str(scenario), run_seed, replay_command.flags(protocol, overrides, resolved.needs_trust)
         )
         if is_file
         else ""
     )
     return Result(
-        **vars(simulate(ready, chosen, trace, progress=progress)),
-        preconditions=ready.preconditions,
-        expect=ready.expect,
-        description=ready.description,
-        replay=again,
-        scenario=ready,
-        excerpt=partial(simulation.excerpt, ready, chosen),
+        **vars(simulate(resolved, run_seed, trace, progress=progress)),
+        preconditions=resolved.preconditions,
+        expect=resolved.expect,
+        description=resolved.description,
+        replay=replay,
+        scenario=resolved,
+        excerpt=partial(simulation.excerpt, resolved, run_seed),
     )
 
 
@@ -74,7 +89,7 @@ def simulate(scenario: Scenario, seed: int, trace: Level = "digest", **options: 
 
 
 def loaded(scenario: Any, overrides: Sequence[str], protocol: str | None) -> Scenario:
-    """Return a scenario from whatever stands for one."""
+    """Return the scenario for any value that `run` accepts as one."""
     if isinstance(scenario, Scenario):
         if overrides or protocol is not None:
             raise UserError("a loaded scenario cannot be changed: give overrides and protocol to load()")
@@ -86,7 +101,13 @@ def loaded(scenario: Any, overrides: Sequence[str], protocol: str | None) -> Sce
 
 @dataclass(frozen=True, slots=True)
 class Divergence:
-    """The first record in which two runs of one seed differ; None: that run had ended."""
+    """The first trace record in which two runs with the same seed differ.
+
+    Attributes:
+        index: The position of the record. Trace events come first, then the detailed records.
+        first: The record of the first run as a dictionary, or None if its trace is shorter.
+        second: The same for the second run.
+    """
 
     index: int
     first: dict[str, Any] | None
@@ -94,12 +115,29 @@ class Divergence:
 
 
 def verify_determinism(scenario: Any, seed: int | None = None) -> Divergence | None:
-    """Run twice with a full trace; return where the traces part, or None if they are the same."""
-    first, second = (run(scenario, seed=seed, trace="full") for _ in range(2))
-    ones, others = ([as_dict(r) for r in [*r.records, *r.details]] for r in (first, second))
-    for index in range(max(len(ones), len(others))):
-        one = ones[index] if index < len(ones) else None
-        other = others[index] if index < len(others) else None
-        if one != other:
-            return Divergence(index, one, other)
+    """Run a scenario twice with a full trace and compare the traces.
+
+    Use this to check that your own protocol, fault or service depends on nothing but the seed.
+
+    Args:
+        scenario: A loaded `Scenario`, the path of a file, the name of a shipped scenario such as
+            "leader-crash", or a mapping with the keys of a scenario file.
+        seed: The seed of both runs. The default is the scenario's own.
+
+    Returns:
+        The first difference, or None if the traces are identical.
+
+    Raises:
+        ScenarioError: The scenario is invalid.
+
+    Example:
+        >>> import leadersim
+        >>> print(leadersim.verify_determinism("leader-crash-stop"))
+        None
+    """
+    results = [run(scenario, seed=seed, trace="full") for _ in range(2)]
+    traces = (map(as_dict, [*result.records, *result.details]) for result in results)
+    for index, (first, second) in enumerate(zip_longest(*traces)):
+        if first != second:
+            return Divergence(index, first, second)
     return None

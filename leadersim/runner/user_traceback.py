@@ -1,4 +1,4 @@
-"""Whose mistake an exception is: leadersim's, or that of code which a user has written."""
+"""Decide whether an exception was raised in the user's code or is a bug in leadersim."""
 
 from __future__ import annotations
 
@@ -10,25 +10,26 @@ OURS = ("leadersim", "analysis", "sim", "protocols")
 
 
 class UserTraceback(NamedTuple):
-    """A file of the user's, and the traceback from there on."""
+    """The first of the user's files in a traceback, and the formatted traceback from that frame on."""
 
     file: str
     text: str
 
 
 def user_traceback(error: BaseException | None) -> UserTraceback | None:
-    """Return where an exception came through code that is neither leadersim's nor installed, if it did.
+    """Return the user's part of a traceback, or None if all frames are in leadersim or installed packages.
 
-    Its causes count too: SimPy raises anew what ends one of its processes, such as a restart.
+    The causes of the exception are searched too, because SimPy raises a new exception when one of its
+    processes fails.
     """
     if error is None:
         return None
-    at = error.__traceback__
+    entry = error.__traceback__
     installed = tuple(sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib"))
-    while at is not None:
-        package = str(at.tb_frame.f_globals.get("__name__", "")).partition(".")[0]
-        file = at.tb_frame.f_code.co_filename
+    while entry is not None:
+        package = str(entry.tb_frame.f_globals.get("__name__", "")).partition(".")[0]
+        file = entry.tb_frame.f_code.co_filename
         if package not in OURS and not file.startswith((*installed, "<")):
-            return UserTraceback(file, "".join(traceback.format_exception(type(error), error, at)).strip())
-        at = at.tb_next
+            return UserTraceback(file, "".join(traceback.format_exception(type(error), error, entry)).strip())
+        entry = entry.tb_next
     return user_traceback(error.__cause__)

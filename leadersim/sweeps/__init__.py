@@ -1,9 +1,8 @@
-"""Many runs: scenarios x protocols x values under the same seeds, on many cores or machines.
+"""Sweeps: every combination of scenarios, protocols and varied settings, run with the same seeds.
 
-    from leadersim.sweeps import sweep
-    runs = sweep("leader-crash", seeds=range(100), vary={"network.loss": ["0%", "5%"]})
-
-A DataFrame with a row per run comes back; with `out`, a directory of Parquet files is left too.
+`grid` builds the configurations. `dispatch` cuts their seeds into chunks and submits them to one of the
+`pools`, where `worker` runs them. `store` writes the resulting rows to Parquet files, and `summary` and
+`baseline` aggregate them.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from leadersim.sweeps.dispatch import TARGET_S, Dispatch, Finished
 from leadersim.sweeps.grid import Configuration, Refused, Source, Span, configurations
 from leadersim.sweeps.pools import DaskPool, LocalPool, Pool, cores
 from leadersim.sweeps.store import Rows, Store, arrow, gaps
-from leadersim.sweeps.worker import CODE, EVERYTHING, Done, Work, run_chunk
+from leadersim.sweeps.worker import ALL_METRICS, CODE, Done, Work, run_chunk
 from sim.errors import UserError
 from sim.schema.trust import Trusted
 
@@ -29,8 +28,9 @@ if TYPE_CHECKING:
     import pandas as pd
 
 SERIAL_S = 2.0
-"""Below so much work, worker processes take longer to start than they save."""
+"""With fewer CPU seconds of work than this, starting worker processes costs more time than it saves."""
 PROBE_S = 0.25
+"""The CPU seconds for which the first seeds run in this process, to measure the cost of a run."""
 
 
 def sweep(
@@ -45,27 +45,52 @@ def sweep(
     scheduler: str | None = None,
     resume: bool = False,
 ) -> pd.DataFrame:
-    """Run every combination under every seed; return one row per run, in that order.
+    """Run every combination of scenarios, protocols and settings with every seed.
 
-    Columns: scenario, protocol, `vary.<path>` for each varied path, seed, digest, verdict ("pass",
-    "fail", "inconclusive", or "crashed" by a bug of leadersim), reason, violated, error, and every
-    metric of `leadersim show metrics` in its unit (seconds, shares, counts).
+    Args:
+        scenarios: One scenario or several. Each is the path of a file or a directory, the name of a shipped
+            scenario, or a mapping with the keys of a scenario file.
+        seeds: The seeds, each at most once. All configurations use the same ones, so their runs can be
+            compared in pairs.
+        vary: The values to try for each setting, such as `{"network.loss": ["0%", "5%"]}`.
+        protocols: The names of the protocols to use. The default is each scenario's own.
+        overrides: Changes to all scenarios such as "protocol.nodes=7", like `--set`.
+        out: A directory in which to save Parquet files. The table and plot functions can read it.
+        jobs: The number of worker processes. The default is one per core. It does not affect the results.
+        scheduler: The address or scheduler file of a Dask cluster to use instead of local processes.
+        resume: Whether to continue the sweep in `out` and run only what is missing there.
 
-    `out` also leaves Parquet files there; with `resume`, only what is missing in it is run. `jobs` is
-    the number of processes, `scheduler` the address or file of a Dask scheduler to use instead.
+    Returns:
+        A data frame with one row per run, ordered by scenario, protocol, varied values and seed.
+
+        - `scenario`, `protocol`: their names.
+        - `vary.<path>`: the value of each varied setting, as text.
+        - `seed`, `digest`: the seed of the run and the digest of its trace.
+        - `verdict`: "pass", "fail", "inconclusive", or "crashed" after a bug in leadersim.
+        - `reason`: the first reason why the run did not pass.
+        - `violated`: the names of the violated invariants, separated by commas.
+        - `error`: the message or traceback, if the run ended with an exception.
+        - `duration_s`: the simulated time in seconds.
+        - One column for each metric, in the unit that `leadersim show metrics` lists.
 
     Raises:
-        ScenarioError: a scenario, or a combination, is not valid.
-        UserError: nothing to run, `out` cannot be used, the scheduler cannot be reached.
-        SweepLost: the scheduler, or all of its workers, went away in the middle.
+        ScenarioError: A scenario or a combination of settings is invalid.
+        UserError: There is nothing to run, `out` cannot be used, or the scheduler cannot be reached.
+        SweepLost: The scheduler or all of its workers disappeared during the sweep.
+
+    Example:
+        >>> import leadersim
+        >>> runs = leadersim.sweep("leader-crash-stop", seeds=[0, 1], vary={"network.loss": ["0%", "1%"]})
+        >>> runs[["vary.network.loss", "seed"]].values.tolist()
+        [['0%', 0], ['0%', 1], ['1%', 0], ['1%', 1]]
     """
     import pyarrow as pa
 
-    ready = plan(scenarios, seeds=seeds, vary=vary, protocols=protocols, overrides=overrides)
-    store = None if out is None else ready.store(Path(out), resume)
+    planned = plan(scenarios, seeds=seeds, vary=vary, protocols=protocols, overrides=overrides)
+    store = None if out is None else planned.store(Path(out), resume)
     tables: list[pa.Table] = []
-    with progress(f"{ready.planned} runs", lambda: sum(map(len, tables)) / ready.planned):
-        for batch in run_sweep(ready, store, jobs, scheduler):
+    with progress(f"{planned.planned} runs", lambda: sum(map(len, tables)) / planned.planned):
+        for batch in run_sweep(planned, store, jobs, scheduler):
             tables.append(arrow("runs", batch.configuration, batch.rows["runs"]))
     frame: pd.DataFrame = pa.concat_tables(tables).to_pandas()
     return frame
@@ -82,32 +107,33 @@ def plan(
     skipped: list[str] | None = None,
     trusted: Trusted = True,
 ) -> SweepPlan:
-    """Return what would be run; see `sweep`, and `leadersim.load` for `trusted`.
+    """Return the plan of a sweep without running it.
 
-    `refused` and `skipped` get what cannot be run, as `configurations` says.
+    `sweep` describes most arguments, `configurations` describes `refused` and `skipped`, and `leadersim.load`
+    describes `trusted`.
     """
     sources = [scenarios] if isinstance(scenarios, str | Path | Mapping) else list(scenarios)
     if not seeds or (not isinstance(seeds, range) and len(set(seeds)) < len(seeds)):
         raise UserError("expected seeds, each once")
-    # A value is written as --set takes it: JSON is YAML.
+    # Overrides are YAML text, and JSON is valid YAML.
     values = {
-        path: [each if isinstance(each, str) else json.dumps(each) for each in listed]
+        path: [value if isinstance(value, str) else json.dumps(value) for value in listed]
         for path, listed in (vary or {}).items()
     }
-    found = configurations(sources, protocols, values, overrides, refused, skipped, trusted)
-    asked = {
-        "scenarios": list(dict.fromkeys(configuration.scenario for configuration in found)),
+    grid = configurations(sources, protocols, values, overrides, refused, skipped, trusted)
+    arguments = {
+        "scenarios": list(dict.fromkeys(configuration.scenario for configuration in grid)),
         "protocols": list(protocols),
         "vary": values,
         "set": list(overrides),
         "seeds": f"{seeds[0]}..{seeds[-1]}" if isinstance(seeds, range) else list(seeds),
     }
-    return SweepPlan(found, seeds, asked)
+    return SweepPlan(grid, seeds, arguments)
 
 
 @dataclass(frozen=True)
 class SweepPlan:
-    """Configurations under the same seeds. `arguments` are what the user asked for, as JSON has it."""
+    """The configurations and seeds of a sweep. `arguments` holds the user's request as JSON values."""
 
     configurations: tuple[Configuration, ...]
     seeds: Sequence[int]
@@ -125,7 +151,7 @@ class SweepPlan:
         return {"leadersim": CODE, "arguments": self.arguments, "scenarios": texts}
 
     def store(self, folder: Path, resume: bool) -> Store:
-        """Return the directory of this sweep, opened."""
+        """Open and lock the output directory of this sweep."""
         store = Store(folder, self.identity)
         store.open(resume)
         return store
@@ -133,7 +159,7 @@ class SweepPlan:
 
 @dataclass(frozen=True, slots=True)
 class Batch:
-    """Rows of consecutive seeds of one configuration; `fresh` if they were run now."""
+    """The rows of consecutive seeds of one configuration. `fresh` is False if they were read from disk."""
 
     configuration: Configuration
     rows: Rows
@@ -145,17 +171,22 @@ def run_sweep(
     store: Store | None = None,
     jobs: int | None = None,
     scheduler: str | None = None,
-    metrics: Collection[str] = EVERYTHING,
+    metrics: Collection[str] = ALL_METRICS,
 ) -> Generator[Batch, None, None]:
-    """Run what is missing and yield everything, in the order of configurations and seeds.
+    """Run what the store lacks, and yield all rows in the order of configurations and seeds.
 
-    `jobs` processes at once, by default one per core; in this process if one is asked for, or if there
-    is little to do. `scheduler` is that of a Dask cluster to use instead. Rows have these `metrics`, and all
-    of them where a `store` keeps the rows. Close the iterator to end the workers.
-    In the end the `store` is closed.
+    Close the iterator to stop the workers early. The store is closed at the end.
+
+    Args:
+        plan: What to run.
+        store: Where to save the rows, and to find those of an earlier attempt.
+        jobs: The number of worker processes, by default one per core. With one job, or little work,
+            everything runs in this process.
+        scheduler: A Dask scheduler to use instead.
+        metrics: The metrics to compute. With a store, all of them are computed.
     """
     needs_main = any(b"__main__" in configuration.payload for configuration in plan.configurations)
-    wanted = metrics if store is None else EVERYTHING
+    wanted = metrics if store is None else ALL_METRICS
 
     def work(span: Span) -> Work:
         seeds, payload = plan.seeds[span.start : span.stop], plan.configurations[span.configuration].payload
@@ -167,9 +198,11 @@ def run_sweep(
 
     finished = [] if store is None else store.spans()
     missing = list(gaps(finished, len(plan.configurations), len(plan.seeds)))
-    old = ((span, None) for span in finished)
+    stored = ((span, None) for span in finished)
     try:
-        for span, done in merge(old, _fresh(missing, work, keep, jobs, scheduler), key=lambda each: each[0]):
+        for span, done in merge(
+            stored, _fresh(missing, work, keep, jobs, scheduler), key=lambda pair: pair[0]
+        ):
             if done is not None:
                 yield Batch(plan.configurations[span.configuration], done.rows, fresh=True)
             elif store is not None:
@@ -186,7 +219,7 @@ def _fresh(
     jobs: int | None,
     scheduler: str | None,
 ) -> Iterator[Finished]:
-    """Run what is missing. Without a cluster the first seeds run here, to see what a run costs."""
+    """Run the missing spans. Without a cluster, the first seeds run in this process to measure their cost."""
     if not missing:
         return
     seconds_per_run = TARGET_S
@@ -198,7 +231,7 @@ def _fresh(
             missing.insert(0, replace(first, start=span.stop))
         keep(span, done)
         yield span, done
-    pool = pool_for(scheduler, jobs, seconds_per_run * sum(each.length for each in missing))
+    pool = pool_for(scheduler, jobs, seconds_per_run * sum(gap.length for gap in missing))
     try:
         yield from Dispatch(pool, missing, work, seconds_per_run).in_order(keep)
     finally:
@@ -206,7 +239,7 @@ def _fresh(
 
 
 def pool_for(scheduler: str | None, jobs: int | None, work_s: float) -> Pool:
-    """Return where so many CPU seconds of work are done best."""
+    """Return the pool that suits `work_s` CPU seconds of work."""
     if scheduler is not None:
         return DaskPool(scheduler)
     workers = cores() if jobs is None else jobs

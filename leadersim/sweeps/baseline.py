@@ -1,10 +1,10 @@
-"""Baselines: what a set of scenarios came to once, in a small file to be reviewed, and what changed since.
+"""Baselines: save the results of some scenarios in a small file, and check later runs against it.
 
-A check runs the same seeds, in looks that double in size. It stops as soon as each scenario is decided: its
-runs are the very same ones; or the means are surely further apart than what is allowed, or surely closer.
-Each mean lies somewhere in its 95 % interval (`analysis.confidence`); the least favourable pair decides. So
-looking often raises no alarms. A metric that is still open at the last look makes the check
-inconclusive: the runs cannot rule out a change beyond what is allowed.
+A check reruns the same seeds and evaluates them at interim looks, each after twice as many seeds as the last.
+It stops as soon as a scenario is decided: the digests are identical, or the change of every mean is certainly
+within the tolerance or certainly beyond it. "Certainly" means for the least favourable ends of the two 95 %
+confidence intervals, which is conservative enough that repeated looks do not cause false alarms. A metric
+that is undecided at the last look makes the check inconclusive.
 """
 
 from __future__ import annotations
@@ -40,24 +40,24 @@ Decision = Literal["within", "better", "worse", "open"]
 
 
 def looks(seeds: int) -> list[int]:
-    """Return after how many seeds a check looks: 50, 100, 200 ... and at the end.
+    """Return the numbers of seeds after which a check evaluates: 50, 100, 200 ... and all of them.
 
     >>> looks(300), looks(30)
     ([50, 100, 200, 300], [30])
     """
-    found = [seeds]
-    at = FIRST_LOOK
-    while at < seeds:
-        found.insert(-1, at)
-        at *= 2
-    return found
+    counts = [seeds]
+    count = FIRST_LOOK
+    while count < seeds:
+        counts.insert(-1, count)
+        count *= 2
+    return counts
 
 
-# What is collected, and the file --------------------------------------------------------------------
+# Collecting and saving ------------------------------------------------------------------------------
 
 
 class Collected:
-    """The runs of one configuration so far, from seed 0 on; `marks`: numbers of runs to remember a digest at."""
+    """The runs of one configuration so far. A combined digest is kept after each count of runs in `marks`."""
 
     def __init__(self, configuration: Configuration, metrics: Iterable[str], marks: Sequence[int]) -> None:
         self.configuration = configuration
@@ -69,7 +69,7 @@ class Collected:
         self._digest = blake2b(digest_size=8)
 
     def add(self, rows: Rows) -> None:
-        """Take in more rows, in the order of seeds."""
+        """Add more rows, which must arrive in the order of seeds."""
         for row in rows["runs"]:
             self.runs += 1
             self._digest.update(row["digest"].encode())
@@ -82,18 +82,18 @@ class Collected:
                     values.append(row[name])
 
     def mean(self, name: str) -> Estimate | None:
-        """Return the mean of a metric; None if no run measured it. Many equal values have no doubt."""
+        """Return the mean of a metric, or None if no run measured it. Many equal values count as exact."""
         values = self.values[name]
         if not values:
             return None
-        found = mean(values)
-        sure = found.low is None and len(values) >= FEWEST_FOR_A_MEAN
-        return Estimate(found.value, found.value, found.value) if sure else found
+        estimate = mean(values)
+        is_exact = estimate.low is None and len(values) >= FEWEST_FOR_A_MEAN
+        return Estimate(estimate.value, estimate.value, estimate.value) if is_exact else estimate
 
 
 @dataclass(frozen=True, slots=True)
 class Recorded:
-    """One configuration as it was: how to run it, and what it came to."""
+    """One configuration in a baseline file: how to run it, and its results at the time."""
 
     scenario: str
     protocol: str
@@ -106,53 +106,60 @@ class Recorded:
     metrics: dict[str, tuple[float, float | None, float | None]]  # name -> mean and its interval
 
     @classmethod
-    def of(cls, found: Collected, overrides: tuple[str, ...]) -> Recorded:
-        """Return what is kept of a configuration; metrics that nothing measured are left out."""
-        configuration, means = found.configuration, {name: found.mean(name) for name in found.values}
-        metrics = {name: (each.value, each.low, each.high) for name, each in means.items() if each}
+    def of(cls, collected: Collected, overrides: tuple[str, ...]) -> Recorded:
+        """Return the baseline entry for these runs. Metrics that no run measured are left out."""
+        configuration, means = (
+            collected.configuration,
+            {name: collected.mean(name) for name in collected.values},
+        )
+        metrics = {
+            name: (estimate.value, estimate.low, estimate.high)
+            for name, estimate in means.items()
+            if estimate
+        }
         return cls(
             configuration.scenario, configuration.protocol, configuration.source, overrides, text_digest(configuration.text),
-            found.runs, tuple(sorted(found.not_passed)), found.digests, metrics,
+            collected.runs, tuple(sorted(collected.not_passed)), collected.digests, metrics,
         )  # fmt: skip
 
 
 def text_digest(text: str) -> str:
-    """Return a digest of a scenario file, to notice that it is another one now."""
+    """Return a digest of a scenario file, to detect that it has changed."""
     return blake2b(text.encode(), digest_size=8).hexdigest()
 
 
 def write(path: Path, configurations: Iterable[Recorded]) -> None:
-    """Write a baseline, whole; UserError if it cannot be."""
+    """Write a baseline atomically. Raise UserError if that fails."""
     listed = [asdict(configuration) for configuration in configurations]
-    made = {"format": FORMAT, "version": VERSION, "leadersim": CODE, "configurations": listed}
-    write_text(path, json.dumps(made, indent=1, allow_nan=False) + "\n")
+    document = {"format": FORMAT, "version": VERSION, "leadersim": CODE, "configurations": listed}
+    write_text(path, json.dumps(document, indent=1, allow_nan=False) + "\n")
 
 
 def read(path: Path) -> list[Recorded]:
-    """Return the configurations of a baseline file.
+    """Return the configurations in a baseline file.
 
     Raises:
-        UserError: there is no such file, or it is no baseline that this version can read.
+        UserError: The file cannot be read, or is not a baseline in the current format.
     """
     from pydantic import TypeAdapter, ValidationError
 
     try:
-        made = json.loads(read_file(path, SIZE_MAX))
+        document = json.loads(read_file(path, SIZE_MAX))
     except OSError as error:
         raise UserError(f"{path}: cannot be read: {error.strerror or error}") from None
     except (ValueError, RecursionError) as error:
         raise UserError(f"{path}: not a baseline: {error}") from None
-    if not isinstance(made, dict) or made.get("format") != FORMAT:
+    if not isinstance(document, dict) or document.get("format") != FORMAT:
         raise UserError(f"{path}: not a baseline; leadersim run --save-baseline makes one")
-    found = made.get("version")
-    if found != VERSION:
+    version = document.get("version")
+    if version != VERSION:
         raise UserError(
-            f"{path}: a baseline of version {found}; this leadersim reads version {VERSION}. "
+            f"{path}: a baseline of version {version}; this leadersim reads version {VERSION}. "
             "Run the same command with --save-baseline to renew it"
         )
     try:
         configurations = TypeAdapter(list[Recorded]).validate_json(
-            json.dumps(made.get("configurations")), strict=True
+            json.dumps(document.get("configurations")), strict=True
         )
     except ValidationError as error:
         wrong = error.errors()[0]
@@ -175,10 +182,10 @@ def read(path: Path) -> list[Recorded]:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """How the mean of a metric changed: +0.12 is 12 % more, which is worse of all that are compared.
+    """The relative change in the mean of a metric. +0.12 is 12 % more, and more is always worse.
 
-    least, most: how small or large the change may be; infinite where the runs are too few to tell. The change
-    itself is infinite where there was nothing before, or is nothing now.
+    `least` and `most` bound the change; they are infinite if there are too few runs. `change` is infinite if
+    the mean was zero before, or is no longer measured.
     """
 
     metric: str
@@ -201,7 +208,7 @@ def _number(value: float | None) -> str:
 
 
 def change(name: str, before: Estimate, after: Estimate | None, allowed: float) -> Change:
-    """Return what became of a metric. One that no run measures any more cannot be compared."""
+    """Compare two means of a metric. The decision stays open if the metric is no longer measured."""
     if after is None:
         return Change(name, before.value, None, inf, -inf, inf, "open")
     least = _ratio(after.low, before.high, -inf) - 1
@@ -211,12 +218,12 @@ def change(name: str, before: Estimate, after: Estimate | None, allowed: float) 
         decision = "worse"
     elif most < -allowed:
         decision = "better"
-    more = _ratio(after.value, before.value, inf) - 1
-    return Change(name, before.value, after.value, more, least, most, decision)
+    relative = _ratio(after.value, before.value, inf) - 1
+    return Change(name, before.value, after.value, relative, least, most, decision)
 
 
 def _ratio(now: float | None, before: float | None, unknown: float) -> float:
-    """Return how many times as much it is; from nothing to nothing it is the same."""
+    """Return `now / before`, with 0 / 0 as 1. Return `unknown` if a value is missing."""
     if now is None or before is None:
         return unknown
     if before <= 0:
@@ -226,26 +233,28 @@ def _ratio(now: float | None, before: float | None, unknown: float) -> float:
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What a check says of one configuration after so many seeds."""
+    """The state of the check of one configuration after `seeds` runs."""
 
     before: Recorded
     configuration: Configuration
     seeds: int
-    same: bool  # the runs are the very same ones; what is expected of them may have changed
+    same: bool  # the digests are identical, although the expectations may have changed
     changes: tuple[Change, ...]
     regressed_seeds: dict[int, str]  # seeds that passed before and do not now, with the reason
 
     @property
     def decided(self) -> bool:
-        """Whether more seeds would change nothing."""
+        """Whether the check can stop without running more seeds."""
         return (
-            self.same or bool(self.regressed_seeds) or all(each.decision != "open" for each in self.changes)
+            self.same
+            or bool(self.regressed_seeds)
+            or all(change.decision != "open" for change in self.changes)
         )
 
     @property
     def worse(self) -> bool:
         """Whether the check fails."""
-        return bool(self.regressed_seeds) or any(each.decision == "worse" for each in self.changes)
+        return bool(self.regressed_seeds) or any(change.decision == "worse" for change in self.changes)
 
     @property
     def verdict(self) -> Literal["worse", "inconclusive", "same", "ok"]:
@@ -257,10 +266,14 @@ class Outcome:
         return "same" if self.same else "ok"
 
 
-def compare(before: Recorded, found: Collected, allowed: float) -> Outcome:
-    """Return what the runs so far say against the baseline."""
-    same = before.digests.get(str(found.runs)) == found.digests.get(str(found.runs), "")
-    regressed_seeds = {seed: why for seed, why in found.not_passed.items() if seed not in before.not_passed}
+def compare(before: Recorded, collected: Collected, allowed: float) -> Outcome:
+    """Compare the runs so far with the baseline. `allowed` is the tolerated relative change."""
+    same = before.digests.get(str(collected.runs)) == collected.digests.get(str(collected.runs), "")
+    regressed_seeds = {
+        seed: why for seed, why in collected.not_passed.items() if seed not in before.not_passed
+    }
     measured = {} if same else before.metrics
-    changes = tuple(change(name, Estimate(*was), found.mean(name), allowed) for name, was in measured.items())
-    return Outcome(before, found.configuration, found.runs, same, changes, regressed_seeds)
+    changes = tuple(
+        change(name, Estimate(*saved), collected.mean(name), allowed) for name, saved in measured.items()
+    )
+    return Outcome(before, collected.configuration, collected.runs, same, changes, regressed_seeds)

@@ -1,8 +1,8 @@
-"""Hands chunks to a pool and sees to it that every run is done once, whatever dies meanwhile.
+"""Submit chunks of runs to a pool, and deliver every run exactly once even if workers die.
 
-A chunk whose workers died is handed in again. If that happens twice, it runs alone: so it is known which
-chunk is to blame. One that fails alone is halved, until a single seed is left. That seed becomes a row with
-the verdict `crashed`.
+A chunk whose worker died is submitted again. After two failures it runs alone, so that another failure can be
+attributed to it. A chunk that fails alone is bisected until a single seed remains, which is reported as a row
+with the verdict `crashed`.
 """
 
 from __future__ import annotations
@@ -20,18 +20,19 @@ from leadersim.sweeps.worker import Done, Work
 from sim.errors import UserError, one_line
 
 TARGET_S = 1.0
+"""The CPU seconds that a chunk should take. Near the end of a sweep, chunks shrink to `LEAST_S`."""
 LEAST_S = 0.5
 FAILURES_TO_ISOLATE = 2
-"""From so many failures on, a chunk runs alone."""
+"""A chunk that has failed this many times runs alone."""
 FAILURES_TO_REPORT = 4
-"""After so many failures, a chunk of one seed is reported: at least two of them alone."""
+"""A single seed is reported as crashed after this many failures, at least two of them while running alone."""
 BREAKS_MAX = 25
-"""After so many broken pools without any chunk done, the fault is not in the chunks."""
+"""If the pool breaks this many times without finishing a chunk, the workers themselves are at fault."""
 Finished = tuple[Span, Done]
 
 
 class Chunker:
-    """Cuts what is to be done into chunks of about a second, by what the latest runs cost."""
+    """Cuts the remaining seeds into chunks of about `TARGET_S`, based on the cost of the latest runs."""
 
     def __init__(self, gaps: Sequence[Span], workers: int, estimated_s: float = TARGET_S) -> None:
         self._gaps = list(reversed(gaps))
@@ -40,11 +41,11 @@ class Chunker:
         self.learn(estimated_s)
 
     def learn(self, seconds_per_run: float) -> None:
-        """Take note of what a run costs, in CPU seconds."""
+        """Update the estimated CPU time of a run."""
         self._seconds_per_run = max(seconds_per_run, 1e-6)
 
     def take(self) -> Span | None:
-        """Return the next chunk, None if all are taken."""
+        """Return the next chunk, or None if there are no more."""
         if not self._gaps:
             return None
         gap = self._gaps.pop()
@@ -55,7 +56,7 @@ class Chunker:
         return replace(gap, stop=gap.start + length)
 
     def _size(self) -> int:
-        """Return the length of a chunk; towards the end it is shorter, so that no worker waits for long."""
+        """Return the number of runs in a chunk. The last chunks are smaller, so that workers end together."""
         fair = self._left // (2 * self._workers)
         return max(
             1, min(int(TARGET_S / self._seconds_per_run), max(fair, int(LEAST_S / self._seconds_per_run)))
@@ -63,7 +64,14 @@ class Chunker:
 
 
 class Dispatch:
-    """Runs spans on a pool; `work` makes what is sent, `estimated_s` is what a run costs at a guess."""
+    """Runs spans of seeds on a pool.
+
+    Args:
+        pool: Where the chunks run.
+        gaps: The spans to run, in order.
+        work: Builds the message that a worker gets for a span.
+        estimated_s: The initial estimate of the CPU seconds per run.
+    """
 
     def __init__(
         self, pool: Pool, gaps: Sequence[Span], work: Callable[[Span], Work], estimated_s: float = TARGET_S
@@ -78,39 +86,40 @@ class Dispatch:
         self._breaks = 0
 
     def in_order(self, keep: Callable[[Span, Done], None]) -> Iterator[Finished]:
-        """Yield every chunk in the order of configurations and seeds; `keep` gets each as soon as it is done.
+        """Yield the finished chunks in the order of configurations and seeds.
 
-        No more than a few chunks for each worker are held back, whatever the number of runs.
+        `keep` is called with each chunk as soon as it finishes, in any order. At most a few chunks per worker
+        are buffered, however many runs there are.
 
         Raises:
-            UserError: a worker refused its work, or workers die whatever they do.
-            SweepLost: the pool was cancelled from outside, or has no workers left.
+            UserError: A worker refused its work, or workers keep dying on every chunk.
+            SweepLost: The pool was cancelled from outside, or has no workers left.
         """
         finished = self._finished()
         for gap in self._gaps:
-            at = gap.start
-            while at < gap.stop:
-                while (gap.configuration, at) not in self._held:
+            position = gap.start
+            while position < gap.stop:
+                while (gap.configuration, position) not in self._held:
                     span, done = next(finished)
                     keep(span, done)
                     self._held[span.configuration, span.start] = span, done
-                span, done = self._held.pop((gap.configuration, at))
+                span, done = self._held.pop((gap.configuration, position))
                 yield span, done
-                at = span.stop
+                position = span.stop
 
     def _finished(self) -> Iterator[Finished]:
         while self._fill():
             arrived, _ = wait(self._in_flight, PATIENCE_S, FIRST_COMPLETED)
             if not arrived:
                 self._pool.check_workers()
-            for future in [each for each in self._in_flight if each in arrived]:
-                if future in self._in_flight:  # a broken pool takes all of them at once
+            for future in [submitted for submitted in self._in_flight if submitted in arrived]:
+                if future in self._in_flight:  # `_break` settles all futures at once
                     yield from self._settle(future)
 
-    # Handing in ----------------------------------------------------------------------------------
+    # Submitting ----------------------------------------------------------------------------------
 
     def _fill(self) -> bool:
-        """Hand in what there is room for; return whether anything is under way."""
+        """Submit chunks while there is room, and return whether any is in flight."""
         while self._has_room():
             span = heappop(self._waiting) if self._waiting else self._chunker.take()
             if span is None:
@@ -127,12 +136,12 @@ class Dispatch:
             span.failures >= FAILURES_TO_ISOLATE for span in (*self._waiting[:1], *self._in_flight.values())
         ):
             return not self._in_flight
-        # A worker may have one chunk to do and one to go on with.
-        workers, under_way = self._pool.workers, len(self._in_flight)
-        room = under_way < (2 * workers if workers > 1 else 1)
-        return room and (under_way + len(self._held) < 8 * workers or not under_way)
+        # Each worker may have one chunk running and one queued.
+        workers, in_flight = self._pool.workers, len(self._in_flight)
+        room = in_flight < (2 * workers if workers > 1 else 1)
+        return room and (in_flight + len(self._held) < 8 * workers or not in_flight)
 
-    # What came of it -----------------------------------------------------------------------------
+    # Collecting ----------------------------------------------------------------------------------
 
     def _settle(self, future: Future[Done]) -> Iterator[Finished]:
         try:
@@ -157,7 +166,7 @@ class Dispatch:
         return replace(span, stop=stop), done
 
     def _break(self, error: BrokenExecutor) -> Iterator[Finished]:
-        """Keep what was done when the pool broke; the rest of what was under way failed."""
+        """Replace a broken pool. Keep the chunks that finished, and count a failure for the others."""
         wait(self._in_flight)
         in_flight, self._in_flight = self._in_flight, {}
         self._replace_pool(error)
@@ -179,7 +188,7 @@ class Dispatch:
         self._pool.rebuild()
 
     def _retry_or_bisect(self, span: Span, error: Exception) -> Iterator[Finished]:
-        """Try again a chunk that is known to have failed, halve it, or name its one seed."""
+        """Retry a chunk that is known to have failed, bisect it, or report its only seed as crashed."""
         failures = span.failures + 1
         if failures <= FAILURES_TO_ISOLATE or (span.length == 1 and failures < FAILURES_TO_REPORT):
             heappush(self._waiting, replace(span, failures=failures))

@@ -1,4 +1,4 @@
-"""What a sweep runs: the cross product of scenarios, protocols and varied values, as configurations."""
+"""The configurations of a sweep: the cross product of scenarios, protocols and varied settings."""
 
 from __future__ import annotations
 
@@ -20,16 +20,26 @@ if TYPE_CHECKING:
     from sim.scenario import Scenario
 
 Source = str | Path | Mapping[str, Any]
-"""A path, the name of a shipped scenario, or a mapping of the shape of a file."""
+"""A path, the name of a shipped scenario, or a mapping with the keys of a scenario file."""
 Varied = dict[str, str]
-"""Paths and their values in a configuration, as text: {"network.loss": "5%"}."""
+"""The varied settings of a configuration, as text: {"network.loss": "5%"}."""
 Refused = tuple[str, Varied, str]
-"""A combination that a scenario does not allow: protocol ("": the file's own), values, and the reason."""
+"""An invalid combination: the protocol ("" for the scenario's own), the varied settings, and the reason."""
 
 
 @dataclass(frozen=True, slots=True)
 class Configuration:
-    """One combination; `payload` is its pickled scenario, `source` the file that it came from."""
+    """One combination of a scenario, a protocol and varied settings.
+
+    Attributes:
+        scenario: The name of the scenario.
+        protocol: The name of the protocol.
+        varied: The values of the varied settings.
+        source: The scenario's file, as a user would type it.
+        flags: The command-line flags that reproduce this configuration.
+        payload: The pickled scenario.
+        text: The contents of the scenario's file.
+    """
 
     scenario: str
     protocol: str
@@ -37,16 +47,16 @@ class Configuration:
     source: str
     flags: tuple[str, ...]
     payload: bytes
-    text: str  # of the file
+    text: str
 
     @property
     def key(self) -> tuple[str, ...]:
-        """What the configuration's rows begin with: scenario, protocol, varied values."""
+        """The leading columns of this configuration's rows: scenario, protocol and varied values."""
         return self.scenario, self.protocol, *self.varied.values()
 
     @property
     def label(self) -> str:
-        """The configuration in words: `leader-crash raft network.loss=5%`."""
+        """A name for messages, such as `leader-crash raft network.loss=5%`."""
         return " ".join([self.scenario, self.protocol, *settings(self.varied)])
 
     def load(self) -> Scenario:
@@ -55,13 +65,13 @@ class Configuration:
         return scenario
 
     def replay(self, seed: int) -> str:
-        """Return the command that runs one seed of this configuration again, for a shell."""
+        """Return the shell command that replays one seed of this configuration."""
         return replay.command(self.source, seed, self.flags)
 
 
 @dataclass(frozen=True, slots=True, order=True)
 class Span:
-    """Seeds of one configuration, by their positions: from `start` up to, not including, `stop`."""
+    """A half-open range of positions in the list of seeds, for the configuration with that index."""
 
     configuration: int
     start: int
@@ -75,13 +85,14 @@ class Span:
 
 
 def split_vary(argument: str) -> tuple[str, tuple[str, ...]]:
-    """Return path and values of `path=v1,v2`; commas inside brackets and quotes do not separate.
-
-    >>> split_vary("protocol.election_timeout=[1s, 2s],[2s, 4s]")
-    ('protocol.election_timeout', ('[1s, 2s]', '[2s, 4s]'))
+    """Split `path=v1,v2` into the path and its values. Commas inside brackets or quotes do not separate.
 
     Raises:
-        UserError: there is no path, no value, an empty value, or one value twice.
+        UserError: The path or a value is missing, or a value is repeated.
+
+    Example:
+        >>> split_vary("protocol.election_timeout=[1s, 2s],[2s, 4s]")
+        ('protocol.election_timeout', ('[1s, 2s]', '[2s, 4s]'))
     """
     import yaml
 
@@ -92,7 +103,7 @@ def split_vary(argument: str) -> tuple[str, tuple[str, ...]]:
     except yaml.YAMLError:
         listed = None
     entries = [] if listed is None else listed.value
-    values = tuple(text[each.start_mark.index : each.end_mark.index] for each in entries)
+    values = tuple(text[entry.start_mark.index : entry.end_mark.index] for entry in entries)
     if not equals or not path.strip() or not values or written.rstrip().endswith(","):
         raise UserError(f"--vary {argument}: expected path=value,value such as network.loss=0%,5%")
     if len(set(values)) < len(values):
@@ -109,35 +120,37 @@ def configurations(
     skipped: list[str] | None = None,
     trusted: Trusted = True,
 ) -> tuple[Configuration, ...]:
-    """Return the configurations in order: scenario by scenario, protocol by protocol, the last path varying fastest.
+    """Return the configurations, ordered by scenario, then protocol, with the last setting varying fastest.
 
-    With a list `refused`, combinations that are not valid go there, as long as any other is. A list `skipped`
-    gets a line for each scenario that is valid with its own protocol only: it may name a node that the other
-    does not have.
+    If `refused` is a list, invalid combinations are appended to it instead of raising, provided that at least
+    one is valid. If `skipped` is a list, it gets a line for each scenario that is valid only with its own
+    protocol, for example because it names a node that the other protocol lacks.
 
     Raises:
-        ScenarioError: with every mistake of every configuration.
-        UserError: the cross product is empty, or two of its configurations would have one name.
+        ScenarioError: With the mistakes of all configurations.
+        UserError: The cross product is empty, or two configurations would have the same name.
     """
     from sim.scenario import find
 
-    found: list[Configuration] = []
+    grid: list[Configuration] = []
     problems: dict[Problem, None] = {}
-    sources = [file for each in scenarios for file in ([each] if isinstance(each, Mapping) else find([each]))]
+    sources = [
+        file for entry in scenarios for file in ([entry] if isinstance(entry, Mapping) else find([entry]))
+    ]
     for source, protocol, varied in product(sources, protocols or (None,), _combinations(vary or {})):
         try:
-            found.append(_configuration(source, protocol, varied, overrides, trusted))
+            grid.append(_configuration(source, protocol, varied, overrides, trusted))
         except ScenarioError as error:
             if skipped is not None and protocol and _is_valid(source, varied, overrides, trusted):
                 skipped.append(f"{source} with {protocol}: {error.problems[0].message}")
                 continue
-            problems |= dict.fromkeys(_as_vary(each, varied) for each in error.problems)
+            problems |= dict.fromkeys(_as_vary(problem, varied) for problem in error.problems)
             if refused is not None:
                 refused.append((protocol or "", varied, error.problems[0].message))
-    if problems and (refused is None or not found):
+    if problems and (refused is None or not grid):
         raise ScenarioError(list(problems))
-    _check(found)
-    return tuple(found)
+    _check(grid)
+    return tuple(grid)
 
 
 def _is_valid(source: Source, varied: Varied, overrides: Sequence[str], trusted: Trusted) -> bool:
@@ -180,18 +193,18 @@ def _configuration(
 
 
 def _as_vary(problem: Problem, varied: Varied) -> Problem:
-    """Return the problem with the option that was given, where a value of `--vary` is at fault."""
-    if problem.file not in [f"--set {each}" for each in settings(varied)]:
+    """Attribute a problem to `--vary` instead of `--set` if a varied value caused it."""
+    if problem.file not in [f"--set {setting}" for setting in settings(varied)]:
         return problem
     return replace(problem, file="--vary" + problem.file.removeprefix("--set"))
 
 
-def _check(found: Sequence[Configuration]) -> None:
-    if not found:
+def _check(grid: Sequence[Configuration]) -> None:
+    if not grid:
         raise UserError("the cross product of scenarios, protocols and values is empty")
-    keys = [configuration.key for configuration in found]
-    twice = next((configuration for configuration in found if keys.count(configuration.key) > 1), None)
-    if twice is not None:
+    keys = [configuration.key for configuration in grid]
+    duplicate = next((configuration for configuration in grid if keys.count(configuration.key) > 1), None)
+    if duplicate is not None:
         raise UserError(
-            f"two configurations would be named {twice.label}; their rows could not be told apart"
+            f"two configurations would be named {duplicate.label}; their rows could not be told apart"
         )

@@ -1,4 +1,4 @@
-"""Where chunks run: in this process, in worker processes of this machine, or on a Dask cluster."""
+"""Pools that run chunks: in this process, in local worker processes, or on a Dask cluster."""
 
 from __future__ import annotations
 
@@ -30,15 +30,15 @@ WINDOWS_WORKERS_MAX = 61
 
 
 class Pool:
-    """Runs chunks: this one in this process, when they are handed in."""
+    """The base class of pools. It runs each chunk in this process when the chunk is submitted."""
 
     workers = 1
     """How many chunks run at once."""
 
     def submit(self, work: Work) -> Future[Done]:
-        """Hand in a chunk; BrokenExecutor, here or from the future, says that the workers are gone.
+        """Submit a chunk. BrokenExecutor, raised here or by the future, means that the workers died.
 
-        Here an interruption goes to the caller and not into the future.
+        This implementation lets KeyboardInterrupt reach the caller instead of storing it in the future.
         """
         future: Future[Done] = Future()
         try:
@@ -51,10 +51,10 @@ class Pool:
         """Raise SweepLost if no worker is left. Called whenever no chunk has finished for `PATIENCE_S`."""
 
     def rebuild(self) -> None:
-        """Replace broken workers; what was handed in is lost."""
+        """Replace broken workers. Submitted chunks are lost."""
 
     def close(self) -> None:
-        """End the workers at once, whatever they are doing."""
+        """Stop the workers immediately, even in the middle of a chunk."""
 
 
 # Processes of this machine --------------------------------------------------------------------------
@@ -82,11 +82,11 @@ class LocalPool(Pool):
             return ProcessPoolExecutor(self.workers, context, _prepare_worker, (self._low_priority,))
 
     def submit(self, work: Work) -> Future[Done]:
-        """Hand in a chunk; this may start a process."""
+        """Submit a chunk. This may start a process."""
         return self.call(run_chunk, work, work.needs_main)
 
     def call(self, function: Callable[[A], B], argument: A, needs_main: bool = False) -> Future[B]:
-        """Let a process call a function of a module."""
+        """Call a picklable function in a worker process."""
         try:
             with _starting_processes(needs_main):
                 return self._executor.submit(function, argument)
@@ -99,7 +99,7 @@ class LocalPool(Pool):
         self._executor = self._new()
 
     def close(self) -> None:
-        """Kill the processes: they hold nothing that is not computed again."""
+        """Kill the processes. They hold no state that cannot be recomputed."""
         for process in list((self._executor._processes or {}).values()):
             process.kill()
         self._executor.shutdown(wait=True, cancel_futures=True)
@@ -158,7 +158,7 @@ def _prepare_worker(low_priority: bool) -> None:
 
 
 def cores() -> int:
-    """Return how many processes this one may run at once."""
+    """Return the number of cores that this process may use."""
     return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
@@ -166,10 +166,10 @@ def cores() -> int:
 
 
 class DaskPool(Pool):
-    """The workers of a scheduler, given by its address (`tcp://host:8786`) or its scheduler file.
+    """The workers of a Dask scheduler, given by its address (`tcp://host:8786`) or its scheduler file.
 
-    Dask moves work and results between machines, and replaces workers that died, so that nothing has to be
-    rebuilt. Workers write no files, so no disk need be shared.
+    Dask moves work and results between machines and replaces dead workers, so `rebuild` does nothing. Workers
+    write no files and need no shared disk.
     """
 
     def __init__(self, scheduler: str) -> None:
@@ -192,7 +192,7 @@ class DaskPool(Pool):
         return True
 
     def submit(self, work: Work) -> Future[Done]:
-        """Hand in a chunk; Dask runs it again, on another worker, where one dies."""
+        """Submit a chunk. If its worker dies, Dask retries it on another one."""
         future: Future[Done] = self._executor.submit(run_chunk, work)
         return future
 
@@ -206,8 +206,8 @@ class DaskPool(Pool):
             raise SweepLost(f"{self._option}: all workers are dead, and no new one joined in {PATIENCE_S} s")
 
     def close(self) -> None:
-        """Give back what is not finished; the cluster goes on."""
-        with suppress(OSError, TimeoutError):  # of a scheduler that has gone nothing can be taken back
+        """Cancel the unfinished chunks and disconnect. The cluster keeps running."""
+        with suppress(OSError, TimeoutError):  # the scheduler may already be gone
             self._cleanup.close()
 
 
@@ -223,7 +223,7 @@ def _connect(scheduler: str, stack: ExitStack) -> Any:
     if not is_address and not Path(scheduler).is_file():
         raise UserError(f"{option}: neither an address like tcp://host:8786 nor a scheduler file")
     for name in dict.fromkeys(["distributed", *logging.root.manager.loggerDict]):
-        if name.partition(".")[0] == "distributed":  # a failed connection is our message, not Dask's too
+        if name.partition(".")[0] == "distributed":  # we report a failed connection; Dask need not too
             logger = logging.getLogger(name)
             stack.callback(logger.setLevel, logger.level)
             logger.setLevel(logging.CRITICAL + 1)
@@ -237,9 +237,9 @@ def _connect(scheduler: str, stack: ExitStack) -> Any:
 
 
 def _check(client: Any) -> None:
-    """Refuse workers that have other code: their rows would not be ours."""
-    for worker, theirs in client.run(code_version, on_error="return").items():
-        if isinstance(theirs, BaseException):
-            raise UserError(f"the worker {worker} cannot import leadersim: {one_line(theirs)}")
-        if theirs != CODE:
-            raise UserError(f"the worker {worker} has leadersim {theirs}, not {CODE}: install the same")
+    """Refuse workers with a different code version, because their results could differ from ours."""
+    for worker, version in client.run(code_version, on_error="return").items():
+        if isinstance(version, BaseException):
+            raise UserError(f"the worker {worker} cannot import leadersim: {one_line(version)}")
+        if version != CODE:
+            raise UserError(f"the worker {worker} has leadersim {version}, not {CODE}: install the same")

@@ -1,11 +1,11 @@
-"""The rows of a sweep, and the directory that keeps them.
+"""The rows of a sweep, and the directory in which they are saved.
 
-    DIR/sweep.json                      what was run, by which code, with the texts of the scenarios
-    DIR/runs/0000-000000000-000000499.parquet      configuration 0, the first 500 seeds; likewise
-    DIR/elections/ incidents/ leaderships/ failovers/ outages/  the rows of the same runs
+    DIR/sweep.json                               the arguments, the code version and the scenarios' texts
+    DIR/runs/0000-000000000-000000499.parquet    a part: the first 500 seeds of configuration 0
+    DIR/elections/ incidents/ leaderships/ failovers/ outages/    parts with other rows of the same runs
 
-Sorted by name, the parts are in the order of configurations and seeds. The part in `runs` is written last:
-where it exists, the chunk is finished.
+Sorting the parts by name orders them by configuration and seed. The part in `runs` is written last, so its
+existence marks the chunk as complete.
 """
 
 from __future__ import annotations
@@ -32,37 +32,37 @@ if TYPE_CHECKING:
 # Rows -----------------------------------------------------------------------------------------------
 
 Row = dict[str, Any]
-"""Columns by name: the seed, and what is known of a run, or of a thing that happened in it."""
+"""Values by column name: the seed, and data about a run or about one event in it."""
 Rows = dict[str, list[Row]]
 """Rows by table."""
 
 LOCK = ".lock"
 CRASHED = "crashed"
-"""The verdict of a run that did not come to an end, by a bug of leadersim; `error` says which."""
+"""The verdict of a run that a bug in leadersim ended. The column `error` has the traceback."""
 OUTCOME = ("digest", "verdict", "reason", "violated", "error")
 TABLES = ("elections", "incidents", "leaderships", "failovers", "outages", "runs")
-"""In the order of writing: `runs` last, so that a part of it vouches for the others."""
+"""The tables in the order of writing. `runs` is last, because its part marks the others as complete."""
 COLUMNS: dict[str, Columns] = {
     **{name: {"seed": "seed", **analysis.measures.columns.TABLES[name]} for name in TABLES if name != "runs"},
     "runs": {"seed": "seed", **dict.fromkeys(OUTCOME, "text"), "duration_s": "float"}
-    | {name: "int" if each.unit in ("count", "bytes") else "float" for name, each in METRICS.items()},
+    | {name: "int" if metric.unit in ("count", "bytes") else "float" for name, metric in METRICS.items()},
 }
 _READERS = {table: readers(table) for table in TABLES if table != "runs"}
 
 
-def rows_of(table: str, seed: int, found: Iterable[object]) -> list[Row]:
-    """Return a row for each thing that happened in one run."""
+def rows_of(table: str, seed: int, events: Iterable[object]) -> list[Row]:
+    """Return a row of `table` for each event of one run."""
     read = _READERS[table].items()
-    return [{"seed": seed, **{name: column(each) for name, column in read}} for each in found]
+    return [{"seed": seed, **{name: column(event) for name, column in read}} for event in events]
 
 
 def crashed(seed: int, error: str, verdict: str = CRASHED) -> Rows:
-    """Return the rows of a run that did not come to an end; it failed if that is not leadersim's mistake."""
+    """Return the rows of a run that ended with an exception. Pass "fail" if leadersim is not at fault."""
     return {"runs": [{"seed": seed, **dict.fromkeys(OUTCOME, ""), "verdict": verdict, "error": error}]}
 
 
 def schema(table: str, paths: Iterable[str]) -> pa.Schema:
-    """Return the Arrow schema of a table in a sweep that varies `paths`; metrics have their unit in it."""
+    """Return the Arrow schema of a table in a sweep that varies `paths`. Metric fields carry their unit."""
     import pyarrow as pa
 
     types = sweep_files.arrow_types()
@@ -75,19 +75,19 @@ def schema(table: str, paths: Iterable[str]) -> pa.Schema:
 
 
 def arrow(table: str, configuration: Configuration, rows: Iterable[Row]) -> pa.Table:
-    """Return rows of one configuration as an Arrow table, with the columns of the configuration."""
+    """Return rows as an Arrow table, with the configuration's key as the leading columns."""
     import pyarrow as pa
 
     layout = schema(table, configuration.varied)
-    same = dict(zip(layout.names, configuration.key, strict=False))
-    return pa.Table.from_pylist([same | row for row in rows], schema=layout)
+    key_columns = dict(zip(layout.names, configuration.key, strict=False))
+    return pa.Table.from_pylist([key_columns | row for row in rows], schema=layout)
 
 
 # The directory --------------------------------------------------------------------------------------
 
 
 class Store:
-    """One directory, of a sweep that `identity` describes: code, arguments and scenario texts."""
+    """The output directory of a sweep. `identity` holds the code version, arguments and scenario texts."""
 
     def __init__(self, folder: Path, identity: Mapping[str, Any]) -> None:
         self.folder = folder
@@ -95,11 +95,11 @@ class Store:
         self._lock: ExitStack | None = None
 
     def open(self, resume: bool) -> None:
-        """Begin, or go on with what the same command began; nobody else can until `close`.
+        """Lock the directory until `close`, and start a new sweep in it or resume the same one.
 
         Raises:
-            UserError: the directory cannot be written, is being written, holds a sweep already, or one of
-                other arguments or of other code.
+            UserError: The directory is not writable or is locked, or it holds a sweep and either `resume` is
+                False or the sweep has a different identity.
         """
         from importlib.metadata import version
 
@@ -109,7 +109,7 @@ class Store:
         if description.exists():
             self._compare(sweep_files.describe(self.folder), resume)
             finished = {part(span) for span in self.spans()}
-            # Of a client that was killed, or of two with the same runs; first what vouches for the others.
+            # Delete parts that are incomplete or overlap others. `runs` goes first: it marks completion.
             for table in reversed(TABLES):
                 for path in (self.folder / table).glob("*.par*"):
                     if path.name not in finished:
@@ -119,48 +119,48 @@ class Store:
         else:
             versions = {name: version(name) for name in ("numpy", "simpy", "pyarrow")}
             versions["python"] = platform.python_version()
-            told = {
+            contents = {
                 "format": sweep_files.FORMAT,
                 "version": sweep_files.VERSION,
                 **self._identity,
                 "versions": versions,
             }
-            write_text(description, json.dumps(told, indent=2) + "\n")
+            write_text(description, json.dumps(contents, indent=2) + "\n")
 
     def close(self) -> None:
-        """Let others write to the directory."""
+        """Release the lock on the directory."""
         if self._lock is not None:
             self._lock.close()
             self._lock = None
 
     def __del__(self) -> None:
-        """Do so also where a sweep did not get as far as to run."""
+        """Release the lock even if the sweep never ran."""
         self.close()
 
-    def _compare(self, found: Mapping[str, Any], resume: bool) -> None:
+    def _compare(self, saved: Mapping[str, Any], resume: bool) -> None:
         if not resume:
             raise UserError(f"{self.folder} holds a sweep already: go on with --resume, or take another")
         for name, value in self._identity.items():
-            if found.get(name) != value:
-                difference = _difference(name, found.get(name), value)
+            if saved.get(name) != value:
+                difference = _difference(name, saved.get(name), value)
                 raise UserError(f"{self.folder}: cannot be resumed: {difference}")
 
     def spans(self) -> list[Span]:
-        """Return which chunks are finished, in order; where two have runs in common, one of them."""
-        return [Span(*each) for each in sweep_files.disjoint(sweep_files.parts(self.folder))]
+        """Return the finished chunks in order. Of two that overlap, only one is returned."""
+        return [Span(*saved) for saved in sweep_files.disjoint(sweep_files.parts(self.folder))]
 
     def write(self, configuration: Configuration, span: Span, rows: Rows) -> None:
-        """Write the parts of a chunk; UserError, with the reason, if that cannot be."""
+        """Write the parts of a chunk. Raise UserError if that fails."""
         import pyarrow.parquet as pq
 
         for table in TABLES:
-            found = arrow(table, configuration, rows.get(table, ()))
+            contents = arrow(table, configuration, rows.get(table, ()))
             write_atomically(
-                self.folder / table / part(span), partial(pq.write_table, found, compression="zstd")
+                self.folder / table / part(span), partial(pq.write_table, contents, compression="zstd")
             )
 
     def read(self, span: Span) -> Rows:
-        """Return the rows of a finished chunk that summaries are made of."""
+        """Return the rows of a finished chunk from the tables that summaries need."""
         return {table: self._load(table, span) for table in ("failovers", "runs")}
 
     def _load(self, table: str, span: Span) -> list[Row]:
@@ -181,7 +181,7 @@ def _part(span: Span) -> sweep_files.Part:
 
 
 def gaps(finished: Sequence[Span], configurations: int, runs: int) -> Iterator[Span]:
-    """Yield what is missing of `configurations` times `runs` runs, in order."""
+    """Yield, in order, the spans that `finished` lacks when each configuration needs `runs` runs."""
     for configuration in range(configurations):
         start = 0
         for span in finished:
@@ -193,10 +193,10 @@ def gaps(finished: Sequence[Span], configurations: int, runs: int) -> Iterator[S
             yield Span(configuration, start, runs)
 
 
-def _difference(name: str, found: Any, wanted: Any) -> str:
-    if isinstance(found, dict) and isinstance(wanted, dict):
-        key = next(key for key in {**wanted, **found} if found.get(key) != wanted.get(key))
+def _difference(name: str, saved: Any, wanted: Any) -> str:
+    if isinstance(saved, dict) and isinstance(wanted, dict):
+        key = next(key for key in {**wanted, **saved} if saved.get(key) != wanted.get(key))
         if name == "scenarios":
             return f"the text of the scenario {key} is another"
-        name, found, wanted = key, found.get(key), wanted.get(key)
-    return f"it was begun with {name} = {found}, this is {name} = {wanted}"
+        name, saved, wanted = key, saved.get(key), wanted.get(key)
+    return f"it was begun with {name} = {saved}, this is {name} = {wanted}"

@@ -1,6 +1,6 @@
-"""What the faults did to the cluster, over the runs of one configuration: time without a leader, and damage.
+"""Aggregate the runs of one configuration: verdicts, failover times, downtime and anomalies.
 
-It keeps a few numbers of each run, since medians and their intervals need them all (`analysis.confidence`).
+A few numbers of every run are kept, because medians and their confidence intervals need all values.
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ EARLY = "detail.early_faults"
 MEASURED = (*AVERAGED, *DAMAGE, EARLY)
 """The metrics that are needed of each run."""
 BAD_MAX = 10
-"""So many runs that did not pass are remembered by their seed."""
+"""The number of runs that did not pass whose seed and reason are kept."""
 
 
 @dataclass(slots=True)
 class Summary:
-    """What the runs of one configuration came to."""
+    """The aggregated runs of one configuration."""
 
     configuration: Configuration
-    goal: str = "downtime"  # the metric that should be small
+    goal: str = "downtime"  # the metric to minimise
     verdicts: Counter[str] = field(default_factory=Counter)
     values: dict[str, dict[int, float]] = field(default_factory=dict)  # by metric, then by seed
-    measured: Counter[str] = field(default_factory=Counter)  # runs that measured a damage
-    affected: Counter[str] = field(default_factory=Counter)  # runs that had it
+    measured: Counter[str] = field(default_factory=Counter)  # by anomaly: runs that could detect it
+    affected: Counter[str] = field(default_factory=Counter)  # by anomaly: runs that had it
     bad: list[Row] = field(default_factory=list)  # the first runs that did not pass, with their replay
     _failovers: list[tuple[int, Row]] = field(default_factory=list)  # with their seeds
 
@@ -48,7 +48,7 @@ class Summary:
         return mean([*values.values()]) if values else None
 
     def add(self, rows: Rows) -> None:
-        """Take in the rows of more runs."""
+        """Add the rows of more runs."""
         for row in rows["runs"]:
             verdict = row["verdict"]
             self.verdicts[verdict] += 1
@@ -70,28 +70,28 @@ class Summary:
 
     @property
     def is_comparable(self) -> bool:
-        """Whether it can be compared: a leader worked before the faults began, but for a few runs."""
+        """Whether the goal was measured, and at least 95 % of the runs had a leader before the faults."""
         return self.goal in self.values and self.affected[EARLY] <= self.runs // 20
 
     @property
     def by_fault(self) -> list[FailoverGroup]:
-        """The losses by the fault that caused them."""
+        """The failovers, grouped by the fault that caused them."""
         return by_fault(self._failovers)
 
     def failovers(self, planned: bool = False) -> FailoverGroup | None:
-        """Return the losses of all faults together, or all planned ones; None if there are none."""
-        return merge_groups(each for each in self.by_fault if each.planned is planned)
+        """Return all unplanned failovers as one group, or all planned ones; None if there are none."""
+        return merge_groups(group for group in self.by_fault if group.planned is planned)
 
     def minus(self, other: Summary, name: str = "") -> Estimate | None:
-        """Return the mean difference of a metric to another configuration, seed by seed; None if no seed has both."""
-        ours, theirs = (each.values.get(name or self.goal, {}) for each in (self, other))
+        """Return the mean paired difference of a metric from `other`; None if they share no seed."""
+        ours, theirs = (summary.values.get(name or self.goal, {}) for summary in (self, other))
         seeds = [seed for seed in ours if seed in theirs]
         if not seeds:
             return None
         return difference([ours[seed] for seed in seeds], [theirs[seed] for seed in seeds])
 
     def as_dict(self) -> dict[str, Any]:
-        """Return it for JSON; times in seconds, intervals of 95 %."""
+        """Return the summary as JSON values, with times in seconds and 95 % confidence intervals."""
         return {
             "scenario": self.configuration.scenario,
             "protocol": self.configuration.protocol,
@@ -101,10 +101,10 @@ class Summary:
                 verdict: self.verdicts[verdict] for verdict in ("pass", "fail", "inconclusive", CRASHED)
             },
             "failovers": [
-                {"fault": each.fault, "cause": each.cause or None, "planned": each.planned}
-                | {"median": as_dict(each.median), "worst": each.worst, "runs": len(each.durations)}
-                | {"not_recovered": each.not_recovered}
-                for each in self.by_fault
+                {"fault": group.fault, "cause": group.cause or None, "planned": group.planned}
+                | {"median": as_dict(group.median), "worst": group.worst, "runs": len(group.durations)}
+                | {"not_recovered": group.not_recovered}
+                for group in self.by_fault
             ],
             "means": {name: as_dict(self.mean(name)) for name in dict.fromkeys((*AVERAGED, self.goal))},
             "runs_with": {name: self.affected[name] if self.measured[name] else None for name in DAMAGE},
@@ -112,6 +112,6 @@ class Summary:
         }
 
 
-def as_dict(found: Estimate | None) -> dict[str, float | Sequence[float | None]] | None:
-    """Return an estimate for JSON."""
-    return None if found is None else {"value": found.value, "interval": [found.low, found.high]}
+def as_dict(estimate: Estimate | None) -> dict[str, float | Sequence[float | None]] | None:
+    """Return an estimate as JSON values."""
+    return None if estimate is None else {"value": estimate.value, "interval": [estimate.low, estimate.high]}

@@ -1,20 +1,20 @@
-"""What a worker does: the runs of one chunk, and the rows that they leave."""
+"""The worker's side of a sweep: run the seeds of a chunk and return their rows."""
 
 from __future__ import annotations
 
 import pickle
-import time  # noqa: TID251  CPU time decides how long a chunk is, and nothing of a run
+import time  # noqa: TID251  CPU time sets the size of chunks and never affects a run
 import traceback
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from hashlib import blake2b
-from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from threading import Lock
 from typing import Any
 
 import analysis
+import leadersim
 import protocols
 import sim
 from analysis.measures.metrics import METRICS, Metrics
@@ -25,10 +25,10 @@ from leadersim.sweeps.store import Rows, crashed, rows_of
 from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError
 from sim.scenario import Scenario
 
-EVERYTHING = ("digest", *METRICS)
-"""What a row can tell of a run, beside its verdict."""
+ALL_METRICS = ("digest", *METRICS)
+"""Everything that a row can report about a run in addition to its verdict."""
 BUDGET_S = 2.0
-"""CPU seconds after which a chunk ends, with the rest of its seeds left to another."""
+"""The CPU seconds after which a worker ends a chunk. The remaining seeds are submitted again."""
 
 
 Run = Callable[[Any, int], Rows]
@@ -36,19 +36,23 @@ Run = Callable[[Any, int], Rows]
 
 @dataclass(frozen=True, slots=True)
 class Work:
-    """A chunk: seeds of one configuration, whose pickled scenario is `payload`.
+    """A chunk: some seeds of one configuration, as sent to a worker.
 
-    metrics: which of them the rows have, and "digest" if they have that too.
-    tables: whether there are rows of incidents and so on too.
-    needs_main: the sweep refers to the program itself, such as a protocol that a script defines. It is
-    the same for all its chunks, since any worker may get any of them.
-    code: what the client runs; a worker that has other code refuses the chunk.
-    run: what makes the rows of one seed from the object in `payload`, if that is no scenario.
+    Attributes:
+        payload: The pickled scenario.
+        seeds: The seeds to run, in order.
+        metrics: The metrics to compute. Include "digest" to get the digest too.
+        tables: Whether to return the rows of elections, incidents, leaderships and outages too.
+        budget_s: The CPU seconds after which the worker stops.
+        needs_main: Whether the sweep refers to the main module, for example to a protocol that a script
+            defines. It is the same for all chunks, because any worker may get any of them.
+        code: The client's code version. A worker with a different one refuses the chunk.
+        run: Computes the rows of one seed from the unpickled payload, if that is not a scenario.
     """
 
     payload: bytes
     seeds: Sequence[int]
-    metrics: Collection[str] = EVERYTHING
+    metrics: Collection[str] = ALL_METRICS
     tables: bool = False
     budget_s: float = BUDGET_S
     needs_main: bool = False
@@ -58,22 +62,22 @@ class Work:
 
 @dataclass(frozen=True, slots=True)
 class Done:
-    """The rows of the first `ran` seeds of a chunk, and what a run of it costs after the first."""
+    """The rows of the first `ran` seeds of a chunk, and the CPU time of a run after warm-up."""
 
     rows: Rows
     ran: int
-    seconds_per_run: float  # CPU seconds a run
+    seconds_per_run: float
 
 
-# One chunk at a time in a process: the engine keeps what it has prepared, and is not made for threads.
+# The engine has caches and is not thread-safe, so a process runs one chunk at a time.
 _one_at_a_time = Lock()
 
 
 def run_chunk(work: Work) -> Done:
-    """Run the seeds of a chunk in order, until its budget is spent; at least one.
+    """Run the seeds of a chunk in order until its budget is spent, but at least one.
 
     Raises:
-        UserError: this process has other code than the one that planned the sweep.
+        UserError: This process has a different code version than the one that planned the sweep.
     """
     if work.code != CODE:
         raise UserError(f"a worker has leadersim {CODE}, the client {work.code}: install the same")
@@ -86,7 +90,7 @@ def run_chunk(work: Work) -> Done:
                 rows.setdefault(table, []).extend(new)
             now = time.thread_time()
             if ran == 1:
-                first = now  # the first run also imports and prepares: it says nothing of the next
+                first = now  # the first run pays for imports and caches, so it is not typical
             if now - begun > work.budget_s:
                 break
     return Done(rows, ran, (now - first) / (ran - 1) if ran > 1 else first - begun)
@@ -94,13 +98,13 @@ def run_chunk(work: Work) -> Done:
 
 @lru_cache(maxsize=8)
 def _scenario(payload: bytes) -> Scenario:
-    """Return the scenario of a payload: the same object each time, for the engine keeps what it prepared."""
+    """Unpickle a scenario. The cache returns the same object each time, so the engine's own caches hit."""
     scenario: Scenario = pickle.loads(payload)
     return scenario
 
 
 def run_one(scenario: Scenario, seed: int, work: Work) -> Rows:
-    """Run once and return the rows; an exception makes a row too, and stops nothing."""
+    """Run one seed and return its rows. An exception other than `UserError` becomes a row too."""
     try:
         if work.run is not None:
             return work.run(scenario, seed)
@@ -112,10 +116,10 @@ def run_one(scenario: Scenario, seed: int, work: Work) -> Rows:
     except BusyLoop as error:
         return crashed(seed, str(error), "fail")
     except Exception as error:
-        theirs = user_traceback(error)
-        if theirs is None:
+        user_error = user_traceback(error)
+        if user_error is None:
             return crashed(seed, traceback.format_exc())
-        return crashed(seed, f"{theirs.text} (in your code, {theirs.file})", "fail")
+        return crashed(seed, f"{user_error.text} (in your code, {user_error.file})", "fail")
 
 
 def _rows(scenario: Scenario, seed: int, names: Collection[str], tables: bool) -> Rows:
@@ -128,7 +132,7 @@ def _rows(scenario: Scenario, seed: int, names: Collection[str], tables: bool) -
         "digest": result.digest,
         "verdict": verdict.status,
         "reason": verdict.reasons[0] if verdict.reasons else "",
-        "violated": ", ".join(sorted({found.property for found in verdict.violations})),
+        "violated": ", ".join(sorted({violation.property for violation in verdict.violations})),
         "error": "",
         "duration_s": facts.duration_ns / 1e9,
     }
@@ -146,11 +150,11 @@ def _rows(scenario: Scenario, seed: int, names: Collection[str], tables: bool) -
     return rows
 
 
-# Which code makes the runs --------------------------------------------------------------------------
+# The code version -----------------------------------------------------------------------------------
 
 
 def fingerprint(folders: Iterable[Path]) -> str:
-    """Return 16 hexadecimal digits that stand for names and texts of the modules in these folders."""
+    """Return a hash, as 16 hexadecimal digits, of the names and contents of the modules in these folders."""
     digest = blake2b(digest_size=8)
     for folder in folders:
         for path in sorted(folder.rglob("*.py")):
@@ -161,21 +165,17 @@ def fingerprint(folders: Iterable[Path]) -> str:
 
 
 def _code() -> str:
-    try:
-        number = version("leadersim")
-    except PackageNotFoundError:
-        number = "checkout"
     others = (Path(str(package.__file__)).parent for package in (analysis, protocols, sim))
-    return f"{number}+{fingerprint((Path(__file__).parents[1], *others))}"
+    return f"{leadersim.__version__}+{fingerprint((Path(__file__).parents[1], *others))}"
 
 
 CODE: str = _code()
-"""The version with a fingerprint of the sources, as they were imported: `1.0.0+3f9a0c...`.
+"""The version and a fingerprint of the sources at import time, such as `2.0.0+3f9a0c...`.
 
-Rows of different code must not stand in one table, and a checkout changes many times under one version.
+Rows from different code must not be mixed in one table, and a checkout changes without a new version number.
 """
 
 
 def code_version() -> str:
-    """Return which code this process has; a client asks its remote workers."""
+    """Return the code version of this process. A client calls this on its remote workers."""
     return CODE
