@@ -1,8 +1,8 @@
-"""Names of protocols -> what is known of them.
+"""Look up protocols by name.
 
-A name is looked for, in this order, among the specs given to `register`, the built-in protocols, the
-entry points of installed packages in the group `leadersim.protocols`, and, when it has the form
-`module:Attribute`, by importing that module. Nothing is imported before it is asked for.
+A name is searched, in this order, among the specs passed to `register`, the built-in protocols, and the entry
+points of installed packages in the group `leadersim.protocols`. A name of the form `module:Attribute` is
+imported. A protocol's module is imported only when the protocol is requested.
 """
 
 from __future__ import annotations
@@ -52,7 +52,11 @@ _registered: dict[str, ProtocolSpec] = {}
 
 
 class UnknownProtocol(KeyError):
-    """There is no such protocol; `nearest` are names that it may have meant, the best first."""
+    """No protocol has the requested name, or the name does not refer to a `ProtocolSpec`.
+
+    Attributes:
+        nearest: Similar names that exist, the closest first.
+    """
 
     def __init__(self, message: str, nearest: tuple[str, ...] = ()) -> None:
         super().__init__(message)
@@ -64,10 +68,20 @@ class UnknownProtocol(KeyError):
 
 
 def register(spec: ProtocolSpec, name: str = "") -> None:
-    """Make `spec` known under its name, or another one; doing so twice is harmless.
+    """Make a protocol available by name in this process. Registering the same spec again has no effect.
+
+    Args:
+        spec: The protocol.
+        name: The name that scenarios use for it. The default is `spec.name`.
 
     Raises:
-        ValueError: the name belongs to another protocol.
+        ValueError: The name belongs to another protocol.
+
+    Example:
+        >>> from leadersim import protocol
+        >>> protocol.register(protocol.get("raft"), "my-raft")
+        >>> protocol.get("my-raft") is protocol.get("raft")
+        True
     """
     name = name or spec.name
     if name in BUILT_IN or _registered.setdefault(name, spec) is not spec:
@@ -75,10 +89,22 @@ def register(spec: ProtocolSpec, name: str = "") -> None:
 
 
 def get(name: str) -> ProtocolSpec:
-    """Return the protocol of that name.
+    """Look up a protocol.
+
+    Args:
+        name: One of `names()`, or `module:Attribute` for a spec in an importable module.
+
+    Returns:
+        The protocol's spec.
 
     Raises:
-        UnknownProtocol: there is none, or its module cannot be imported or holds no `ProtocolSpec`.
+        UnknownProtocol: The name is unknown, its module does not exist, or the attribute is not a
+            `ProtocolSpec`.
+
+    Example:
+        >>> from leadersim import protocol
+        >>> protocol.get("lock-server").exclusive_leadership
+        True
     """
     if name in _registered:
         return _registered[name]
@@ -91,7 +117,16 @@ def get(name: str) -> ProtocolSpec:
 
 
 def names() -> list[str]:
-    """Return the names of all protocols that can be found without knowing a module, sorted."""
+    """List the registered, built-in and installed protocols.
+
+    Returns:
+        Their names, sorted.
+
+    Example:
+        >>> from leadersim import protocol
+        >>> "raft" in protocol.names()
+        True
+    """
     return sorted({*_registered, *BUILT_IN, *_entry_points()})
 
 
@@ -118,17 +153,18 @@ def _unknown(name: str) -> UnknownProtocol:
 
 def _load(name: str, target: str) -> ProtocolSpec:
     try:
-        spec: ProtocolSpec = imported(target, "a ProtocolSpec", lambda found: isinstance(found, ProtocolSpec))
+        spec: ProtocolSpec = imported(target, "a ProtocolSpec", lambda value: isinstance(value, ProtocolSpec))
     except LookupError as error:
         raise UnknownProtocol(f"protocol {name!r}: {error.args[0]}") from error
     return spec
 
 
 def imported(target: str, what: str, fits: Callable[[Any], bool]) -> Any:
-    """Return what `module:Attribute` names.
+    """Import and return the object that `module:Attribute` names.
 
     Raises:
-        LookupError: there is no such module, or the attribute is not `what`: it does not fit.
+        LookupError: The module does not exist, or `fits` rejects the attribute. `what` describes the expected
+            kind of object in the message.
     """
     module_name, _, attribute = target.partition(":")
     module_name, attribute = module_name.strip(), attribute.split("[")[0].strip()
@@ -141,7 +177,7 @@ def imported(target: str, what: str, fits: Callable[[Any], bool]) -> Any:
         raise LookupError(f"there is no module {module_name!r}") from error
     except ValueError as error:  # an empty module name
         raise LookupError(f"there is no module {module_name!r}") from error
-    found = getattr(module, attribute, None)
-    if not fits(found):
+    value = getattr(module, attribute, None)
+    if not fits(value):
         raise LookupError(f"{module_name}:{attribute} is not {what}")
-    return found
+    return value

@@ -21,16 +21,26 @@ from protocols.api import Host, NodeId
 
 @dataclass(frozen=True, slots=True)
 class Sleep:
-    """Wait so long on the local clock."""
+    """A step of a script: wait on the local clock.
+
+    Attributes:
+        ns: The duration in nanoseconds.
+    """
 
     ns: int
 
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """Send a message and wait for a reply to it, up to `timeout_ns` on the local clock.
+    """A step of a script: send a message and wait for its reply.
 
-    `matches(source, reply)` tells replies to this call from late ones to earlier calls.
+    The value of the `yield` is the reply, or None if the call timed out.
+
+    Attributes:
+        to: The name of the receiver.
+        message: The request.
+        timeout_ns: How long to wait, in nanoseconds on the local clock.
+        matches: Given a sender and a message, returns whether it answers this call and not an earlier one.
     """
 
     to: NodeId
@@ -41,9 +51,16 @@ class Call:
 
 @dataclass(frozen=True, slots=True)
 class Gather:
-    """Send a message to many and collect their replies, until they are enough or the time is up.
+    """A step of a script: send a message to several nodes and collect replies until there are enough.
 
-    The value is the first matching reply of each, by node. `enough(replies)` is asked after each.
+    The value of the `yield` is a dictionary with each node's first matching reply, also after a timeout.
+
+    Attributes:
+        to: The names of the receivers.
+        message: The request.
+        timeout_ns: How long to wait, in nanoseconds on the local clock.
+        matches: Given a sender and a message, returns whether it answers this call.
+        enough: Given the replies so far, returns whether to stop waiting. It is called after each reply.
     """
 
     to: tuple[NodeId, ...]
@@ -58,7 +75,25 @@ Script = Generator[Sleep | Call | Gather, Any, Any]
 
 
 class ScriptRunner:
-    """Runs one script on a host; `on_reply` must be fed every message that may be a reply."""
+    """Runs a script, which is a generator that yields `Sleep`, `Call` and `Gather`.
+
+    The process must pass every message that may be a reply to `on_reply`. `Contender` does this itself.
+
+    Args:
+        host: The host of the process.
+        script: The generator.
+        name: The name of the timer that the runner uses.
+
+    Example:
+        >>> from leadersim.protocol import SECOND, ScriptRunner, Sleep
+        >>> from leadersim.testing import RecordingHost
+        >>> def script():
+        ...     yield Sleep(SECOND)
+        >>> host = RecordingHost("n1")
+        >>> ScriptRunner(host, script()).start()
+        >>> host.effects
+        [TimerSet(name='script', after_ns=1000000000)]
+    """
 
     __slots__ = ("_host", "_replies", "_script", "_timer", "_waiting", "done")
 
@@ -75,7 +110,12 @@ class ScriptRunner:
         self._resume(None)
 
     def on_reply(self, source: NodeId, reply: Any) -> None:
-        """Resume the script if this is what it waits for; ignore it otherwise."""
+        """Resume the script if it is waiting for this message, and ignore the message otherwise.
+
+        Args:
+            source: The sender.
+            reply: The message.
+        """
         waiting = self._waiting
         if waiting is None or not waiting.matches(source, reply):
             return

@@ -1,7 +1,7 @@
-"""Hosts without a world, for tests of one process (`RecordingHost`) or of a few of them (`Bench`).
+"""Test doubles for one process (`RecordingHost`) or several (`Bench`), without a simulated cluster.
 
-Nothing happens by itself: the test fires the timers, delivers the messages and lets the disks write, in
-the order that it wants to look at.
+Nothing happens by itself. The test fires timers, delivers messages and completes disk writes in the order
+that it wants to examine.
 """
 
 from __future__ import annotations
@@ -22,7 +22,12 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class Sent:
-    """`Host.send` was called."""
+    """The effect of `Host.send`.
+
+    Attributes:
+        to: The name of the receiver.
+        message: The message.
+    """
 
     to: NodeId
     message: Any
@@ -30,14 +35,23 @@ class Sent:
 
 @dataclass(frozen=True, slots=True)
 class Saved:
-    """`Host.save` was called: a barrier for what is sent after it."""
+    """The effect of `Host.save`. Messages sent after it wait until it is durable.
+
+    Attributes:
+        record: The saved record.
+    """
 
     record: Any
 
 
 @dataclass(frozen=True, slots=True)
 class TimerSet:
-    """A timer was set to fire after so many nanoseconds."""
+    """The effect of `Timer.set`.
+
+    Attributes:
+        name: The name of the timer.
+        after_ns: Its delay in nanoseconds.
+    """
 
     name: str
     after_ns: int
@@ -45,35 +59,56 @@ class TimerSet:
 
 @dataclass(frozen=True, slots=True)
 class TimerCancelled:
-    """A timer was cancelled."""
+    """The effect of `Timer.cancel`.
+
+    Attributes:
+        name: The name of the timer.
+    """
 
     name: str
 
 
 @dataclass(frozen=True, slots=True)
 class Connected:
-    """`Host.connect` was called."""
+    """The effect of `Host.connect`.
+
+    Attributes:
+        to: The name of the other node.
+    """
 
     to: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class LedNow:
-    """The process thinks that it leads."""
+    """The effect of `Host.lead`: the process considers itself the leader.
+
+    Attributes:
+        term: The term of its leadership.
+    """
 
     term: int
 
 
 @dataclass(frozen=True, slots=True)
 class FollowedNow:
-    """The process no longer thinks that it leads."""
+    """The effect of `Host.follow`: the process no longer considers itself the leader.
+
+    Attributes:
+        reason: The reason that it gave.
+    """
 
     reason: str
 
 
 @dataclass(frozen=True, slots=True)
 class Noted:
-    """The process reported an event of `protocols.api.NOTES`."""
+    """The effect of `Host.note`: the process reported a trace event.
+
+    Attributes:
+        kind: The kind of event, a key of `leadersim.protocol.NOTES`.
+        values: The values of the event.
+    """
 
     kind: str
     values: tuple[Any, ...]
@@ -83,13 +118,37 @@ Effect = Sent | Saved | TimerSet | TimerCancelled | Connected | LedNow | Followe
 
 
 def unbarriered(effects: Sequence[Effect]) -> list[Sent]:
-    """Return what is sent before anything is saved: it waits for no disk."""
+    """Find the messages that do not wait for the disk.
+
+    Args:
+        effects: The effects of one process, in order.
+
+    Returns:
+        The messages sent before the first save.
+
+    Example:
+        >>> from leadersim.testing import Saved, Sent, unbarriered
+        >>> unbarriered([Sent("n2", "ping"), Saved("vote"), Sent("n2", "granted")])
+        [Sent(to='n2', message='ping')]
+    """
     saves = [position for position, effect in enumerate(effects) if isinstance(effect, Saved)]
     return [effect for effect in effects[: saves[0] if saves else None] if isinstance(effect, Sent)]
 
 
 def barriers(effects: Sequence[Effect]) -> list[tuple[Sent, tuple[Any, ...]]]:
-    """Return everything that is sent, each with the records that must be durable before it leaves."""
+    """Find out which saves each message waits for.
+
+    Args:
+        effects: The effects of one process, in order.
+
+    Returns:
+        A pair for each sent message: the message, and the records that must be durable before it leaves.
+
+    Example:
+        >>> from leadersim.testing import Saved, Sent, barriers
+        >>> barriers([Sent("n2", "ping"), Saved("vote"), Sent("n2", "granted")])
+        [(Sent(to='n2', message='ping'), ()), (Sent(to='n2', message='granted'), ('vote',))]
+    """
     saved: list[Any] = []
     waiting: list[tuple[Sent, tuple[Any, ...]]] = []
     for effect in effects:
@@ -101,9 +160,11 @@ def barriers(effects: Sequence[Effect]) -> list[tuple[Sent, tuple[Any, ...]]]:
 
 
 class ScriptedRandom:
-    """Draws that a test chooses; implements `protocols.api.Random`.
+    """A `Random` whose draws the test chooses. It is the attribute `script` of a `RecordingHost`.
 
-    `fractions`, each in [0, 1), are used up one per draw; after them, every draw is the lowest one.
+    Attributes:
+        fractions: A queue of numbers in [0, 1). Each draw consumes one. When it is empty, every draw gives
+            the lowest possible value.
     """
 
     def __init__(self) -> None:
@@ -114,16 +175,30 @@ class ScriptedRandom:
         return self.fractions.popleft() if self.fractions else 0.0
 
     def randrange(self, start: int, stop: int) -> int:
-        """Return the integer at that fraction of [start, stop)."""
+        """Return the integer at the next fraction of a range.
+
+        Args:
+            start: The lowest value.
+            stop: One more than the highest value.
+        """
         return start + int(self.random() * (stop - start))
 
     def choice(self, items: Sequence[T]) -> T:
-        """Return the item at that fraction of `items`."""
+        """Return the item at the next fraction of a sequence.
+
+        Args:
+            items: The sequence, which must not be empty.
+        """
         return items[self.randrange(0, len(items))]
 
 
 class RecordingTimer:
-    """A timer that fires when the test says so; `after_ns` is None while it is not set."""
+    """A `Timer` that fires only when the test calls `fire`. `RecordingHost.timers` holds them.
+
+    Attributes:
+        name: The name of the timer.
+        after_ns: The delay in nanoseconds, or None while the timer is not set.
+    """
 
     def __init__(self, name: str, callback: Callable[[], None], effects: list[Effect]) -> None:
         self.name = name
@@ -132,24 +207,47 @@ class RecordingTimer:
         self._effects = effects
 
     def set(self, after_ns: int) -> None:
-        """Record it."""
+        """Set the timer and record a `TimerSet`.
+
+        Args:
+            after_ns: The delay in nanoseconds.
+        """
         self.after_ns = after_ns
         self._effects.append(TimerSet(self.name, after_ns))
 
     def cancel(self) -> None:
-        """Record it."""
+        """Cancel the timer and record a `TimerCancelled`."""
         self.after_ns = None
         self._effects.append(TimerCancelled(self.name))
 
     def fire(self) -> None:
-        """Call back, as the host does when the time is over."""
+        """Run the callback, as if the delay had passed. The timer must be set."""
         assert self.after_ns is not None, f"timer {self.name!r} is not set"
         self.after_ns = None
         self._callback()
 
 
 class RecordingHost:
-    """Records what a process does, in order, in `effects`; implements `protocols.api.Host`."""
+    """A `Host` that records what a process does instead of doing it.
+
+    Args:
+        id: The name of the node.
+
+    Attributes:
+        effects: Everything that the process has done since the last `take`, in order.
+        timers: The process's `RecordingTimer` objects by name.
+        script: The `ScriptedRandom` behind `random`.
+        now_ns: The monotonic clock in nanoseconds. The test sets it.
+        wall_ns: The wall clock in nanoseconds. The test sets it.
+
+    Example:
+        >>> from leadersim.testing import RecordingHost
+        >>> host = RecordingHost("n1")
+        >>> host.lead(3)
+        >>> host.send("n2", "heartbeat")
+        >>> host.take()
+        [LedNow(term=3), Sent(to='n2', message='heartbeat')]
+    """
 
     def __init__(self, id: NodeId) -> None:
         self.id = id
@@ -161,50 +259,85 @@ class RecordingHost:
         self.wall_ns = 0
 
     def send(self, to: NodeId, message: Any) -> None:
-        """Record it."""
+        """Record a `Sent`.
+
+        Args:
+            to: The name of the receiver.
+            message: The message.
+        """
         self.effects.append(Sent(to, message))
 
     def save(self, record: Any) -> None:
-        """Record it."""
+        """Record a `Saved`.
+
+        Args:
+            record: The record to persist.
+        """
         self.effects.append(Saved(record))
 
     def timer(self, name: str, callback: Callable[[], None]) -> RecordingTimer:
-        """Return the timer of that name, which is also in `timers`; its first callback stays."""
+        """Return the timer with this name, and create it in `timers` if it is new.
+
+        Args:
+            name: The name of the timer.
+            callback: What `fire` calls. An existing timer keeps its first callback.
+        """
         timer = self.timers.get(name)
         if timer is None:
             timer = self.timers[name] = RecordingTimer(name, callback, self.effects)
         return timer
 
     def now(self) -> int:
-        """Return `now_ns`, which is the test's to set."""
+        """Return `now_ns`."""
         return self.now_ns
 
     def wall(self) -> int:
-        """Return `wall_ns`, which is the test's to set."""
+        """Return `wall_ns`."""
         return self.wall_ns
 
     def connect(self, to: NodeId) -> None:
-        """Record it."""
+        """Record a `Connected`.
+
+        Args:
+            to: The name of the other node.
+        """
         self.effects.append(Connected(to))
 
     def lead(self, term: int) -> None:
-        """Record it."""
+        """Record a `LedNow`.
+
+        Args:
+            term: The term of the leadership.
+        """
         self.effects.append(LedNow(term))
 
     def follow(self, reason: str) -> None:
-        """Record it."""
+        """Record a `FollowedNow`.
+
+        Args:
+            reason: Why the process stopped leading.
+        """
         self.effects.append(FollowedNow(reason))
 
     def note(self, kind: str, *values: Any) -> None:
-        """Record it."""
+        """Record a `Noted`.
+
+        Args:
+            kind: The kind of trace event.
+            *values: Its values.
+        """
         self.effects.append(Noted(kind, values))
 
     def noter(self, kind: str) -> Callable[..., None]:
-        """Return a function that records events of that kind."""
+        """Return a function that records a `Noted` with the values that it is given.
+
+        Args:
+            kind: The kind of trace event.
+        """
         return partial(self.note, kind)
 
     def take(self) -> list[Effect]:
-        """Return the effects since the last call, in order, and forget them."""
+        """Return the effects since the last call, in order, and clear `effects`."""
         effects = self.effects.copy()
         self.effects.clear()
         return effects
@@ -215,7 +348,13 @@ class RecordingHost:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Envelope:
-    """A message under way; two with equal contents are still two."""
+    """A message in flight on a `Bench`. Envelopes compare by identity, so duplicates stay distinct.
+
+    Attributes:
+        source: The name of the sender.
+        target: The name of the receiver.
+        message: The message.
+    """
 
     source: NodeId
     target: NodeId
@@ -223,10 +362,32 @@ class Envelope:
 
 
 class Bench:
-    """Processes of one protocol with a list as their network, and disks that write at once.
+    """The processes of one protocol, connected by a list of messages that the test controls.
 
-    What is sent to a node without a process (a client) ends up in `mail`. `effects` are those of all
-    processes since the beginning, each with its node.
+    All processes are started at once. Disk writes complete immediately unless `stall_disk` is called.
+
+    Args:
+        spec: The protocol.
+        parameters: An instance of its parameters class.
+
+    Attributes:
+        processes: The running processes by node name.
+        hosts: The `RecordingHost` of each node.
+        storages: The durable state of each node.
+        network: The messages in flight between nodes, oldest first.
+        mail: The messages sent to names outside the protocol, such as clients.
+        effects: All effects since the start, as pairs of a node name and an effect.
+        now_ns: The initial clock of a process that is restarted, in nanoseconds.
+
+    Example:
+        >>> from leadersim import protocol
+        >>> from leadersim.testing import Bench, LedNow
+        >>> raft = protocol.get("raft")
+        >>> bench = Bench(raft, raft.parameters(nodes=3))
+        >>> bench.fire("n1", "election")
+        >>> bench.settle()
+        >>> [node for node, effect in bench.effects if isinstance(effect, LedNow)]
+        ['n1']
     """
 
     def __init__(self, spec: ProtocolSpec, parameters: Any) -> None:
@@ -255,7 +416,11 @@ class Bench:
             self.restart(name)
 
     def restart(self, node: NodeId) -> None:
-        """Start a process from what is durable."""
+        """Start a crashed node's process from its durable state.
+
+        Args:
+            node: The name of the node.
+        """
         assert node not in self.processes, f"{node} is running"
         host = self.hosts[node] = RecordingHost(node)
         host.now_ns = self.now_ns
@@ -266,27 +431,50 @@ class Bench:
         self._perform(node)
 
     def crash(self, node: NodeId) -> None:
-        """End the process: what is not durable is lost, and so is what waits for it."""
+        """Kill a process. Saves that are not durable are lost, with the messages that wait for them.
+
+        Args:
+            node: The name of the node.
+        """
         del self.processes[node]
         self._outboxes[node].clear()
         self._stalled.discard(node)
 
     def stall_disk(self, node: NodeId) -> None:
-        """Let nothing become durable, and nothing leave that waits for it, until `resume_disk`."""
+        """Hold back a node's saves, and the messages that wait for them, until `resume_disk`.
+
+        Args:
+            node: The name of the node.
+        """
         self._stalled.add(node)
 
     def resume_disk(self, node: NodeId) -> None:
-        """Write what was saved, and send what waited for it."""
+        """Complete a node's pending saves and send the messages that waited for them.
+
+        Args:
+            node: The name of the node.
+        """
         self._stalled.discard(node)
         self._perform(node)
 
     def fire(self, node: NodeId, timer: str) -> None:
-        """Let a timer that is set come up."""
+        """Fire a timer, which must be set.
+
+        Args:
+            node: The name of the node.
+            timer: The name of the timer.
+        """
         self.hosts[node].timers[timer].fire()
         self._perform(node)
 
     def tell(self, source: NodeId, target: NodeId, message: Any) -> None:
-        """Hand a message to a process at once. Nothing happens when the process is down."""
+        """Deliver a new message immediately, bypassing `network`. A crashed receiver ignores it.
+
+        Args:
+            source: The name of the sender.
+            target: The name of the receiver.
+            message: The message.
+        """
         process = self.processes.get(target)
         handler = process.handlers.get(type(message)) if process else None
         if handler is not None:
@@ -296,7 +484,13 @@ class Bench:
     def pending(
         self, kind: type | None = None, source: NodeId | None = None, target: NodeId | None = None
     ) -> list[Envelope]:
-        """Return what is under way, oldest first, of that class, from and to those nodes."""
+        """Return the messages in flight, oldest first.
+
+        Args:
+            kind: Only messages of this class.
+            source: Only messages from this node.
+            target: Only messages to this node.
+        """
         return [
             envelope
             for envelope in self.network
@@ -306,24 +500,46 @@ class Bench:
         ]
 
     def deliver(self, *envelopes: Envelope) -> None:
-        """Deliver these, in this order."""
+        """Deliver messages that are in flight.
+
+        Args:
+            *envelopes: The messages, in the order of delivery.
+        """
         for envelope in envelopes:
             self.network.remove(envelope)
             self.tell(envelope.source, envelope.target, envelope.message)
 
     def drop(self, *envelopes: Envelope) -> None:
-        """Lose these; all that is under way when none is named."""
+        """Lose messages that are in flight.
+
+        Args:
+            *envelopes: The messages. Without any, all are lost.
+        """
         for envelope in envelopes or self.network.copy():
             self.network.remove(envelope)
 
     def duplicate(self, envelope: Envelope) -> Envelope:
-        """Put a copy of what is under way behind everything else, and return it."""
+        """Append a copy of a message to `network`.
+
+        Args:
+            envelope: The message.
+
+        Returns:
+            The copy.
+        """
         copy = Envelope(envelope.source, envelope.target, envelope.message)
         self.network.append(copy)
         return copy
 
     def settle(self, among: Collection[NodeId] | None = None) -> None:
-        """Deliver, oldest first, until nothing is under way between the nodes `among`; None: all."""
+        """Deliver messages, oldest first, until none is in flight.
+
+        Args:
+            among: Deliver only between these nodes. The default is all nodes.
+
+        Raises:
+            RuntimeError: Messages are still in flight after 10,000 deliveries.
+        """
         for _ in range(10_000):
             ready = (e for e in self.network if among is None or (e.source in among and e.target in among))
             envelope = next(ready, None)

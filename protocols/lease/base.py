@@ -1,7 +1,7 @@
-"""What all lease protocols share: a client that leads while its lease lasts, and rules for settings.
+"""What the lease protocols share: the base class of their clients, their roles, and checks of parameters.
 
-A protocol is one module beside this one: settings, messages, server, contender and `SPEC`. A line in
-`protocols/registry.py` gives it a name.
+Each protocol is one module beside this one, with its parameters, messages, server, contender and `SPEC`. A
+line in `protocols/registry.py` gives it a name.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ CLOCKS = ("monotonic", "wall")
 VALIDITY = ("send", "reply")
 
 RequestId = tuple[int, int]
-"""Names a request: the session of its sender, and a serial number."""
+"""Identifies a request: the sender's session and a serial number."""
 
 T = TypeVar("T")
 
@@ -31,43 +31,66 @@ def seconds(length_ns: int) -> str:
 
 
 def shortened(length_ns: int, rate_bound: float) -> int:
-    """Return how long a holder may count on a lease of that length, in ns on its own clock.
+    """Compute how long the holder of a lease may rely on it, given a bound on clock drift.
 
-    With all clocks within `rate_bound` of true time (0.001: 1,000 ppm) that time ends before the
-    grantor, whose clock is the fastest, sees the end of `length_ns`, even if the holder's is the
-    slowest: V / (1 - r) <= T / (1 + r).
+    The result V for a lease T and a bound r satisfies V / (1 - r) <= T / (1 + r). The holder therefore stops
+    before the grantor sees the lease expire, even if the holder has the slowest clock and the grantor the
+    fastest (Gray and Cheriton, "Leases", SOSP 1989).
 
-    Source: Gray and Cheriton, Leases, SOSP 1989 (the term is shortened by the error of the clocks).
+    Args:
+        length_ns: The duration of the lease on the grantor's clock, in nanoseconds.
+        rate_bound: The largest rate error of any clock, as a fraction: 0.001 is 1,000 ppm.
+
+    Returns:
+        The safe duration on the holder's clock, in nanoseconds.
+
+    Example:
+        >>> from leadersim.protocol import SECOND, shortened
+        >>> shortened(10 * SECOND, 0.25) / SECOND
+        6.0
     """
     ppm = round(rate_bound * PPM)
     return length_ns * (PPM - ppm) // (PPM + ppm)
 
 
 def assume_bounds(parameters: Any) -> Assumptions:
-    """Return the assumptions of a lease that is shortened by `rate_bound` and `pause_bound`."""
+    """Derive the assumptions of a lease protocol from its parameters. Pass it as `ProtocolSpec.assume`.
+
+    Args:
+        parameters: An object with `rate_bound` (a fraction) and `pause_bound` (nanoseconds).
+
+    Returns:
+        The assumptions that no clock drifts more, and no process is paused longer, than these bounds.
+
+    Example:
+        >>> from types import SimpleNamespace
+        >>> from leadersim.protocol import assume_bounds
+        >>> assume_bounds(SimpleNamespace(rate_bound=0.001, pause_bound=0)).clock_rate_ppm
+        1000
+    """
     return Assumptions(clock_rate_ppm=round(parameters.rate_bound * PPM), pause_ns=parameters.pause_bound)
 
 
 def one_of(name: str, value: str, known: tuple[str, ...]) -> Iterator[str]:
-    """Yield a sentence unless a text parameter has one of the known values."""
+    """Yield an error message unless a text parameter has one of the known values."""
     if value not in known:
         yield f"{name} is one of {', '.join(known)}, not {value!r}"
 
 
 def clock_must_not_step(name: str, clock: str) -> Iterator[str]:
-    """Yield a sentence if a lease is measured on a clock that may be set."""
+    """Yield an error message if a lease is measured on a wall clock, which can step."""
     if clock == "wall":
         yield f"{name}: a wall clock may be set, and a lease measured on it then ends early or late"
 
 
 def rate_is_a_share(rate_bound: float) -> Iterator[str]:
-    """Yield a sentence if a bound on clock rates leaves nothing of a lease."""
+    """Yield an error message unless the bound on clock drift is in [0, 1)."""
     if not 0 <= rate_bound < 1:
         yield f"rate_bound is a share of at least 0 and less than 100%, not {rate_bound:g}"
 
 
 def renewed_in_time(interval_ns: int, validity_ns: int) -> Iterator[str]:
-    """Yield a sentence if a lease ends before its first renewal."""
+    """Yield an error message if a lease would expire before its first renewal."""
     if interval_ns >= validity_ns:
         yield (
             f"a lease that its holder counts on for {seconds(validity_ns)} must be renewed earlier than "
@@ -79,24 +102,51 @@ def renewed_in_time(interval_ns: int, validity_ns: int) -> Iterator[str]:
 
 
 class EmptyStorage:
-    """The disk of a process that saves nothing."""
+    """The storage of a role that persists nothing.
+
+    Example:
+        >>> from leadersim.protocol import EmptyStorage
+        >>> EmptyStorage().apply("a record")
+    """
 
     def apply(self, record: Any) -> None:
-        """Keep nothing."""
+        """Discard a record.
+
+        Args:
+            record: What the process saved.
+        """
 
     def copy(self) -> EmptyStorage:
-        """Return itself: there is nothing to change."""
+        """Return this object itself, since it has no state."""
         return self
 
 
 class Image:
-    """What a process finds on its disk after a crash: the last record of each class that it saved."""
+    """Storage that keeps the most recently saved record of each class.
+
+    Args:
+        *records: The initial contents.
+
+    Example:
+        >>> from leadersim.protocol import Image, record
+        >>> @record
+        ... class Granted:
+        ...     token: int
+        >>> image = Image(Granted(1))
+        >>> image.apply(Granted(2))
+        >>> image.last(Granted)
+        Granted(token=2)
+    """
 
     def __init__(self, *records: Any) -> None:
         self._last = {type(record): record for record in records}
 
     def apply(self, record: Any) -> None:
-        """Replace the last record of that class."""
+        """Store a record in place of the previous one of its class.
+
+        Args:
+            record: What the process saved.
+        """
         self._last[type(record)] = record
 
     def copy(self) -> Image:
@@ -104,7 +154,11 @@ class Image:
         return Image(*self._last.values())
 
     def last(self, kind: type[T]) -> T | None:
-        """Return the last record of that class; None: there is none."""
+        """Return the last saved record of a class, or None if there is none.
+
+        Args:
+            kind: The class of the record.
+        """
         return self._last.get(kind)
 
 
@@ -112,12 +166,44 @@ Create = Callable[[Host, Group, Any, Any], Process]
 
 
 def contender_role(create: Create) -> Role:
-    """Return the role of the contenders n1, n2 ...; a crash makes them forget everything."""
+    """Build the role of the contenders n1, n2 ..., which persist nothing.
+
+    Their number is the protocol's parameter `nodes`.
+
+    Args:
+        create: Builds a process from the host, the group, the parameters and the stored image. This is
+            usually a subclass of `Contender`.
+
+    Returns:
+        A role for `ProtocolSpec.roles`.
+
+    Example:
+        >>> from leadersim.protocol import Contender, contender_role
+        >>> contender_role(lambda host, group, parameters, image: Contender(host)).name
+        'contender'
+    """
     return Role("contender", "n", lambda parameters: parameters.nodes, create, EmptyStorage)
 
 
 def server_role(create: Create, count: Callable[[Any], int] = lambda parameters: 1) -> Role:
-    """Return the role of the servers s1, s2 ...; each keeps the last record of each class."""
+    """Build the role of the servers s1, s2 ..., whose storage is an `Image`.
+
+    Args:
+        create: Builds a process from the host, the group, the parameters and the stored image.
+        count: Returns the number of servers, given the parameters. The default is one server.
+
+    Returns:
+        A role for `ProtocolSpec.roles`.
+
+    Example:
+        >>> from leadersim.protocol import server_role
+        >>> class Server:
+        ...     def __init__(self, host, group, parameters, image):
+        ...         self.handlers = {}
+        ...     def start(self): ...
+        >>> server_role(Server, lambda parameters: 3).name
+        'server'
+    """
     return Role("server", "s", count, create, Image)
 
 
@@ -130,10 +216,49 @@ def clock_of(host: Host, name: str) -> Callable[[], int]:
 
 
 class Contender:
-    """A client that wants to lead. Its script acquires the leadership, keeps it, and starts again.
+    """The base class of a client that leads while it holds a lease or lock.
 
-    A subclass writes `run`; if that calls `keep`, then `renew` and `release` too. `replies` are the classes
-    of messages that its calls wait for.
+    A subclass implements `run`, a generator that yields `Sleep`, `Call` and `Gather`. If `run` delegates to
+    `keep`, the subclass also implements `renew`, and optionally `release`. The base class reports changes of
+    leadership to the host, and ends the leadership when the lease expires on the local clock.
+
+    Args:
+        host: The host of this process.
+        clock: The clock on which the lease is measured: "monotonic" or "wall".
+
+    Attributes:
+        replies: The message classes that answer this contender's calls. Set it in the subclass.
+        term: The term (fencing token) of the current leadership, or None.
+        valid_until: When the lease expires, in nanoseconds on `clock`.
+
+    Example:
+        >>> from leadersim.protocol import SECOND, Contender, message
+        >>> from leadersim.testing import RecordingHost
+        >>> @message
+        ... class Acquire:
+        ...     request: tuple
+        >>> @message
+        ... class Granted:
+        ...     request: tuple
+        ...     token: int
+        >>> class LockClient(Contender):
+        ...     replies = (Granted,)
+        ...     def run(self):
+        ...         while True:
+        ...             sent_at = self.clock()
+        ...             reply = yield self.call("s1", Acquire(self.next_request()), SECOND)
+        ...             if reply is not None:
+        ...                 self.hold(reply.token, sent_at + 10 * SECOND)
+        ...             yield from self.rest(3 * SECOND)
+        >>> host = RecordingHost("n1")
+        >>> client = LockClient(host)
+        >>> client.start()
+        >>> client.handlers[Granted]("s1", Granted(request=(0, 1), token=7))
+        >>> client.leads()
+        7
+        >>> host.now_ns = 10 * SECOND
+        >>> print(client.leads())
+        None
     """
 
     replies: ClassVar[tuple[type, ...]] = ()
@@ -157,21 +282,29 @@ class Contender:
         }
 
     def start(self) -> None:
-        """Run the script up to its first wait."""
+        """Execute `run` up to its first wait."""
         self._script.start()
 
     def run(self) -> Script:
-        """Acquire the leadership, keep it, and start again when it is lost."""
+        """Acquire the leadership, keep it, and start again when it is lost. Subclasses implement this.
+
+        Yields:
+            The `Sleep`, `Call` or `Gather` to wait for.
+        """
         raise NotImplementedError
 
     # Leading ------------------------------------------------------------------------------------
 
     def leads(self) -> int | None:
-        """Return the term under which this contender leads by its own clock; None: it does not lead."""
+        """Return the current term if the lease is still valid on the local clock, and None otherwise."""
         return self.term if self.clock() < self.valid_until else None
 
     def lead(self, term: int) -> None:
-        """Lead from now on, under `term`."""
+        """Become the leader without setting an expiry time.
+
+        Args:
+            term: The term (fencing token) of this leadership.
+        """
         if term != self.term:
             self.term = term
             self._release_at = None
@@ -179,22 +312,36 @@ class Contender:
             self.learn(self.host.id, term)
 
     def hold(self, term: int, until_ns: int) -> None:
-        """Lead under `term` until the own clock shows `until_ns`; not at all if that has passed."""
-        left = until_ns - self.clock()
-        if left > 0:
+        """Lead until a deadline, or extend the lease to it. Do nothing if it has already passed.
+
+        Args:
+            term: The term (fencing token) of this leadership.
+            until_ns: When the lease expires, in nanoseconds on `clock`.
+        """
+        remaining_ns = until_ns - self.clock()
+        if remaining_ns > 0:
             self.valid_until = until_ns
-            self._end.set(left)
+            self._end.set(remaining_ns)
             self.lead(term)
 
     def lose(self, reason: str) -> None:
-        """Lead no longer; harmless if this contender does not lead."""
+        """Stop leading. This has no effect if the contender does not lead.
+
+        Args:
+            reason: A short text for the trace, such as "expired".
+        """
         self._end.cancel()
         if self.term is not None:
             self.term = None
             self.host.follow(reason)
 
     def learn(self, leader: NodeId, term: int) -> None:
-        """Report the leader, if that is news."""
+        """Record in the trace who leads, unless this contender already knew.
+
+        Args:
+            leader: The name of the leader.
+            term: Its term.
+        """
         if (leader, term) != self._known:
             self._known = leader, term
             self.host.note("leader_known", leader, term)
@@ -210,9 +357,15 @@ class Contender:
     # Keeping the leadership, and giving it up ----------------------------------------------------
 
     def keep(self, hold_for_ns: int, interval_ns: int, retry: Callable[[], int]) -> Script:
-        """Renew every `interval_ns` until the leadership is lost, or given up after `hold_for_ns`.
+        """Renew the lease periodically until the leadership is lost or given up. Use with `yield from`.
 
-        A renewal that failed is tried again after `retry()`.
+        Args:
+            hold_for_ns: Release the lease after this many nanoseconds; 0 keeps it indefinitely.
+            interval_ns: The time between renewals, in nanoseconds.
+            retry: Returns the delay in nanoseconds before a failed renewal is retried.
+
+        Yields:
+            The waits between renewals, and those of `renew` and `release`.
         """
         self.begin_tenure(hold_for_ns)
         pause = interval_ns
@@ -226,15 +379,39 @@ class Contender:
                 pause = interval_ns if (yield from self.renew(self.term)) else retry()
 
     def renew(self, term: int) -> Script:
-        """Ask for a longer lease; return False if that failed and must be tried again."""
+        """Ask the service to extend the lease. Subclasses that use `keep` implement this as a generator.
+
+        Args:
+            term: The term of the lease.
+
+        Returns:
+            A script whose return value is False if the attempt failed and must be retried.
+        """
         raise NotImplementedError
 
     def release(self, term: int | None) -> Script:
-        """Tell the service that the lease is free; None: it had ended by itself just before."""
+        """Tell the service that the lease is free. The default sends nothing.
+
+        Args:
+            term: The term of the lease, or None if it expired just before.
+
+        Yields:
+            The calls to the service.
+        """
         yield from ()
 
     def settle(self, term: int, renewed: bool, until_ns: int, reason: str = "not renewed") -> bool:
-        """Hold a renewed lease until `until_ns`, lose another; return False if it has ended meanwhile."""
+        """Apply the reply to a renewal: extend the lease, or stop leading.
+
+        Args:
+            term: The term for which the renewal was requested.
+            renewed: Whether the service granted it.
+            until_ns: The new expiry time, in nanoseconds on `clock`.
+            reason: The text for the trace if it was refused.
+
+        Returns:
+            False if that term had already ended, so that the reply was ignored.
+        """
         if self.term != term:
             return False
         if renewed:
@@ -244,7 +421,7 @@ class Contender:
         return True
 
     def resign(self) -> None:
-        """Give the leadership up as soon as possible, in the way that the protocol has for it."""
+        """Give up the leadership as soon as possible, by the protocol's normal release procedure."""
         if self.term is not None:
             self._release_at = self.host.now()
             self._resignation.set(0)  # not from within the script, which may be running
@@ -254,7 +431,11 @@ class Contender:
             self._script.wake()
 
     def begin_tenure(self, hold_for_ns: int) -> None:
-        """Remember when to give the leadership up; 0: never, unless asked to resign."""
+        """Schedule the voluntary end of this leadership. `keep` calls this.
+
+        Args:
+            hold_for_ns: How long to lead, in nanoseconds; 0 means until `resign` is called.
+        """
         if hold_for_ns and self._release_at is None:
             self._release_at = self.host.now() + hold_for_ns
 
@@ -265,22 +446,46 @@ class Contender:
     # Waiting and asking -------------------------------------------------------------------------
 
     def rest(self, length_ns: int) -> Script:
-        """Sleep, but not beyond the end of the tenure."""
+        """Sleep, but wake up early if it is time to give up the leadership.
+
+        Args:
+            length_ns: The duration in nanoseconds.
+
+        Yields:
+            One `Sleep`.
+        """
         if self._release_at is not None:
             length_ns = min(length_ns, max(self._release_at - self.host.now(), 0))
         yield Sleep(length_ns)
 
     def stagger(self, interval_ns: int) -> Script:
-        """Wait for a random part of an interval, so that processes do not poll in step."""
+        """Sleep for a random part of an interval, so that contenders do not poll in lockstep.
+
+        Args:
+            interval_ns: The longest delay, in nanoseconds.
+
+        Yields:
+            One `Sleep`.
+        """
         yield Sleep(self.host.random.randrange(0, max(interval_ns, 1)))
 
     def next_request(self) -> RequestId:
-        """Return a name for a request that no other request of this contender has."""
+        """Return a request ID that is unique for this contender, also across restarts."""
         self._serial += 1
         return self._session, self._serial
 
     def call(self, to: NodeId, message: Any, timeout_ns: int, but: type | None = None) -> Call:
-        """Return a call whose reply is the one that carries the `request` of `message`, but not of `but`."""
+        """Build a `Call` that waits for the reply with the same `request` attribute as the message.
+
+        Args:
+            to: The name of the server.
+            message: The request. Its attribute `request` comes from `next_request`.
+            timeout_ns: How long to wait, in nanoseconds on the local clock.
+            but: A message class that does not count as the reply, even with the same request ID.
+
+        Returns:
+            The call to yield. The value of the `yield` is the reply, or None after the timeout.
+        """
         request = message.request
 
         def matches(source: NodeId, reply: Any) -> bool:

@@ -267,7 +267,13 @@ class OpenLoopClient(Caller):
 
 
 class Client(Caller):
-    """One client of a user's workload: a SimPy process that sends commands and waits for them."""
+    """One client of a custom workload. `workload` passes it to your generator function.
+
+    The client finds the leader and retries commands by itself.
+
+    Attributes:
+        random: The client's own random stream. Draw from it to keep runs reproducible.
+    """
 
     def __init__(self, host: Host, world: World, does: Does, parameters: Any) -> None:
         super().__init__(host, world, ClientParameters())
@@ -278,12 +284,19 @@ class Client(Caller):
         self._awake: Event
 
     def start(self) -> None:
-        """Begin its process. After a crash nothing wakes that any more, and the next start has a new one."""
+        """Start the client's SimPy process. The simulator calls this, on a new client after each crash."""
         process = self._kernel.task(self._process)
         self._world.finalizers.append(process.cancel)  # else it would clean up whenever Python collects it
 
     def sleep(self, length_ns: int) -> Event:
-        """Return an event to wait for: that much later on the client's own clock, one at a time."""
+        """Wait on the client's own clock. Only one sleep can be pending at a time.
+
+        Args:
+            length_ns: The duration in nanoseconds.
+
+        Returns:
+            An event to yield.
+        """
         self._awake = self._kernel.event()
         self._alarm.set(length_ns)
         return self._awake
@@ -292,10 +305,14 @@ class Client(Caller):
         self._awake.succeed()
 
     def execute(self, *command: Any) -> Event:
-        """Return an event to wait for: the leader has executed `command`, or the client has given up.
+        """Send a command to the leader, and retry until it is executed or one second has passed.
 
-        Commands are "put", key, value; "get", key; and "cas", key, old, new. The event's value is a pair: the
-        outcome ("ok"; "fail", certainly not done; "info", unknown), and the result.
+        Args:
+            *command: `"put", key, value`, or `"get", key`, or `"cas", key, old, new`.
+
+        Returns:
+            An event to yield. Its value is the pair (outcome, result). As in Jepsen, the outcome is "ok",
+            "fail" (certainly not executed) or "info" (unknown).
         """
         self._answers[self.submit(command)] = answer = self._kernel.event()
         return answer
@@ -309,19 +326,41 @@ Does = Callable[[Client, Any], Steps]
 
 
 def workload(does: Does, parameters: type) -> WorkloadSpec:
-    """Return a workload in which each client runs `does(client, parameters)` as a SimPy process.
+    """Build a workload in which each client runs a generator function as a SimPy process.
 
-    `parameters` is a frozen dataclass of `parameter` fields: the keys of the `workload:` block. Its field
-    `clients` says how many clients there are; without one there is a single client.
+    A scenario refers to the result as `workload: {name: "module:SPEC"}`. The protocol must keep a replicated
+    log, as Raft does.
+
+    Args:
+        does: A generator function of a `Client` and the parameters. Its name and the first line of its
+            docstring become the workload's name and summary.
+        parameters: A frozen dataclass of `parameter` fields, which become the keys of the `workload:` block.
+            Its field `clients` sets the number of clients; without it there is one.
+
+    Returns:
+        The spec of the workload.
+
+    Example:
+        >>> from dataclasses import dataclass
+        >>> from leadersim.protocol import MS, parameter, workload
+        >>> @dataclass(frozen=True)
+        ... class Parameters:
+        ...     interval: int = parameter(100 * MS, "duration", "The time between writes.")
+        >>> def writer(client, parameters):
+        ...     while True:
+        ...         outcome, _ = yield client.execute("put", "key", 1)
+        ...         yield client.sleep(parameters.interval)
+        >>> workload(writer, Parameters).name
+        'writer'
     """
 
-    def attach(chosen: Any, world: World) -> dict[str, Added]:
+    def attach(values: Any, world: World) -> dict[str, Added]:
         name = world.protocol.name
         if not keeps_log(world.protocol):
             raise UserError(f"{does.__name__}: the nodes of {name} keep no log for clients to write to")
 
         def client(host: Host, image: Storage) -> Client:
-            return Client(host, world, does, chosen)
+            return Client(host, world, does, values)
 
         return {name: Added(client) for name in world.group.clients}
 
@@ -329,7 +368,7 @@ def workload(does: Does, parameters: type) -> WorkloadSpec:
         name=does.__name__,
         summary=(does.__doc__ or "").partition("\n")[0],
         parameters=parameters,
-        clients=lambda chosen: tuple(f"c{number}" for number in range(1, getattr(chosen, "clients", 1) + 1)),
-        resources=lambda chosen, protocol: (),
+        clients=lambda values: tuple(f"c{number}" for number in range(1, getattr(values, "clients", 1) + 1)),
+        resources=lambda values, protocol: (),
         attach=attach,
     )
