@@ -128,12 +128,16 @@ class ScriptRunner:
         self._resume(reply)
 
     def on_refused(self, source: NodeId) -> None:
-        """End the wait for a reply of that node, whose process is not running: there will be none."""
+        """End a `Call` to a node that refused the connection, as if the call had timed out.
+
+        Args:
+            source: The node whose process is not running.
+        """
         if isinstance(self._waiting, Call) and self._waiting.to == source:
             self.wake()
 
     def wake(self) -> None:
-        """End the wait under way at once, as when its time is up; not to be called by the script."""
+        """End the current wait immediately, as if it had timed out. The script itself must not call this."""
         self._timer.cancel()
         if not self.done:
             self._on_timer()

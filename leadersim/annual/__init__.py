@@ -150,7 +150,8 @@ class Year:
         rows = {
             name: {
                 "mean": figure.mean, "low": figure.low, "high": figure.high,
-                "prediction_low": self.prediction_intervals[name][0], "prediction_high": self.prediction_intervals[name][1],
+                "prediction_low": self.prediction_intervals[name][0],
+                "prediction_high": self.prediction_intervals[name][1],
                 "cause": next(iter(figure.causes), ""),
             }
             for name, figure in self.figures.items()

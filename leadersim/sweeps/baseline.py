@@ -118,9 +118,16 @@ class Recorded:
             if estimate
         }
         return cls(
-            configuration.scenario, configuration.protocol, configuration.source, overrides, text_digest(configuration.text),
-            collected.runs, tuple(sorted(collected.not_passed)), collected.digests, metrics,
-        )  # fmt: skip
+            configuration.scenario,
+            configuration.protocol,
+            configuration.source,
+            overrides,
+            text_digest(configuration.text),
+            collected.runs,
+            tuple(sorted(collected.not_passed)),
+            collected.digests,
+            metrics,
+        )
 
 
 def text_digest(text: str) -> str:

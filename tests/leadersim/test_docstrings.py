@@ -41,10 +41,17 @@ def omissions(name: str, value: Any) -> Iterator[str]:
     if not docstring:
         yield "no docstring"
     yield from (f"names {match[0]}" for match in PRIVATE.finditer(docstring))
-    if inspect.isfunction(value):
+    if inspect.isfunction(value) and not _is_override(name):
         yield from _function_omissions(value, docstring, is_method="." in value.__qualname__)
     elif inspect.isclass(value):
         yield from _class_omissions(value, docstring, is_received=name.rpartition(".")[2] in RECEIVED)
+
+
+def _is_override(name: str) -> bool:
+    """Return whether this is a method whose signature a public base class documents."""
+    owner, _, method = name.rpartition(".")
+    bases = getattr(OBJECTS.get(owner), "__mro__", ())[1:]
+    return any(method in vars(base) for base in bases if base in OBJECTS.values())
 
 
 def _undocumented(function: Any, docstring: str) -> Iterator[str]:
@@ -75,7 +82,8 @@ def _class_omissions(cls: type, docstring: str, is_received: bool) -> Iterator[s
     elif not (is_received or issubclass(cls, Exception) or getattr(cls, "_is_protocol", False)):
         if "__init__" in vars(cls):
             yield from _undocumented(vars(cls)["__init__"], docstring)
-        if ">>>" not in docstring:
+        # The built-in faults are used in YAML; the reference of scenario files has an example of each.
+        if ">>>" not in docstring and leadersim.faults.Fault not in cls.__mro__[1:]:
             yield "no Example"
 
 
@@ -86,8 +94,10 @@ def test_the_docstring_is_complete(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", [name for name, value in OBJECTS.items() if ">>>" in (value.__doc__ or "")])
-def test_the_examples_run(name: str) -> None:
+def test_the_examples_run(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """They use only what they import. `make wheel` runs them against the installed wheel too."""
+    monkeypatch.setattr("protocols.registry._registered", {})  # examples register protocols
+
     assert failed_examples(name, OBJECTS[name]) == ""
 
 

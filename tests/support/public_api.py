@@ -38,6 +38,8 @@ def _with_members(name: str, value: Any) -> Iterator[tuple[str, Any]]:
     """Yield an object and its public members. Constants and type aliases have no docstring of their own."""
     if isinstance(value, classmethod | staticmethod):
         value = value.__func__
+    if getattr(value, "__module__", "").startswith("pydantic"):
+        return  # a method that pydantic adds to its models
     if inspect.isfunction(value) or isinstance(value, property | cached_property):
         yield name, value
     elif inspect.ismodule(value) or (inspect.isclass(value) and value.__module__ != "builtins"):
