@@ -1,4 +1,9 @@
-"""Your service, unmodified, on leadersim's clocks, network and faults: docs/service.md has an example."""
+"""Run the user's unmodified service on simulated clocks, network and faults (see docs/service.md).
+
+`fork_server` runs each simulation in a fresh process. In it, `process` adapts a program to the protocol
+interface, `scheduler` runs its threads, and `stdlib_patches`, `threads` and `sockets` replace the
+nondeterministic parts of the standard library.
+"""
 
 from __future__ import annotations
 
@@ -24,32 +29,32 @@ if TYPE_CHECKING:
 
 
 _settings: dict[tuple[str, str], type] = {}
-"""The settings of each `main`, by module and name."""
+"""The settings dataclass of each `main`, by its module and qualified name."""
 
 
 def _settings_of(main: Main) -> type:
-    """Return the parameters of a protocol: the number of copies, and the arguments of `main`."""
+    """Return a dataclass of the protocol's parameters: `nodes`, and the arguments of `main`."""
     names = main.__module__, main.__qualname__
     if names in _settings:
         return _settings[names]
     copies = parameter(3, "count", "Number of copies of the service.", 1)
-    own = [(name, type(default), _parameter(name, default)) for name, default in _defaults(main).items()]
+    fields = [(name, type(default), _parameter(name, default)) for name, default in _defaults(main).items()]
     pickled = {"__reduce__": lambda self: (_restore, (names, astuple(self)))}
     _settings[names] = make_dataclass(
-        "Settings", [("nodes", int, copies), *own], namespace=pickled, frozen=True
+        "Settings", [("nodes", int, copies), *fields], namespace=pickled, frozen=True
     )
     return _settings[names]
 
 
 def _defaults(main: Main) -> dict[str, Any]:
-    return {name: each.default for name, each in signature(main).parameters.items()}
+    return {name: argument.default for name, argument in signature(main).parameters.items()}
 
 
 def _parameter(name: str, default: Any) -> Any:
-    """Return an argument as a setting; a float is a time in seconds."""
+    """Declare an argument of `main` as a protocol parameter. A float is a duration in seconds."""
     unit = {bool: "flag", int: "count", str: "text", float: "duration"}.get(type(default))
     if unit is None:
-        raise UserError(f"the argument {name} needs a default that is a flag, a number or a text")
+        raise UserError(f"the argument {name} needs a default of type bool, int, float or str")
     value = round(default * SECOND) if unit == "duration" else default
     return parameter(value, cast(Any, unit), "An argument of the service.")
 
@@ -61,7 +66,7 @@ def _restore(names: tuple[str, str], values: tuple[Any, ...]) -> Any:
 
 
 def _arguments(main: Main, settings: Any) -> dict[str, Any]:
-    """Return what `main` is called with."""
+    """Return the keyword arguments for `main`, with durations converted back to seconds."""
     return {
         name: getattr(settings, name) / SECOND if isinstance(default, float) else getattr(settings, name)
         for name, default in _defaults(main).items()
@@ -74,46 +79,89 @@ def service(
     writes: Iterable[str] = (),
     isolate: Iterable[str] = (),
 ) -> ProtocolSpec:
-    """Return `main`, a function or a coroutine function, as a protocol whose copies want to lead.
+    """Wrap an unmodified Python service as a protocol that scenarios can run.
 
-    Its arguments have defaults and are settings of the protocol: a float is a time in seconds, `lease: 10s`.
-    `servers` run beside them, each on a node of its own that is found by its name. `writes` are functions
-    (`module:function`) or servers: each call, and each write to them, is a write that only a leader may do.
-    `isolate` names installed packages that keep state in globals; the user's own modules are apart anyway.
+    Each contender node runs its own copy of `main` with simulated time, randomness, threads and sockets. A
+    copy that exits or raises is restarted after one second. Assign the result to a module-level name, such as
+    `SPEC` in `my_service.py`, and give `my_service:SPEC` as the protocol.
+
+    Args:
+        main: The entry point: a module-level function or coroutine function. It should call `leading`. Each
+            of its arguments needs a bool, int, float or str default and becomes a setting of the protocol. A
+            float is a duration in seconds, so `lease: 10s` passes `lease=10.0`. The additional setting
+            `nodes` (default 3) is the number of copies.
+        servers: The servers that the service connects to, by host name. A value is a member of
+            `leadersim.servers` or another module-level function. Each server runs on nodes of its own.
+        writes: The actions that only a leader may perform, which are checked for stale writes. An item is
+            either `module:function` or `module:Class.method`, and then each call counts as a write, or the
+            host name of a server, and then each TCP send to it does.
+        isolate: Installed packages that keep state in globals, so that each copy must import them afresh.
+            Your own modules are always isolated in this way.
+
+    Returns:
+        The specification of the protocol.
 
     Raises:
-        UserError: this is not Linux, greenlet is not installed, or `main` cannot be found by its name.
+        UserError: The platform is not Linux, greenlet is not installed, `main` or a server cannot be imported
+            by name, or an argument of `main` has no supported default.
+
+    Example:
+        In a module `my_service.py`::
+
+            import time
+            from redis import Redis
+            from leadersim import leading, servers, service
+
+            def main(lease: float = 10.0):
+                lock, held = Redis("redis").lock("leader", timeout=lease), False
+                leading(lambda: held)
+                while True:
+                    held = lock.reacquire() if held else lock.acquire()
+                    time.sleep(3)
+
+            SPEC = service(main, {"redis": servers.redis})
+
+        Then run `leadersim run killed-and-cut-off --protocol my_service:SPEC`.
     """
     if sys.platform != "linux" or not hasattr(os, "fork") or not all(map(find_spec, ("fcntl", "resource"))):
         raise UserError("hosted services need Linux; on Windows use WSL 2, on macOS a container")
     if find_spec("greenlet") is None:
         raise UserError(f"services need greenlet, which is not installed: {install_command('services')}")
-    for each in (main, *(each for each in (servers or {}).values() if not isinstance(each, Ensemble))):
-        if "<" in each.__qualname__ or each.__module__ == "__main__":
-            told = "each node imports it anew, so it must be a function of a module in a file"
-            raise UserError(f"{each.__qualname__}: {told}")
-    places = _Places(dict(servers or {}))
+    for function in (
+        main,
+        *(server for server in (servers or {}).values() if not isinstance(server, Ensemble)),
+    ):
+        if "<" in function.__qualname__ or function.__module__ == "__main__":
+            reason = (
+                "each node imports it by name, so it must be a top-level function of an importable module"
+            )
+            raise UserError(f"{function.__qualname__}: {reason}")
+    placement = _Placement(dict(servers or {}))
 
     def create(host: Any, group: Group, parameters: Any, storage: Any) -> Process:
         from sim.hosted.process import Service
-        from sim.hosted.sockets import Names
+        from sim.hosted.sockets import Addresses
 
-        named = places.of(group.servers)
-        runs = next((places.programs[name] for name, nodes in named.items() if host.id in nodes), main)
-        if isinstance(runs, Ensemble):
-            return runs.create(host, next(nodes for nodes in named.values() if host.id in nodes), storage)
-        names = Names(tuple(dict.fromkeys((*group.contenders, *group.servers))), named)
-        if runs is not main:
-            return Service(host, names, runs, {}, (), tuple(isolate))
+        server_nodes = placement.of(group.servers)
+        program = next(
+            (placement.programs[name] for name, nodes in server_nodes.items() if host.id in nodes), main
+        )
+        if isinstance(program, Ensemble):
+            return program.create(
+                host, next(nodes for nodes in server_nodes.values() if host.id in nodes), storage
+            )
+        names = Addresses(tuple(dict.fromkeys((*group.contenders, *group.servers))), server_nodes)
+        if program is not main:
+            return Service(host, names, program, {}, (), tuple(isolate))
         return Service(host, names, main, _arguments(main, parameters), tuple(writes), tuple(isolate))
 
     roles = [Role("contender", "n", lambda parameters: parameters.nodes, create, NoStorage)]
     if servers:
-        roles.append(Role("server", "s", lambda parameters: places.count, create, places.storage))
-    about = (main.__doc__ or f"the service {main.__module__}").partition("\n")[0]
+        roles.append(Role("server", "s", lambda parameters: placement.count, create, placement.storage))
+    summary = (main.__doc__ or f"the service {main.__module__}").partition("\n")[0]
     return ProtocolSpec(
         name=main.__module__,
-        summary=about,
+        summary=summary,
         parameters=_settings_of(main),
         roles=tuple(roles),
         check=lambda parameters: (),
@@ -125,50 +173,109 @@ def service(
 
 
 @dataclass(frozen=True, slots=True)
-class _Places:
-    """Which servers there are, and on how many nodes each."""
+class _Placement:
+    """The assignment of servers to nodes."""
 
     programs: dict[str, Main | Ensemble]
 
     @property
     def count(self) -> int:
-        """The number of their nodes."""
-        return sum(each.nodes if isinstance(each, Ensemble) else 1 for each in self.programs.values())
+        """The total number of server nodes."""
+        return sum(server.nodes if isinstance(server, Ensemble) else 1 for server in self.programs.values())
 
     def of(self, nodes: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
-        """Return the nodes of each."""
-        left = iter(nodes)
+        """Divide `nodes` among the servers, and return the nodes of each server by its name."""
+        remaining = iter(nodes)
         return {
-            name: tuple(islice(left, each.nodes if isinstance(each, Ensemble) else 1))
-            for name, each in self.programs.items()
+            name: tuple(islice(remaining, server.nodes if isinstance(server, Ensemble) else 1))
+            for name, server in self.programs.items()
         }
 
     def storage(self) -> Any:
-        """Return a disk that any of them can use."""
-        if not any(isinstance(each, Ensemble) for each in self.programs.values()):
+        """Return a storage that works for every server: only ZooKeeper uses its disk."""
+        if not any(isinstance(server, Ensemble) for server in self.programs.values()):
             return NoStorage()
         from protocols.zookeeper.history import ZooKeeperStorage
 
         return ZooKeeperStorage()
 
 
-def leading(believes: Callable[[], Any]) -> None:
-    """Say how this program knows that it leads. What `believes()` returns is true as long as it does.
+def leading(is_leader: Callable[[], Any]) -> None:
+    """Register the function that reports whether this copy of the service is the leader.
 
-    It may be a fencing token (an int), or until when the leadership holds: a float, as `time.monotonic()` and
-    `time.time()` have it, or a datetime. The engine ends the leadership then, by the node's clock.
+    Call it from the `main` of a `service`. The simulator calls `is_leader` whenever the program has run, and
+    when a deadline that it returned passes.
+
+    Args:
+        is_leader: A function without arguments that must not block. It returns one of these:
+
+            - A false value: this copy is not the leader.
+            - An int: it is the leader, and this is its fencing token.
+            - A float from `time.monotonic()` or `time.time()`, in seconds, or a datetime (UTC if naive): it
+              is the leader until the node's clock reaches this deadline.
+            - Any other true value: it is the leader.
+
+    Raises:
+        UserError: The caller is not a service in a simulation.
+
+    Example:
+        Lead only until the lease expires on the local clock::
+
+            import time
+            from redis import Redis
+            from leadersim import leading
+
+            def main():
+                lock, deadline = Redis("redis").lock("leader", timeout=10, blocking=False), None
+                leading(lambda: deadline)
+                while True:
+                    sent_at = time.monotonic()
+                    held = lock.reacquire() if deadline else lock.acquire()
+                    deadline = sent_at + 10 if held else None
+                    time.sleep(3)
     """
-    _program().service.believes = believes
+    _program().service.is_leader = is_leader
 
 
 def node() -> str:
-    """Return the name of the node on which this program runs."""
+    """Return the name of the simulated node on which the calling service runs.
+
+    Returns:
+        The name that scenarios and traces use, such as `n1`. It stays the same across restarts.
+
+    Raises:
+        UserError: The caller is not a service in a simulation.
+
+    Example:
+        Give each copy a stable identity::
+
+            from leadersim import node
+
+            def main():
+                identity = f"worker-{node()}"
+    """
     name: str = _program().id
     return name
 
 
 async def synchronous(function: Callable[..., Any], *arguments: Any) -> Any:
-    """Call a function that blocks, from a coroutine: on a thread of its own."""
+    """Call a blocking function from a coroutine without blocking the event loop.
+
+    The function runs on a worker thread, as with `asyncio.to_thread`. Its exceptions propagate to the caller.
+
+    Args:
+        function: The blocking function.
+        *arguments: Its positional arguments.
+
+    Returns:
+        The return value of `function`.
+
+    Example:
+        >>> import asyncio
+        >>> from leadersim import synchronous
+        >>> asyncio.run(synchronous(pow, 2, 3))
+        8
+    """
     import asyncio
 
     return await asyncio.to_thread(function, *arguments)
@@ -178,5 +285,5 @@ def _program() -> Any:
     from sim.hosted import stdlib_patches
 
     if stdlib_patches.current is None or not hasattr(stdlib_patches.current, "service"):
-        raise UserError("this is a question for a program that runs in a simulation: call it in `main`")
+        raise UserError("this function works only inside a simulated service: call it from `main`")
     return stdlib_patches.current

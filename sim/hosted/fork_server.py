@@ -1,8 +1,8 @@
-"""A process in which nothing differs between runs, and that does nothing but run services.
+"""The fork server: a deterministic helper process that forks once for each run of a hosted service.
 
-`call` hands a run to it, from whatever process: the command line, a notebook, a worker of a campaign.
-It has a fixed hash seed, since that orders sets. It imports the service once, and forks for each run: so no
-run finds what another one left in the modules.
+`call` sends a run to it from any process: the command line, a notebook or a worker of a sweep. The server has
+a fixed hash seed, because the hash seed determines the iteration order of sets. It imports the service once
+and forks for each run, so that no module state leaks from one run to the next.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import select
 import signal
 import subprocess
 import sys
-import time  # noqa: TID251  how much work runs were, and nothing in them
+import time  # noqa: TID251  measures the CPU cost of a run; never affects the run itself
 import traceback
 from collections.abc import Callable
 from functools import partial
@@ -35,31 +35,39 @@ if TYPE_CHECKING:
     from sim.scenario import Scenario
 
 FIXED_ADDRESSES = 0x0040000
-"""ADDR_NO_RANDOMIZE of personality(2), for sets of functions. Some containers forbid it."""
+"""ADDR_NO_RANDOMIZE of personality(2), since functions hash by address. Some containers forbid it."""
 inside = False
-"""Whether this is such a process."""
-FIXED = {"PYTHONHASHSEED": "0", "TZ": "UTC"}
-NEEDED = ("PATH", "HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PYTHONHOME", "PYTHONDONTWRITEBYTECODE")
-"""What the interpreter itself may need. The rest comes late: coverage begins by its environment."""
-MOST = 4
-"""Services that are kept ready at once."""
-GONE = 3
-"""How a run ends when nobody waits for it any more."""
-BEGINNING, WEIGHT = 3000, 4
-"""In events of built-in protocols: what the start of a run costs, and what one of its events does."""
-STILL_S = 10
-"""CPU seconds without progress of simulated time after which a program is taken to hang."""
+"""Whether this process is a fork server or one of its forks."""
+FIXED_ENVIRONMENT = {"PYTHONHASHSEED": "0", "TZ": "UTC"}
+STARTUP_VARIABLES = (
+    "PATH",
+    "HOME",
+    "LANG",
+    "LC_ALL",
+    "LD_LIBRARY_PATH",
+    "PYTHONHOME",
+    "PYTHONDONTWRITEBYTECODE",
+)
+"""Variables that the interpreter may need at startup. The others, which can start coverage, follow later."""
+MAX_SERVERS = 4
+"""The number of fork servers kept alive. The least recently used one is closed first."""
+EXIT_DISCONNECTED = 3
+"""The exit status of a fork whose client has disconnected."""
+STARTUP_COST, EVENT_COST = 3000, 4
+"""The cost of starting a hosted run, and of each of its events, in events of a built-in protocol."""
+HANG_TIMEOUT_S = 10
+"""CPU seconds without progress of simulated time after which a program is considered hung."""
 
 
-# In the process that asks ---------------------------------------------------------------------------
+# Client side ----------------------------------------------------------------------------------------
 
 
-class Pinned:
-    """A process that is ready to run one service."""
+class ForkServer:
+    """The client's handle on the fork server of one service."""
 
     def __init__(self, module: str) -> None:
         self._lock = Lock()
-        self._channel, theirs = Pipe()
+        self._channel, child_end = Pipe()
         root = Path(__file__).parents[__name__.count(".")]
         personality = getattr(ctypes.CDLL(None), "personality", lambda persona: 0)
         self._process = subprocess.Popen(
@@ -69,67 +77,68 @@ class Pinned:
                 "-c",
                 f"import sys; sys.path.insert(0, {str(root)!r}); from {__name__} import serve; serve()",
             ],
-            stdin=theirs.fileno(),
-            env={name: os.environ[name] for name in NEEDED if name in os.environ} | FIXED,
+            stdin=child_end.fileno(),
+            env={name: os.environ[name] for name in STARTUP_VARIABLES if name in os.environ}
+            | FIXED_ENVIRONMENT,
             preexec_fn=lambda: personality(FIXED_ADDRESSES),
         )
-        theirs.close()
+        child_end.close()
         atexit.register(self.close)
         self._channel.send((module, sys.path, dict(os.environ)))
-        kind, told = self._channel.recv()
+        kind, reason = self._channel.recv()
         if kind == "refused":
             self.close()
-            raise UserError(told)
+            raise UserError(reason)
 
     def run(self, request: partial[Any]) -> Any:
-        """Return what became of one run, and count its work."""
+        """Execute one run in a fork, add its cost to this process's totals, and return its result."""
         with self._lock:
             self._channel.send(request)
             try:
-                kind, answer, *work = self._channel.recv()
+                kind, result, *work = self._channel.recv()
             except EOFError:
-                raise SimulatorError("the process that runs services has died; see what it printed") from None
+                raise SimulatorError("the fork server of the service died; see its output") from None
             except BaseException:
-                self.close()  # interrupted: what it still says belongs to nobody
+                self.close()  # after an interrupt, its pending reply would be mistaken for the next one
                 raise
         run_limits.add(*work)
         if kind == "refused":
-            raise UserError(answer)
+            raise UserError(result)
         if kind == "looped":
-            raise BusyLoop(answer)
+            raise BusyLoop(result)
         if kind == "failed":
-            raise SimulatorError(answer)
-        return answer
+            raise SimulatorError(result)
+        return result
 
     def close(self) -> None:
-        """End it, with the run under way."""
+        """Kill the server, abandoning any run in progress."""
         self._channel.close()
         self._process.kill()
         self._process.wait()
 
 
-_ready: dict[tuple[int, str], Pinned] = {}
-_choosing = Lock()
+_servers: dict[tuple[int, str], ForkServer] = {}
+_servers_lock = Lock()
 
 
-def call(function: Callable[..., Any], scenario: Scenario, /, *arguments: Any, **named: Any) -> Any:
-    """Call a function of `sim.run` that runs a scenario with a service, in a process of its own."""
+def call(function: Callable[..., Any], scenario: Scenario, /, *arguments: Any, **kwargs: Any) -> Any:
+    """Call a function of `sim.run` on a scenario with a hosted service, in that service's fork server."""
     module = scenario.protocol.name.partition(":")[0]
-    with _choosing:
+    with _servers_lock:
         key = os.getpid(), module
-        if key not in _ready or _ready[key]._process.poll() is not None:
-            _ready[key] = Pinned(module)
-        pinned = _ready[key] = _ready.pop(key)
-        while len(_ready) > MOST:
-            _ready.pop(next(iter(_ready))).close()
-    return pinned.run(partial(function, scenario, *arguments, **named))
+        if key not in _servers or _servers[key]._process.poll() is not None:
+            _servers[key] = ForkServer(module)
+        server = _servers[key] = _servers.pop(key)
+        while len(_servers) > MAX_SERVERS:
+            _servers.pop(next(iter(_servers))).close()
+    return server.run(partial(function, scenario, *arguments, **kwargs))
 
 
-# In the process itself ------------------------------------------------------------------------------
+# Server side ----------------------------------------------------------------------------------------
 
 
 def serve() -> None:
-    """Import a service, and fork for each run that is asked for."""
+    """Import a service, then fork for each requested run."""
     global inside
     inside = True
     channel = Connection(os.dup(0))
@@ -139,22 +148,22 @@ def serve() -> None:
         refused = str(error) if "not simulated" in str(error) else f"{type(error).__name__}: {error}"
         channel.send(("refused", refused))
         return
-    _set_aside(module)
+    _unload_user_modules(module)
     channel.send(("ready", ""))
     gc.collect()
     gc.freeze()
     status = 0
-    while status != GONE and select.select([channel], [], []):  # this process stays as it is: the fork reads
-        child = os.fork()
+    while status != EXIT_DISCONNECTED and select.select([channel], [], []):
+        child = os.fork()  # the fork reads the request, so that the server's memory never changes
         if not child:
             _run_once(channel)
         status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
-        if status not in (0, GONE):
+        if status not in (0, EXIT_DISCONNECTED):
             channel.send(("failed", f"a run ended with status {status}", 0, 0))
 
 
 def _import(channel: Connection) -> str:
-    """Import the engine, then the service; return its module."""
+    """Import the engine, patch the standard library, import the service, and return its module name."""
     import psutil  # noqa: F401  for the memory limit; each fork would import it again
 
     import sim.hosted.process
@@ -164,47 +173,49 @@ def _import(channel: Connection) -> str:
 
     for part in (stdlib_patches, threads, sockets):
         part.install()
-    stdlib_patches.sweep((*stdlib_patches.OURS, "importlib", "_frozen_importlib", "subprocess"))
-    sys.stdout = sys.stderr = stdlib_patches.Prints()
+    stdlib_patches.patch_imported_names(
+        (*stdlib_patches.OWN_PACKAGES, "importlib", "_frozen_importlib", "subprocess")
+    )
+    sys.stdout = sys.stderr = stdlib_patches.ServiceOutput()
     module, sys.path[:], environment = channel.recv()
-    os.environ.update(environment | FIXED)
-    stdlib_patches.current = stdlib_patches.Importing()
+    os.environ.update(environment | FIXED_ENVIRONMENT)
+    stdlib_patches.current = stdlib_patches.ImportContext()
     try:
         import_module(module)
     finally:
         stdlib_patches.current = None
-    stdlib_patches.hash_by_age()
+    stdlib_patches.install_stable_hashes()
     return str(module)
 
 
-def _set_aside(module: str) -> None:
-    """Remove the user's modules: each program imports them anew, from code that is ready."""
-    from sim.hosted.process import Modules
+def _unload_user_modules(module: str) -> None:
+    """Remove the user's modules from `sys.modules`. Each program reimports them from cached bytecode."""
+    from sim.hosted.process import IsolatedModules
 
-    modules, codes = Modules(()), {}
-    for name, each in vars(sys.modules[module]).items():
-        if isinstance(each, ProtocolSpec):  # nobody must import it again to find this
-            registry.register(each, f"{module}:{name}")
-    for name, each in list(sys.modules.items()):
-        if name != "__main__" and modules.is_mine(name, each):
-            loader = getattr(each, "__loader__", None)
+    modules, codes = IsolatedModules(()), {}
+    for name, value in vars(sys.modules[module]).items():
+        if isinstance(value, ProtocolSpec):  # so that looking it up does not import the module again
+            registry.register(value, f"{module}:{name}")
+    for name, value in list(sys.modules.items()):
+        if name != "__main__" and modules.is_isolated(name, value):
+            loader = getattr(value, "__loader__", None)
             if isinstance(loader, SourceFileLoader):
                 codes[loader.path] = loader.get_code(name)
             del sys.modules[name]
-    read = SourceFileLoader.get_code
-    ready = lambda self, name: codes.get(self.path) or read(self, name)  # noqa: E731
-    setattr(SourceFileLoader, "get_code", ready)  # noqa: B010
+    get_code = SourceFileLoader.get_code
+    get_cached_code = lambda self, name: codes.get(self.path) or get_code(self, name)  # noqa: E731
+    setattr(SourceFileLoader, "get_code", get_cached_code)  # noqa: B010
 
 
 def _run_once(channel: Connection) -> NoReturn:
-    """Do one run, answer, and end: nothing that a service registered is called."""
+    """Execute one run, send the reply, and exit without calling the service's exit handlers."""
     code = 1
     try:
         outcome = _outcome(channel.recv())
-        channel.send((*outcome, BEGINNING + WEIGHT * run_limits.events(), time.process_time()))
+        channel.send((*outcome, STARTUP_COST + EVENT_COST * run_limits.events(), time.process_time()))
         code = 0
     except (BrokenPipeError, EOFError):
-        code = GONE
+        code = EXIT_DISCONNECTED
     except BaseException:
         traceback.print_exc(file=sys.__stderr__)
     finally:
@@ -218,12 +229,12 @@ def _outcome(request: partial[Any]) -> tuple[str, Any]:
 
     sys.dont_write_bytecode = True
     scenario = request.args[0]
-    stdlib_patches.Prints.shown = "full" in request.args  # the level of the trace
+    stdlib_patches.ServiceOutput.shown = "full" in request.args  # the level of the trace
     Service.fenced = getattr(getattr(scenario.workload, "parameters", None), "fenced", False)
-    _watch_for_standstill()
-    gc.disable()  # a killed program must not run its `finally` blocks in the turn of another one
+    _start_watchdog()
+    gc.disable()  # else a killed program's `finally` blocks could run during another program's turn
     try:
-        answer = request()
+        result = request()
     except UserError as error:
         return "refused", str(error)
     except BusyLoop as error:
@@ -235,25 +246,25 @@ def _outcome(request: partial[Any]) -> tuple[str, Any]:
             else ("failed", traceback.format_exc())
         )
     finally:
-        stdlib_patches.current = None  # a refusal may have left it; the clock is the real one again
+        stdlib_patches.current = None  # a refusal may have left it set; restore the real clock
     if request.func is simulate and Service.first_error and not Service.leaderships:
-        told = f"nobody ever led; the first program ended so:\n{Service.first_error}"
-        return "refused", f"{scenario.protocol.name}: {told}"
-    return "done", answer
+        reason = f"no node ever became leader; the first exception in the service was:\n{Service.first_error}"
+        return "refused", f"{scenario.protocol.name}: {reason}"
+    return "done", result
 
 
-def _watch_for_standstill() -> None:
-    """Refuse a program that computes for ever while simulated time stands still."""
+def _start_watchdog() -> None:
+    """Abort the run if a program keeps computing while simulated time does not advance."""
     from sim.hosted import stdlib_patches
 
     seen: list[Any] = [None]
 
-    def look(*_: Any) -> None:
+    def check_progress(*_: Any) -> None:
         program = stdlib_patches.current
         now = program and (program.id, program.monotonic())
         if now and now == seen[0]:
-            stdlib_patches.refuse("waiting without sleeping", "time passes only while a program waits")
+            stdlib_patches.refuse("busy waiting", "simulated time advances only while a program blocks")
         seen[0] = now
 
-    signal.signal(signal.SIGVTALRM, look)
-    signal.setitimer(signal.ITIMER_VIRTUAL, STILL_S, STILL_S)
+    signal.signal(signal.SIGVTALRM, check_progress)
+    signal.setitimer(signal.ITIMER_VIRTUAL, HANG_TIMEOUT_S, HANG_TIMEOUT_S)

@@ -1,4 +1,4 @@
-"""A user's program as a process of the simulation: its life, whether it leads, and what it writes."""
+"""Adapts a user's program to a simulated process: its lifecycle, its leadership and its writes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from protocols.api import SECOND, Handler, Stop
 from sim.errors import UserError
 from sim.hosted import stdlib_patches
 from sim.hosted.scheduler import Program
-from sim.hosted.sockets import Names, Wire
+from sim.hosted.sockets import Addresses, NetworkStack
 from sim.workloads.registry import RESOURCE
 from sim.workloads.resource import Effect
 
@@ -27,177 +27,181 @@ if TYPE_CHECKING:
 
 Main = Callable[..., Awaitable[Any] | None]
 RESTART_NS = SECOND
-"""A program that ends is started again after this time, as by systemd or Kubernetes."""
+"""The delay before a program that exited is restarted, as systemd or Kubernetes would do."""
 
 
-class Modules:
-    """The user's own modules, imported anew for each program: their globals are its memory and end with it.
+class IsolatedModules:
+    """One program's private copies of the user's modules, so that their globals die with the process.
 
-    `isolate` names installed packages that keep state in globals, too.
+    `isolate` names installed packages that are treated in the same way.
     """
 
     def __init__(self, isolate: tuple[str, ...]) -> None:
         self._isolate = isolate
-        self._mine: dict[str, ModuleType] = {}
+        self._modules: dict[str, ModuleType] = {}
         self._count = 0
 
-    def is_mine(self, name: str, module: ModuleType | None) -> bool:
-        """Return whether each program has its own copy of that module."""
+    def is_isolated(self, name: str, module: ModuleType | None) -> bool:
+        """Return whether each program has its own copy of the module."""
         top = name.partition(".")[0]
         file = getattr(module, "__file__", None)
         if top in self._isolate:
             return True
         return (
             file is not None
-            and top not in stdlib_patches.OURS
+            and top not in stdlib_patches.OWN_PACKAGES
             and not file.startswith(stdlib_patches.INSTALLED)
         )
 
     def enter(self) -> None:
-        """Let imports find this program's copies."""
-        sys.modules.update(self._mine)
+        """Put this program's copies into `sys.modules`."""
+        sys.modules.update(self._modules)
         self._count = len(sys.modules)
 
     def leave(self) -> None:
-        """Take them away again."""
+        """Remove this program's copies from `sys.modules`, including any that it has just imported."""
         if len(sys.modules) != self._count:
-            self._mine = {name: each for name, each in sys.modules.items() if self.is_mine(name, each)}
-        for name in self._mine:
+            self._modules = {
+                name: module for name, module in sys.modules.items() if self.is_isolated(name, module)
+            }
+        for name in self._modules:
             del sys.modules[name]
 
 
 class Service:
-    """One process: implements `protocols.api.Process`, and `Predicate`."""
+    """One process of a hosted service. Implements `protocols.api.Process` and `SupportsLeads`."""
 
     leaderships = 0
-    """How many began in this run: their terms, where the service has no token of its own."""
-    kept: list[Service] = []  # noqa: RUF012  a killed program runs no `finally`, and closes nothing
+    """The highest term of this run. It numbers the leaderships of a service without fencing tokens."""
+    instances: list[Service] = []  # noqa: RUF012  keeps finalizers of killed programs from running
     fenced = False
-    """Whether the store of this run refuses old leaders, by their tokens."""
+    """Whether the external store of this run checks fencing tokens."""
     first_error = ""
-    """How the first program ended that did so by an exception."""
+    """The traceback of the first exception that ended a program in this run."""
 
     def __init__(
         self,
         host: NodeHost,
-        names: Names,
+        names: Addresses,
         main: Main,
         arguments: dict[str, Any],
         writes: tuple[str, ...],
         isolate: tuple[str, ...],
     ) -> None:
-        Service.kept.append(self)
+        Service.instances.append(self)
         self.host, self.main, self.arguments, self.writes = host, main, arguments, writes
         self._node = host._node
         self.program = program = Program(host, names.number(host.id), self._node.incarnation)
-        program.wire = wire = Wire(host, program, names)
+        program.stack = stack = NetworkStack(host, program, names)
         program.service = self
-        modules = Modules(isolate)
+        modules = IsolatedModules(isolate)
         program.enter, program.leave = modules.enter, self._after_turn(modules.leave)
-        self.handlers: dict[type, Handler] = {**wire.handlers, Stop: self._on_stop}
-        self.believes: Callable[[], Any] = lambda: None
+        self.handlers: dict[type, Handler] = {**stack.handlers, Stop: self._on_stop}
+        self.is_leader: Callable[[], Any] = lambda: None
         self.term: int | None = None
-        self._last = self._written = 0
+        self._last_term = self._write_count = 0
         self._expiry = host.timer("leads until", program.turn)
         stores = [node for name in writes if ":" not in name for node in names.find(name, host.id)]
         if stores:
-            wire.said = lambda node: self.write() if node in stores else None
+            stack.on_send = lambda node: self.write() if node in stores else None
 
-    # Life ---------------------------------------------------------------------------------------
+    # Lifecycle ----------------------------------------------------------------------------------
 
     def start(self) -> None:
-        """Begin with the main thread."""
+        """Start the main thread."""
         thread = threading.Thread(name="MainThread")
         self.program.turn(lambda: self.program.start(thread, self._run))
 
     def _run(self) -> None:
-        why = "ended"
+        reason = "ended"
         try:
             main = getattr(import_module(self.main.__module__), self.main.__qualname__)
-            stdlib_patches.hash_by_age()
-            for each in self.writes:
-                if ":" in each:
-                    _tell_of_calls(each, self.write)
+            stdlib_patches.install_stable_hashes()
+            for target in self.writes:
+                if ":" in target:
+                    _count_calls_as_writes(target, self.write)
             if inspect.iscoroutinefunction(main):
                 asyncio.run(main(**self.arguments))
             else:
                 main(**self.arguments)
-        except SystemExit as left:
-            why = f"exited with {left.code}"
+        except SystemExit as exit_request:
+            reason = f"exited with {exit_request.code}"
         except BaseException as error:
-            why = f"ended by {type(error).__name__}: {error}"[:200]
+            reason = f"ended by {type(error).__name__}: {error}"[:200]
             Service.first_error = Service.first_error or traceback.format_exc()
             raise
         finally:
-            self.exit(why)
+            self.exit(reason)
 
-    def exit(self, why: str) -> None:
-        """End the process; it is started again soon."""
+    def exit(self, reason: str) -> None:
+        """End the process and schedule its restart."""
         node, kernel = self._node, self._node.kernel
-        if not self.program.over:
-            node.crash_after_step(why)
+        if not self.program.exited:
+            node.crash_after_step(reason)
             kernel.call_at(node.now + RESTART_NS, lambda _: node.start())
         self.program.end()
 
     def _on_stop(self, source: str, stop: Stop) -> None:
-        """Do what the program does at SIGTERM; without a handler it just ends."""
-        react = self.program.signals.get(signal.SIGTERM)
-        if react is None:
+        """Deliver SIGTERM: run the program's handler, or stop at once if it has none."""
+        handler = self.program.signals.get(signal.SIGTERM)
+        if handler is None:
             stop.done()
         else:
-            self.program.turn(react)
+            self.program.turn(handler)
 
-    # Leading ------------------------------------------------------------------------------------
+    # Leadership ---------------------------------------------------------------------------------
 
     def leads(self) -> int | None:
-        """Ask the program whether it leads, as its own code would before it acts."""
+        """Return the term that the program leads now, or None, as its own code would check before acting."""
         stdlib_patches.current, self.program.now = self.program, self.host.now()
         try:
-            return self._ask()
+            return self._current_term()
         finally:
             stdlib_patches.current = None
 
-    def _ask(self) -> int | None:
-        """Return the term under which it leads just now; None: it does not."""
+    def _current_term(self) -> int | None:
+        """Call `is_leader`, and return the term that the program leads, or None."""
         try:
-            said = self.believes()
+            value = self.is_leader()
         except Exception as error:
-            raise UserError(f"what `leading` was given ended by {type(error).__name__}: {error}") from error
-        if not said:
+            raise UserError(
+                f"the function passed to `leading` raised {type(error).__name__}: {error}"
+            ) from error
+        if not value:
             return None
-        until_ns = None if said is True else self._until(said)
-        if until_ns is not None and until_ns <= 0:
+        remaining_ns = None if value is True else self._remaining_ns(value)
+        if remaining_ns is not None and remaining_ns <= 0:
             return None
-        if until_ns is not None:
-            self._expiry.set(until_ns)
-        if type(said) is int:
-            return said
+        if remaining_ns is not None:
+            self._expiry.set(remaining_ns)
+        if type(value) is int:
+            return value
         if Service.fenced:
-            told = "a store can refuse old leaders only if `leading` returns their fencing tokens, as ints"
-            raise UserError(f"workload.fenced: {told}; this service has none")
+            reason = "the function passed to `leading` must return fencing tokens (ints)"
+            raise UserError(f"workload.fenced: {reason}; this service has none")
         return self.term or Service.leaderships + 1
 
-    def _until(self, said: Any) -> int | None:
-        """Return for how long it leads from now, if it says until when."""
-        if isinstance(said, datetime.datetime):
-            said = said.replace(tzinfo=said.tzinfo or datetime.UTC).timestamp()
-        if type(said) is not float:
+    def _remaining_ns(self, value: Any) -> int | None:
+        """Return the time until `value` if it is a deadline, and None otherwise."""
+        if isinstance(value, datetime.datetime):
+            value = value.replace(tzinfo=value.tzinfo or datetime.UTC).timestamp()
+        if type(value) is not float:
             return None
-        at_ns, program = round(said * SECOND), self.program
-        # A wall clock is at some 1.7e9 seconds, a monotonic one begins at a day.
-        return at_ns - (program.wall() if said > 1e9 else program.monotonic())
+        at_ns, program = round(value * SECOND), self.program
+        # Wall clocks read about 1.7e9 seconds, whereas monotonic clocks start at one day.
+        return at_ns - (program.wall() if value > 1e9 else program.monotonic())
 
     def _after_turn(self, leave: Callable[[], None]) -> Callable[[], None]:
-        def look() -> None:
+        def after_turn() -> None:
             leave()
-            if not self.program.over and not stdlib_patches.refusals:
-                self._look()
+            if not self.program.exited and not stdlib_patches.refusals:
+                self._update_leadership()
 
-        return look
+        return after_turn
 
-    def _look(self) -> None:
-        """Say so if the program has begun to think that it leads, or has ceased to: turns change that."""
-        term = self._ask()
+    def _update_leadership(self) -> None:
+        """Report to the host if the program has gained or lost the leadership."""
+        term = self._current_term()
         if term == self.term:
             return
         if self.term is not None:
@@ -205,29 +209,29 @@ class Service:
         self.term = term
         if term is not None:
             Service.leaderships = max(Service.leaderships, term)
-            self._last = term
+            self._last_term = term
             self.host.lead(term)
 
-    # Writing ------------------------------------------------------------------------------------
+    # Writes -------------------------------------------------------------------------------------
 
     def write(self) -> None:
-        """The program writes to the world outside, as the leader that it was last."""
-        self._look()
-        self._written += 1
-        self.host.send(RESOURCE, Effect(self._last, self._written, (stdlib_patches.caller(),)))
+        """Send a write to the external resource, under the last term that the program led."""
+        self._update_leadership()
+        self._write_count += 1
+        self.host.send(RESOURCE, Effect(self._last_term, self._write_count, (stdlib_patches.caller(),)))
 
 
-def _tell_of_calls(path: str, write: Callable[[], None]) -> None:
-    """Let each call of `module:function` or `module:Class.method` count as a write of this program."""
+def _count_calls_as_writes(path: str, write: Callable[[], None]) -> None:
+    """Wrap `module:function` or `module:Class.method` so that each call first calls `write`."""
     module, _, name = path.partition(":")
     owner: Any = import_module(module)
     *outer, last = name.split(".")
-    for each in outer:
-        owner = getattr(owner, each)
+    for attribute in outer:
+        owner = getattr(owner, attribute)
     real = getattr(owner, last)
 
-    def called(*args: Any, **named: Any) -> Any:
+    def wrapper(*args: Any, **kwargs: Any) -> Any:
         write()
-        return real(*args, **named)
+        return real(*args, **kwargs)
 
-    setattr(owner, last, called)
+    setattr(owner, last, wrapper)

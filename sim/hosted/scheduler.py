@@ -1,8 +1,8 @@
-"""One running program of the user's: its threads, and what each of them waits for.
+"""A cooperative scheduler for the threads of one hosted program.
 
-A thread is a greenlet. It runs until it waits: for time, a lock, a socket. Then the next one runs. When all
-wait, the program sleeps until its node's clock reaches the next of them, or a message comes. So threads never
-run at the same time, and races between two threads of one program are not searched for.
+Each thread is a greenlet that runs until it blocks on a timer, a lock or a socket. A *turn* runs all runnable
+threads in order. When all are blocked, the program sleeps until its next timer is due on the node's clock or
+a message arrives. Threads are never preempted, so races between the threads of one program are not explored.
 """
 
 from __future__ import annotations
@@ -22,13 +22,13 @@ from greenlet import getcurrent, greenlet
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.hosted import stdlib_patches
-from sim.hosted.stdlib_patches import ODD_NS, UPTIME_NS
+from sim.hosted.stdlib_patches import UPTIME_NS, WALL_OFFSET_NS
 
 if TYPE_CHECKING:
     from sim.engine.node import NodeHost
 
 T = TypeVar("T")
-LONGEST_NS = 1 << 60
+MAX_WAIT_NS = 1 << 60
 
 
 class GreenThread(greenlet):  # type: ignore[misc]
@@ -39,26 +39,26 @@ class GreenThread(greenlet):  # type: ignore[misc]
 
 
 class Waiter:
-    """A thread that waits, until somebody wakes it or its time is up."""
+    """A blocked thread, which resumes when it is woken or its timeout expires."""
 
-    __slots__ = ("late", "ready", "strand", "woken")
+    __slots__ = ("green_thread", "ready", "timed_out", "woken")
 
     def __init__(self, ready: deque[Waiter]) -> None:
         self.ready = ready
-        self.strand = getcurrent()
-        self.woken = self.late = False
+        self.green_thread = getcurrent()
+        self.woken = self.timed_out = False
 
-    def wake(self, late: bool = False) -> bool:
-        """Let the thread go on; return False if it does so already."""
+    def wake(self, timed_out: bool = False) -> bool:
+        """Make the thread runnable. Return False if it was woken before."""
         if self.woken:
             return False
-        self.woken, self.late = True, late
+        self.woken, self.timed_out = True, timed_out
         self.ready.append(self)
         return True
 
 
 class Program:
-    """The threads of one process, and who it is to those that ask the machine."""
+    """The threads of one hosted process, and its simulated clocks, identity and randomness."""
 
     def __init__(self, host: NodeHost, number: int, incarnation: int) -> None:
         self.host = host
@@ -67,38 +67,38 @@ class Program:
         self.pid = 1000 * (incarnation + 1) + number
         self.wall_ns = host.wall
         self.now = host.now()  # on the node's clock; it does not change while the program runs
-        self.dice = stdlib_patches.Random(host.random.randrange(0, 1 << 62))
+        self.rng = stdlib_patches.Random(host.random.randrange(0, 1 << 62))
         self.threads: dict[threading.Thread, None] = {}
-        self.wire: Any  # its sockets
-        self.service: Any  # what the simulation sees of it
+        self.stack: Any  # its sockets
+        self.service: Any  # the `Service` that adapts it to the simulation
         self.signals: dict[int, Callable[[], Any]] = {}
-        self.over = False
+        self.exited = False
         self._hub = getcurrent()
         self._ready: deque[Waiter] = deque()
         self._timers: list[tuple[int, int, Waiter]] = []
         self._count = count(1)
-        self._idle: list[Waiter] = []  # wait for something to arrive
-        self.arrivals = 0
-        self._alarm = host.timer("threads", self._ring)
-        self._due = 0  # what the alarm is set to
+        self._idle: list[Waiter] = []  # threads blocked in `wait_until`
+        self.notifications = 0
+        self._alarm = host.timer("threads", self._on_alarm)
+        self._due = 0  # when the alarm is due, on the node's clock
         self.enter: Callable[[], None] = lambda: None  # called before and after each turn
         self.leave: Callable[[], None] = lambda: None
 
-    # What it asks -------------------------------------------------------------------------------
+    # Clocks -------------------------------------------------------------------------------------
 
     def monotonic(self) -> int:
-        """Return the time since its machine was started, on the node's own clock."""
+        """Return the node's monotonic clock, in nanoseconds since boot."""
         return self.now + UPTIME_NS
 
     def wall(self) -> int:
-        """Return the time since 1970, as the node has it."""
-        return self.wall_ns() + ODD_NS
+        """Return the node's wall clock, in nanoseconds since the Unix epoch."""
+        return self.wall_ns() + WALL_OFFSET_NS
 
     # Turns --------------------------------------------------------------------------------------
 
     def turn(self, first: Callable[[], Any] | None = None) -> None:
-        """Let every thread run that can, until all wait."""
-        if self.over:
+        """Call `first`, if given, then run threads until all of them are blocked."""
+        if self.exited:
             return
         stdlib_patches.current, self.now = self, self.host.now()
         self.enter()
@@ -112,27 +112,27 @@ class Program:
         if stdlib_patches.refusals:
             raise UserError(stdlib_patches.refusals[0])
 
-    def arrived(self) -> None:
-        """Something came: let those look who wait for that."""
-        self.arrivals += 1
+    def notify(self) -> None:
+        """Wake the threads in `wait_until`, so that they check their conditions again."""
+        self.notifications += 1
         idle, self._idle = self._idle, []
         for waiter in idle:
             waiter.wake()
         if idle and stdlib_patches.current is not self:
             self.turn()
 
-    def _ring(self) -> None:
+    def _on_alarm(self) -> None:
         self._due = 0
         self.turn()
 
     def _run(self) -> None:
         ready, timers, now = self._ready, self._timers, self.now
-        while not self.over:
+        while not self.exited:
             while timers and (timers[0][2].woken or timers[0][0] <= now):
-                heappop(timers)[2].wake(late=True)
+                heappop(timers)[2].wake(timed_out=True)
             if not ready:
                 break
-            ready.popleft().strand.switch()
+            ready.popleft().green_thread.switch()
         if timers and timers[0][0] != self._due:
             self._due = timers[0][0]
             self._alarm.set(self._due - now)
@@ -140,19 +140,19 @@ class Program:
     # Waiting ------------------------------------------------------------------------------------
 
     def waiter(self) -> Waiter:
-        """Return what wakes the thread that calls this, once it is parked."""
+        """Return a waiter for the calling thread, to pass to `park`."""
         return Waiter(self._ready)
 
     def park(self, waiter: Waiter, seconds: float | None = None) -> bool:
-        """Wait until `waiter` is woken; return False if the time was up before."""
-        if waiter.strand is self._hub:
+        """Block until `waiter` is woken. Return False if `seconds` passed first."""
+        if waiter.green_thread is self._hub:
             stdlib_patches.refuse(
-                "waiting in what `leading` was given", "let it return what the service knows already"
+                "blocking in the function passed to `leading`", "return state that the service already has"
             )
         if seconds is not None:
-            after_ns = min(LONGEST_NS, math.ceil(max(0, seconds) * SECOND))
+            after_ns = min(MAX_WAIT_NS, math.ceil(max(0, seconds) * SECOND))
             heappush(self._timers, (self.now + after_ns, next(self._count), waiter))
-        # Python keeps these for each thread, and all of ours are one to it.
+        # The running loop and the hooks belong to the OS thread, which all greenlets share.
         if (loop := _get_running_loop()) is None:
             self._hub.switch()
         else:
@@ -162,35 +162,38 @@ class Program:
             self._hub.switch()
             _set_running_loop(loop)
             sys.set_asyncgen_hooks(*hooks)
-        return not waiter.late
+        return not waiter.timed_out
 
     def sleep(self, seconds: float) -> None:
-        """Do what `time.sleep` does: the thread stands still, and an event loop in it, too."""
+        """Implement `time.sleep`: block the thread, including any event loop that it runs."""
         if seconds < 0:
             raise ValueError("sleep length must be non-negative")
         self.park(self.waiter(), seconds)
 
-    def until(self, ready: Callable[[], T], seconds: float | None = None) -> T:
-        """Wait until `ready()` is true, which is asked when something arrived; return what it said last."""
+    def wait_until(self, ready: Callable[[], T], seconds: float | None = None) -> T:
+        """Block until `ready()` is true or `seconds` have passed, and return its last result.
+
+        The condition is checked again after each `notify`.
+        """
         if seconds == 0:
             return ready()
-        deadline = None if seconds is None else self.now + min(LONGEST_NS, math.ceil(seconds * SECOND))
-        while not (found := ready()):
-            left = None if deadline is None else (deadline - self.now) / SECOND
-            if left is not None and left <= 0:
+        deadline = None if seconds is None else self.now + min(MAX_WAIT_NS, math.ceil(seconds * SECOND))
+        while not (result := ready()):
+            remaining = None if deadline is None else (deadline - self.now) / SECOND
+            if remaining is not None and remaining <= 0:
                 break
             waiter = self.waiter()
             self._idle.append(waiter)
-            if not self.park(waiter, left):
+            if not self.park(waiter, remaining):
                 self._idle.remove(waiter)
-        return found
+        return result
 
     # Threads ------------------------------------------------------------------------------------
 
     def start(self, thread: threading.Thread, run: Callable[[], Any]) -> None:
-        """Run a function on a thread of its own, soon."""
+        """Schedule `run` on a new green thread that represents `thread`."""
 
-        def live() -> None:
+        def bootstrap() -> None:
             try:
                 run()
             except SystemExit:
@@ -199,23 +202,23 @@ class Program:
                 threading.excepthook(threading.ExceptHookArgs((*sys.exc_info(), thread)))
             finally:
                 del self.threads[thread]
-                self.arrived()
+                self.notify()
 
         self.threads[thread] = None
-        strand = GreenThread(live, self._hub)
-        strand.thread, strand.ident = thread, self.pid * 1000 + next(self._count)
+        green_thread = GreenThread(bootstrap, self._hub)
+        green_thread.thread, green_thread.ident = thread, self.pid * 1000 + next(self._count)
         waiter = self.waiter()
-        waiter.strand = strand
+        waiter.green_thread = green_thread
         waiter.wake()
 
     def end(self) -> None:
-        """Run nothing any more."""
-        self.over = True
+        """Stop running this program's threads. Does not return if one of them calls it."""
+        self.exited = True
         if getcurrent() is not self._hub:
-            self._hub.switch()  # for ever
+            self._hub.switch()  # never resumed
 
 
 def program() -> Program:
     """Return the program whose turn it is."""
-    found: Program = stdlib_patches.current
-    return found
+    current_program: Program = stdlib_patches.current
+    return current_program

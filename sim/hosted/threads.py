@@ -1,4 +1,4 @@
-"""`threading` and `queue` between greenlets: locks that let others run, threads that `Program` runs."""
+"""Implements `threading` and `queue` on greenlets: blocking switches to another thread of the `Program`."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from sim.hosted.scheduler import GreenThread, Program, Waiter, program
 
 
 class Lock:
-    """`threading.Lock`."""
+    """Replaces `threading.Lock`. Waiters acquire it in FIFO order."""
 
     def __init__(self) -> None:
         self._held = False
         self._waiters: deque[Waiter] = deque()
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
-        """Take it, or wait for it."""
+        """Acquire the lock, and return whether that succeeded."""
         if not self._held:
             self._held = True
             return True
@@ -32,12 +32,12 @@ class Lock:
         waiter = program().waiter()
         self._waiters.append(waiter)
         if program().park(waiter, None if timeout < 0 else timeout):
-            return True  # whoever released it has handed it over
+            return True  # `release` passed the lock directly to this thread
         self._waiters.remove(waiter)
         return False
 
     def release(self) -> None:
-        """Hand it to the first that waits, if any does."""
+        """Release the lock, passing it to the first waiter if there is one."""
         if not self._held:
             raise RuntimeError("release unlocked lock")
         while self._waiters:
@@ -46,7 +46,7 @@ class Lock:
         self._held = False
 
     def locked(self) -> bool:
-        """Return whether somebody holds it."""
+        """Return whether the lock is held."""
         return self._held
 
     def __enter__(self) -> bool:
@@ -59,30 +59,30 @@ class Lock:
         self.__init__()  # type: ignore[misc]
 
 
-class Apart:
-    """A lock that was made while modules were imported, which all nodes share: each program has its own."""
+class PerProgramLock:
+    """A lock created at import time. All nodes share the object, so it keeps one lock for each program."""
 
     def __init__(self, kind: Any) -> None:
         self._kind = kind
         self._locks: dict[Any, Any] = {}
 
     def __getattr__(self, name: str) -> Any:
-        return getattr(self._mine(), name)
+        return getattr(self._own_lock(), name)
 
-    def _mine(self) -> Any:
+    def _own_lock(self) -> Any:
         return self._locks.get(stdlib_patches.current) or self._locks.setdefault(
             stdlib_patches.current, self._kind()
         )
 
     def __enter__(self) -> Any:
-        return self._mine().__enter__()
+        return self._own_lock().__enter__()
 
     def __exit__(self, *error: object) -> None:
-        self._mine().__exit__(*error)
+        self._own_lock().__exit__(*error)
 
 
-def _made_by(kind: Any) -> Any:
-    return lambda: kind() if isinstance(stdlib_patches.current, Program) else Apart(kind)
+def _lock_factory(kind: Any) -> Any:
+    return lambda: kind() if isinstance(stdlib_patches.current, Program) else PerProgramLock(kind)
 
 
 # Threads ----------------------------------------------------------------------------------------
@@ -98,7 +98,7 @@ def _start(thread: Any) -> None:
 def _join(thread: Any, timeout: float | None = None) -> None:
     if thread is _current_thread():
         raise RuntimeError("cannot join current thread")
-    program().until(lambda: not _is_alive(thread), timeout)
+    program().wait_until(lambda: not _is_alive(thread), timeout)
 
 
 def _is_alive(thread: Any) -> bool:
@@ -106,37 +106,37 @@ def _is_alive(thread: Any) -> bool:
 
 
 def _current_thread() -> Any:
-    strand = getcurrent()
-    return strand.thread if isinstance(strand, GreenThread) else _real_current_thread()
+    green_thread = getcurrent()
+    return green_thread.thread if isinstance(green_thread, GreenThread) else _real_current_thread()
 
 
 def _ident() -> int:
-    strand = getcurrent()
-    return strand.ident if isinstance(strand, GreenThread) else 1
+    green_thread = getcurrent()
+    return green_thread.ident if isinstance(green_thread, GreenThread) else 1
 
 
 _real_current_thread = threading.current_thread
 
 
 def install() -> None:
-    """Replace what would block the simulator."""
-    stdlib_patches.put(_thread, "allocate_lock", _made_by(Lock))
-    stdlib_patches.put(threading, "Lock", _thread.allocate_lock)
-    stdlib_patches.put(threading, "_allocate_lock", _thread.allocate_lock)
-    stdlib_patches.put(threading, "RLock", _made_by(threading._PyRLock))  # type: ignore[attr-defined]
-    stdlib_patches.answer(threading, "get_ident get_native_id", _ident)
-    stdlib_patches.answer(_thread, "get_ident", _ident)
-    stdlib_patches.answer(threading, "current_thread", _current_thread)
-    stdlib_patches.answer(threading, "main_thread", lambda: next(iter(program().threads)))
-    stdlib_patches.answer(threading, "enumerate", lambda: list(program().threads))
-    stdlib_patches.answer(threading, "active_count", lambda: len(program().threads))
-    stdlib_patches.answer(threading.Thread, "start", _start)
-    stdlib_patches.answer(threading.Thread, "join", _join)
-    stdlib_patches.answer(threading.Thread, "is_alive", _is_alive)
-    stdlib_patches.answer(
+    """Replace the thread primitives, which would otherwise block the simulator."""
+    stdlib_patches.replace_attribute(_thread, "allocate_lock", _lock_factory(Lock))
+    stdlib_patches.replace_attribute(threading, "Lock", _thread.allocate_lock)
+    stdlib_patches.replace_attribute(threading, "_allocate_lock", _thread.allocate_lock)
+    stdlib_patches.replace_attribute(threading, "RLock", _lock_factory(threading._PyRLock))  # type: ignore[attr-defined]
+    stdlib_patches.patch(threading, "get_ident get_native_id", _ident)
+    stdlib_patches.patch(_thread, "get_ident", _ident)
+    stdlib_patches.patch(threading, "current_thread", _current_thread)
+    stdlib_patches.patch(threading, "main_thread", lambda: next(iter(program().threads)))
+    stdlib_patches.patch(threading, "enumerate", lambda: list(program().threads))
+    stdlib_patches.patch(threading, "active_count", lambda: len(program().threads))
+    stdlib_patches.patch(threading.Thread, "start", _start)
+    stdlib_patches.patch(threading.Thread, "join", _join)
+    stdlib_patches.patch(threading.Thread, "is_alive", _is_alive)
+    stdlib_patches.patch(
         _thread,
         "start_new_thread",
         lambda *_: stdlib_patches.refuse("_thread.start_new_thread", "use threading"),
     )
-    stdlib_patches.put(threading, "local", import_module("_threading_local").local)
-    stdlib_patches.put(queue, "SimpleQueue", queue._PySimpleQueue)  # type: ignore[attr-defined]
+    stdlib_patches.replace_attribute(threading, "local", import_module("_threading_local").local)
+    stdlib_patches.replace_attribute(queue, "SimpleQueue", queue._PySimpleQueue)  # type: ignore[attr-defined]

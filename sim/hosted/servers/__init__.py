@@ -1,8 +1,20 @@
-"""Servers for services to talk to. Each is a program like theirs; a crash forgets all that it knows.
+"""Simulated servers that a hosted service can connect to.
 
-- `kubernetes`: the API server on port 8080, without TLS. Leases, ConfigMaps and their like; no watches.
-- `redis`: Redis 7.4 on port 6379. fakeredis' commands and Lua scripts; no replicas, Sentinel or cluster.
-- `zookeeper`: an ensemble of three ZooKeeper 3.8 servers on port 2181, whose disks survive a crash.
+Pass them to `leadersim.service`, keyed by the host name that the service uses. They run on nodes of their
+own, so faults affect them too.
+
+Attributes:
+    kubernetes: The Kubernetes API server on port 8080, without TLS. It stores Leases, ConfigMaps and other
+        namespaced objects, and does not support watches. A crash loses all objects.
+    redis: Redis 7.4 on port 6379, with the commands and Lua scripting of fakeredis. It has no replicas,
+        Sentinel or cluster mode. A crash loses all keys.
+    zookeeper: An ensemble of three ZooKeeper 3.8 servers on port 2181. Their disks survive a crash.
+
+Example:
+    >>> from leadersim import servers
+    >>> hosts = {"zk": servers.zookeeper}  # the second argument of `service`
+    >>> hosts["zk"].nodes
+    3
 """
 
 from __future__ import annotations
@@ -18,10 +30,15 @@ from sim.hosted import fork_server
 
 @dataclass(frozen=True, slots=True)
 class Ensemble:
-    """A server of several nodes: a protocol of leadersim, and no program."""
+    """A server that spans several nodes and is implemented by a built-in protocol.
+
+    Attributes:
+        nodes: The number of nodes.
+        create: Builds the process of one node from its host, the names of all members, and its storage.
+    """
 
     nodes: int
-    create: Callable[[Host, tuple[str, ...], Any], Process]  # from the host, the members and the node's disk
+    create: Callable[[Host, tuple[str, ...], Any], Process]
 
 
 def _zookeeper(host: Host, members: tuple[str, ...], storage: Any) -> Process:
@@ -38,14 +55,14 @@ _PROGRAMS = {"kubernetes": "kubernetes_port", "redis": "redis_port"}
 
 
 def __getattr__(name: str) -> Any:
-    """Return a server: itself where services run; elsewhere its name will do, and needs no library."""
+    """Return a server. Outside the fork server it is a placeholder, which avoids importing its libraries."""
     if name not in _PROGRAMS:
         raise AttributeError(f"there is no server {name!r}; there are {', '.join([*_PROGRAMS, 'zookeeper'])}")
     if fork_server.inside:
         return import_module(f"{__name__}.{_PROGRAMS[name]}").serve
 
-    async def elsewhere() -> None:
-        """Stand for it."""
+    async def placeholder() -> None:
+        """Represent the server by its name."""
 
-    elsewhere.__qualname__ = name
-    return elsewhere
+    placeholder.__qualname__ = name
+    return placeholder

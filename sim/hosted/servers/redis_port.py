@@ -13,17 +13,17 @@ from fakeredis._socket import AsyncFakeSocket
 from fakeredis.commands_mixins import scripting_mixin
 
 VERSION = (7, 4)
-FakeServer(version=VERSION)  # it reads its table of commands once
+FakeServer(version=VERSION)  # load the command table now, once for all runs
 scripting_mixin._check_for_lua_globals = lambda *_: None
 
 
-class _Wire(AsyncFakeSocket):  # type: ignore[misc]
-    """fakeredis' end of one connection: it parses what came, and answers at once where it can."""
+class _Connection(AsyncFakeSocket):  # type: ignore[misc]
+    """The fakeredis end of one connection. It parses commands and replies at once unless they block."""
 
     transport: asyncio.Transport
 
     def _get_server_runtime(self, server: Any) -> Any:
-        """Return Lua, which collects garbage and refuses new globals by itself: fakeredis does so slowly."""
+        """Return the Lua runtime, set to collect garbage and reject globals itself: fakeredis is slower."""
         if hasattr(server, "_lua_runtime"):
             return server._lua_runtime
         runtime = super()._get_server_runtime(server)
@@ -33,32 +33,32 @@ class _Wire(AsyncFakeSocket):  # type: ignore[misc]
 
     @command((), (bytes,))  # type: ignore[untyped-decorator]
     def info(self, *sections: bytes) -> bytes:
-        """Say which server this is."""
+        """Implement INFO with the version, mode and role."""
         return f"redis_version:{VERSION[0]}.{VERSION[1]}.0\r\nredis_mode:standalone\r\nrole:master".encode()
 
     def put_response(self, msg: Any) -> None:
-        """Send an answer, or what a subscriber is told."""
+        """Send a reply or a pub/sub message."""
         reply = encode_reply(msg, self._client_info.protocol_version)
-        if reply[:1] == b"-":  # an error is one line; that of a script has a traceback
+        if reply[:1] == b"-":  # an error reply must be one line, but script errors have a traceback
             reply = b" ".join(reply.split()) + b"\r\n"
         self.transport.write(reply)
 
 
 class _Client(asyncio.Protocol):
-    def __init__(self, keys: FakeServer) -> None:
-        self._keys = keys
+    def __init__(self, server: FakeServer) -> None:
+        self._server = server
 
     def connection_made(self, transport: Any) -> None:
-        self._wire = _Wire(self._keys, 0, client_class=redis.asyncio.Redis, lua_modules=set())
-        self._wire.transport = transport
-        self.data_received = self._wire.sendall  # type: ignore[method-assign]
+        self._connection = _Connection(self._server, 0, client_class=redis.asyncio.Redis, lua_modules=set())
+        self._connection.transport = transport
+        self.data_received = self._connection.sendall  # type: ignore[method-assign]
 
     def connection_lost(self, error: Exception | None) -> None:
-        self._wire.close()
+        self._connection.close()
 
 
 async def serve(port: int = 6379) -> None:
     """Serve until killed."""
-    keys = FakeServer(version=VERSION)
-    listening = await asyncio.get_running_loop().create_server(lambda: _Client(keys), port=port)
+    server = FakeServer(version=VERSION)
+    listening = await asyncio.get_running_loop().create_server(lambda: _Client(server), port=port)
     await listening.serve_forever()

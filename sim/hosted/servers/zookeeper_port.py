@@ -1,8 +1,7 @@
-"""ZooKeeper: three servers of `protocols.zookeeper`, and the wire protocol of its clients on port 2181.
+"""Serves the ZooKeeper client wire protocol on port 2181, on top of `protocols.zookeeper`.
 
-So the ensemble elects its own leader, loses it, and replicates, as in every scenario of that protocol.
-Packets are those of zookeeper.jute. Not there: access control, transactions of several operations, quotas,
-and the times in a Stat.
+The ensemble elects its leader, fails over and replicates exactly as that protocol does. Packets follow
+zookeeper.jute. ACLs, multi-operation transactions, quotas and the timestamps in a Stat are not supported.
 """
 
 from __future__ import annotations
@@ -43,30 +42,30 @@ EPHEMERAL, SEQUENTIAL = 1, 2
 
 
 class Reader:
-    """Takes a packet apart."""
+    """Decodes the fields of a jute packet in order."""
 
     def __init__(self, data: bytes) -> None:
         self._data, self._at = data, 0
 
     def take(self, form: str) -> Any:
-        """Return the next numbers, or the only one."""
-        found = struct.unpack_from(f"!{form}", self._data, self._at)
+        """Unpack the `struct` format `form`, and return a tuple, or the value if there is only one."""
+        values = struct.unpack_from(f"!{form}", self._data, self._at)
         self._at += struct.calcsize(f"!{form}")
-        return found if len(found) > 1 else found[0]
+        return values if len(values) > 1 else values[0]
 
     def buffer(self) -> bytes:
-        """Return the next bytes."""
+        """Return the next length-prefixed byte string."""
         size = max(0, self.take("i"))
         self._at += size
         return self._data[self._at - size : self._at]
 
     def path(self) -> str:
-        """Return the next path, as the model writes it: the root is empty."""
+        """Return the next path in the model's form, in which the root is the empty string."""
         return self.buffer().decode().rstrip("/")
 
 
 def text(value: str | bytes | None) -> bytes:
-    """Return a string or buffer with its length."""
+    """Encode a string or buffer with its length prefix."""
     if value is None:
         return struct.pack("!i", -1)
     data = value.encode() if isinstance(value, str) else value
@@ -74,35 +73,35 @@ def text(value: str | bytes | None) -> bytes:
 
 
 class Client:
-    """One connection of a client; to the service it looks like one that carries the model's own packets."""
+    """One client connection. It translates between the wire protocol and the model's messages."""
 
     def __init__(self, real: Connection, peer: QuorumPeer) -> None:
         self.real, self._peer = real, peer
-        self._came = b""
-        self._asked: dict[int, tuple[int, str]] = {}  # by xid: the operation, and its path
-        self._greeted = False
+        self._buffer = b""
+        self._pending: dict[int, tuple[int, str]] = {}  # by xid: the operation, and its path
+        self._handshake_done = False
 
     @property
     def is_open(self) -> bool:
-        """Whether the client is there."""
+        """Whether the connection is open."""
         return self.real.is_open
 
     # From the client ----------------------------------------------------------------------------
 
     def packets(self, data: bytes) -> list[Any]:
-        """Return what is complete by now."""
-        self._came += data
-        found = []
-        while len(self._came) >= 4 and len(self._came) >= 4 + (
-            size := struct.unpack_from("!i", self._came)[0]
+        """Buffer `data`, and return the model's messages for all complete frames."""
+        self._buffer += data
+        packets = []
+        while len(self._buffer) >= 4 and len(self._buffer) >= 4 + (
+            size := struct.unpack_from("!i", self._buffer)[0]
         ):
-            frame, self._came = self._came[4 : 4 + size], self._came[4 + size :]
-            found.append(self._read(Reader(frame)))
-        return [each for each in found if each is not None]
+            frame, self._buffer = self._buffer[4 : 4 + size], self._buffer[4 + size :]
+            packets.append(self._read(Reader(frame)))
+        return [packet for packet in packets if packet is not None]
 
     def _read(self, frame: Reader) -> Any:
-        if not self._greeted:
-            self._greeted = True
+        if not self._handshake_done:
+            self._handshake_done = True
             _, seen, timeout, session = frame.take("iqiq")
             password = int.from_bytes(frame.buffer(), "big")
             return Connect(session, password, timeout * MS, seen)
@@ -112,42 +111,42 @@ class Client:
         if kind == SET_WATCHES:
             since = frame.take("q")
             data, exist, child = (tuple(frame.path() for _ in range(frame.take("i"))) for _ in range(3))
-            self._say(struct.pack("!iqi", xid, since, 0))
+            self._send_frame(struct.pack("!iqi", xid, since, 0))
             return SetWatches(since, data, exist, child)
         if kind == AUTHENTICATION:
-            self._say(struct.pack("!iqi", xid, 0, 0))
+            self._send_frame(struct.pack("!iqi", xid, 0, 0))
             return None
         path = frame.path() if kind != CLOSE_SESSION else ""
         operation = _OPERATIONS.get(kind)
         if operation is None:
-            self._say(struct.pack("!iqi", xid, 0, ERRORS["unimplemented"]))
+            self._send_frame(struct.pack("!iqi", xid, 0, ERRORS["unimplemented"]))
             return None
-        self._asked[xid] = kind, path
+        self._pending[xid] = kind, path
         return Call(xid, operation(path, frame))
 
     # To the client ------------------------------------------------------------------------------
 
     def send(self, packet: Any) -> None:
-        """Say it in the words of the wire."""
+        """Encode a message of the model and send it to the client."""
         match packet:
             case Connected():
                 head = struct.pack("!iiq", 0, packet.timeout // MS, packet.session)
-                self._say(head + text(packet.password.to_bytes(16, "big")) + b"\0")
+                self._send_frame(head + text(packet.password.to_bytes(16, "big")) + b"\0")
             case ClientPong():
-                self._say(struct.pack("!iqi", -2, self._peer.history.committed_zxid, 0))
+                self._send_frame(struct.pack("!iqi", -2, self._peer.history.committed_zxid, 0))
             case WatchedEvent():
                 path = text(packet.path or "/")
-                self._say(struct.pack("!iqiii", -1, -1, 0, EVENTS[packet.kind], 3) + path)
+                self._send_frame(struct.pack("!iqiii", -1, -1, 0, EVENTS[packet.kind], 3) + path)
             case Answer():
-                kind, asked = self._asked.pop(packet.xid)
+                kind, request_path = self._pending.pop(packet.xid)
                 error, body = ERRORS[packet.error], b""
                 if kind == 3 and packet.value is None:
                     error = ERRORS["no_node"]
                 elif not error:
-                    body = self._body(kind, asked, packet.value)
-                self._say(struct.pack("!iqi", packet.xid, packet.zxid, error) + body)
+                    body = self._body(kind, request_path, packet.value)
+                self._send_frame(struct.pack("!iqi", packet.xid, packet.zxid, error) + body)
 
-    def _say(self, data: bytes) -> None:
+    def _send_frame(self, data: bytes) -> None:
         self.real.send(Data(text(data)))
 
     def _body(self, kind: int, path: str, value: Any) -> bytes:
@@ -156,7 +155,7 @@ class Client:
         if kind == 4:
             return text(value[0]) + self._stat(path)
         if kind in (8, 12):
-            names = b"".join(text(each.rpartition("/")[2]) for each in value)
+            names = b"".join(text(child.rpartition("/")[2]) for child in value)
             return struct.pack("!i", len(value)) + names + (self._stat(path) if kind == 12 else b"")
         if kind == 9:
             return text(path or "/")
@@ -172,7 +171,7 @@ class Client:
 
 def _create(path: str, rest: Reader) -> tuple[Any, ...]:
     data = rest.buffer()
-    for _ in range(rest.take("i")):  # access control: everybody may do everything
+    for _ in range(rest.take("i")):  # skip the ACL, which is not enforced
         rest.take("i"), rest.buffer(), rest.buffer()
     flags = rest.take("i")
     return "create", path, data, bool(flags & EPHEMERAL), bool(flags & SEQUENTIAL)
@@ -193,14 +192,14 @@ _OPERATIONS: dict[int, Callable[[str, Reader], tuple[Any, ...]]] = {
 
 
 class PortService(ClientService):
-    """Closes the real connection of a client, and answers who closes a session."""
+    """The client service for wire connections. It also replies to closeSession requests."""
 
     def _dismiss(self, client: Any) -> None:
         self.peer.connections.close(client.connection.real)
         self.on_closed(client.connection)
 
     def applied(self, txn: Txn, outcome: Outcome) -> None:
-        """Answer the client, if it is here."""
+        """Reply to a closeSession request if its client is connected here, then proceed as usual."""
         client = self.sessions.get(txn.session)
         if txn.operation[0] == "close_session" and txn.xid and client is not None:
             self._answer(client, txn.xid, "", None)
@@ -208,7 +207,7 @@ class PortService(ClientService):
 
 
 class Member(QuorumPeer):
-    """A server of the ensemble that understands real clients."""
+    """A member of the ensemble that accepts real ZooKeeper clients."""
 
     def _on_packet(self, connection: Connection, packet: Any) -> None:
         if connection.service != PORT:
@@ -217,15 +216,15 @@ class Member(QuorumPeer):
         if connection.owner is None:
             connection.owner = Client(connection, self)
         client = connection.owner
-        if packet.data == b"srvr":  # the one word in clear that it answers as it is shipped
+        if packet.data == b"srvr":  # the only four-letter command enabled by default
             connection.send(Data(b"Zookeeper version: 3.8.4-0, built on 2024-02-12\nMode: follower\n"))
             connection.send(Data(b""))
         elif not packet.data or not self.serving:
             self.connections.close(connection)
             self.service.on_closed(client)
         else:
-            for each in client.packets(packet.data):
-                self.service.on_packet(client, each)
+            for request in client.packets(packet.data):
+                self.service.on_packet(client, request)
 
     def _on_closed(self, connection: Connection) -> None:
         if connection.service != PORT:
@@ -235,6 +234,6 @@ class Member(QuorumPeer):
 
 
 def serve(host: Host, servers: tuple[str, ...], storage: ZooKeeperStorage) -> Member:
-    """Return a server of an ensemble, set as ZooKeeper 3.8 is shipped."""
+    """Return a member of an ensemble with the default settings of ZooKeeper 3.8."""
     parameters = ZooKeeperParameters(**PRESETS[0].values())
     return Member(host, Group((), servers), parameters, storage, PortService)

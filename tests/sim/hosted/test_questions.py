@@ -27,8 +27,8 @@ def asking(**settings: str) -> dict[str, Any]:
 
 def run_afresh(seed: int) -> leadersim.Result:
     """Run in a new process, whose prints go where this test looks for them."""
-    for each in fork_server._ready.values():
-        each.close()
+    for server in fork_server._servers.values():
+        server.close()
     return leadersim.run(asking(), seed=seed, trace="full")
 
 
@@ -41,7 +41,7 @@ def test_answers_are_the_same_in_another_process(
     capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Time of day, hash seed, memory, environment and the number of folders with modules decide nothing."""
-    told, digests = [], []
+    outputs, digests = [], []
     for number in range(2):
         monkeypatch.setenv("SOMETHING", "x" * 5000 * number)
         monkeypatch.setenv("PYTHONHASHSEED", str(number))
@@ -49,11 +49,11 @@ def test_answers_are_the_same_in_another_process(
             sys, "path", [*sys.path, *("/nowhere/" + "x" * size for size in range(9 * number))]
         )
         digests.append(run_afresh(seed=1).digest)
-        told.append(capfd.readouterr().err.splitlines())
+        outputs.append(capfd.readouterr().err.splitlines())
 
-    assert told[0] == told[1]
+    assert outputs[0] == outputs[1]
     assert digests[0] == digests[1]
-    assert {line.split("  ")[-1].split(" |")[0] for line in told[0]} == set(ANSWERED)
+    assert {line.split("  ")[-1].split(" |")[0] for line in outputs[0]} == set(ANSWERED)
 
 
 def test_answers_depend_on_the_seed_and_on_the_node(capfd: pytest.CaptureFixture[str]) -> None:
@@ -89,7 +89,7 @@ def test_refusal_does_not_name_an_installed_leadersim(monkeypatch: pytest.Monkey
 
 def test_there_is_no_proc_while_packages_are_imported(monkeypatch: pytest.MonkeyPatch) -> None:
     """psutil reads it then, and does without."""
-    monkeypatch.setattr(stdlib_patches, "current", stdlib_patches.Importing())
+    monkeypatch.setattr(stdlib_patches, "current", stdlib_patches.ImportContext())
 
     with pytest.raises(FileNotFoundError):
         stdlib_patches._audit("open", ("/proc/stat", "r", 0))

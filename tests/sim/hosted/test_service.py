@@ -37,7 +37,9 @@ def test_a_program_that_ends_is_started_again() -> None:
 
 def test_a_service_that_never_runs_shows_its_traceback() -> None:
     """Else the run would only say that nobody led."""
-    with pytest.raises(UserError, match=r"(?s)nobody ever led.*lock.py.*RuntimeError: no configuration"):
+    with pytest.raises(
+        UserError, match=r"(?s)no node ever became leader.*lock.py.*RuntimeError: no configuration"
+    ):
         leadersim.run(scenario("FAILING", []))
 
 
@@ -55,7 +57,7 @@ def test_a_function_within_a_function_is_refused() -> None:
     def inner() -> None:
         """Be out of reach."""
 
-    with pytest.raises(UserError, match="function of a module"):
+    with pytest.raises(UserError, match="top-level function"):
         leadersim.service(inner)
 
 
