@@ -1,7 +1,7 @@
-"""The properties that are checked while a run goes on.
+"""The invariants that are checked during a run.
 
-Those in `GENERIC` hold for every protocol; those about logs see nothing where no log is noted. Those in
-`PROMISED` hold for protocols that promise them (`ProtocolSpec`).
+Those in `GENERIC` apply to every protocol; the log invariants among them never fire if a protocol reports no
+log events. Those in `OPT_IN` apply only to protocols that list them among their guarantees (`ProtocolSpec`).
 """
 
 from __future__ import annotations
@@ -11,11 +11,19 @@ from typing import Any
 
 from protocols.api import ProtocolSpec
 from sim.invariants import leadership, log, sessions
-from sim.invariants.base import JUDGED, Handler, History, Invariant, Report, View, handlers
+from sim.invariants.base import FILTERED_KINDS, Handler, History, Invariant, Report, View, handlers
 
 __all__ = [
-    "GENERIC", "PROMISED", "PROPERTIES", "Invariant", "Report", "View", "applicable", "attach", "watch",
-]  # fmt: skip
+    "GENERIC",
+    "OPT_IN",
+    "PROPERTIES",
+    "Invariant",
+    "Report",
+    "View",
+    "applicable",
+    "attach",
+    "attach_classes",
+]
 
 Listen = Callable[[str, Handler], None]
 
@@ -35,7 +43,7 @@ GENERIC: tuple[type[Invariant], ...] = (
     leadership.StaleWrite,
     leadership.Fencing,
 )
-PROMISED: tuple[type[Invariant], ...] = (
+OPT_IN: tuple[type[Invariant], ...] = (
     leadership.ExclusiveLeadership,
     leadership.TokenOrder,
     leadership.ReadLease,
@@ -48,57 +56,59 @@ PROMISED: tuple[type[Invariant], ...] = (
     sessions.SessionLifetime,
 )
 
-ELSEWHERE = {
-    "convergence": "Soon after everything was healed (`liveness`), a leader serves.",
-    "lasting_split": "Long after everything was healed, no two nodes still think that they lead.",
-    "left_behind": "Long after everything was healed, every member has what was committed.",
-    "unfinished_change": "Long after everything was healed, no change of members is still under way.",
-    "step_down": "A leader that is cut off for long stops leading (`liveness: cut_off`), where promised.",
-    "stability": "Where nothing happens any more, the leader stays the same (`liveness: steady`).",
+CHECKED_ELSEWHERE = {
+    "convergence": "A leader is serving soon after all faults are healed (`liveness`).",
+    "lasting_split": "No split brain remains long after all faults are healed.",
+    "left_behind": "Every member has all committed entries long after all faults are healed.",
+    "unfinished_change": "No membership change is still in progress long after all faults are healed.",
+    "step_down": "An isolated leader steps down (`liveness: cut_off`), if the protocol guarantees that.",
+    "stability": "The leader does not change while the cluster is quiescent (`liveness: steady`).",
     "linearizability": (
-        "Clients' answers fit one order of all commands, in which each takes effect between its question and "
-        "its answer (Herlihy and Wing, 1990)."
+        "The client history is linearizable: each operation appears to take effect at one instant between "
+        "its call and its return (Herlihy and Wing, 1990)."
     ),
 }
-"""What `sim.cluster.liveness` judges after all was healed, and `analysis.linearizability.of_run` when
-the run is over."""
-PROPERTIES = {cls.name: (cls.__doc__ or "").partition("\n")[0] for cls in (*GENERIC, *PROMISED)} | ELSEWHERE
-"""Everything that is judged, by the name in a violation, with what it says."""
+"""The properties that `sim.cluster.liveness` and `analysis.linearizability.of_run` check."""
+PROPERTIES = {
+    cls.name: (cls.__doc__ or "").partition("\n")[0] for cls in (*GENERIC, *OPT_IN)
+} | CHECKED_ELSEWHERE
+"""A one-line description of every checked property, by the name that its violations carry."""
 
 
 def applicable(spec: ProtocolSpec, parameters: Any) -> tuple[type[Invariant], ...]:
-    """Return the properties that hold for a protocol when it is set so.
+    """Return the invariants that apply to a protocol with these parameters.
 
     Raises:
-        ValueError: the protocol promises something that nobody judges.
+        ValueError: The protocol names a guarantee that is not a known property.
     """
-    promised = spec.guarantees_for(parameters)
-    unknown = {*promised, *spec.conditions(parameters)} - PROPERTIES.keys()
+    guarantees = spec.guarantees_for(parameters)
+    unknown = {*guarantees, *spec.conditions(parameters)} - PROPERTIES.keys()
     if unknown:
-        raise ValueError(f"{spec.name} promises what is no property: {', '.join(sorted(unknown))}")
-    return GENERIC + tuple(cls for cls in PROMISED if cls.name in promised)
+        raise ValueError(f"{spec.name} guarantees unknown properties: {', '.join(sorted(unknown))}")
+    return GENERIC + tuple(cls for cls in OPT_IN if cls.name in guarantees)
 
 
 def attach(
     view: View, listen: Listen, report: Report, spec: ProtocolSpec, parameters: Any
 ) -> tuple[Invariant, ...]:
-    """Let the properties that hold for the protocol watch a run, from its beginning.
+    """Subscribe the protocol's invariants to the events of a run. Call it before the run starts.
 
-    `listen(kind, handler)` must call the handlers of a kind in the order in which they came.
+    `listen(kind, handler)` registers a handler. Handlers of one kind must be called in the order of
+    registration.
     """
-    return watch(applicable(spec, parameters), view, listen, report)
+    return attach_classes(applicable(spec, parameters), view, listen, report)
 
 
-def watch(
+def attach_classes(
     classes: tuple[type[Invariant], ...], view: View, listen: Listen, report: Report
 ) -> tuple[Invariant, ...]:
-    """Let fresh invariants of these classes watch; they share one history."""
+    """Create and subscribe one invariant of each class. They share one `History`."""
     history = History(view)
     invariants = tuple(cls(history, report) for cls in classes)
-    # The history comes first, since the invariants ask it about the event that they handle.
+    # The history subscribes first, because invariants query it about the event that they are handling.
     for kind, handler in handlers(history).items():
         listen(kind, handler)
     for invariant in invariants:
         for kind, handler in handlers(invariant).items():
-            (history.judge if kind in JUDGED else listen)(kind, handler)
+            (history.subscribe if kind in FILTERED_KINDS else listen)(kind, handler)
     return invariants

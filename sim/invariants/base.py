@@ -1,11 +1,11 @@
-"""What an invariant sees and says.
+"""The base class of invariants, the events that they receive, and the state that they share.
 
-An invariant watches the events of a run while it goes on, and reports what must never happen. It sees the
-truth (a *god view* that no node of the cluster has) and keeps only what it needs to judge the next event.
-After a violation it goes on, so that one run shows everything that is wrong with it.
+An invariant observes the events of a run as they happen and reports safety violations. It has a global view
+that no node has, and keeps only the state that it needs to check the next event. Checking continues after a
+violation, so that one run reveals every violated property.
 
-Events come in the order in which they happen. Nothing else happens before all handlers of one have returned:
-a fault that an event triggers must be applied after it, not within it.
+Events arrive in the order in which they happen, and all handlers of one event return before anything else
+happens. A fault that an event triggers must therefore be applied after the event, not inside a handler.
 """
 
 from __future__ import annotations
@@ -16,70 +16,71 @@ from typing import Any, ClassVar, Generic, Protocol, TypeVar
 from protocols.api import NOTES, Entry, ReplicatedLog
 
 REPORTS_MAX = 10
-"""So many violations of one property are reported; the first ones tell what is wrong."""
+"""The maximum number of violations reported for one invariant in one run."""
 
 Handler = Callable[..., None]
 Report = Callable[[str, tuple[str, ...], str], None]
-"""Called with the property, the nodes involved and the evidence; the world adds the time."""
+"""Reports a violation: the invariant's name, the nodes involved and the evidence. The world adds the time."""
 
 KINDS: dict[str, tuple[str, ...]] = {
     **NOTES,  # reported by the process when it happens, so before the next event of that node
-    "led": ("term",),  # a contender thinks from now on that it leads
+    "led": ("term",),  # a contender now considers itself leader
     "followed": ("reason",),  # it no longer does
-    "service_led": ("term",),  # the same of the members of a service, whose terms are their own
+    "service_led": ("term",),  # the same for the servers of a coordination service, in their own terms
     "service_followed": ("reason",),
     "started": ("incarnation",),
-    "crashed": (),  # the end of every process
-    "effect": ("node", "term", "accepted", "fenced"),  # of the resource that judged it
-    "answered_leader": ("node", "term"),  # of the resource that it read from
-    "answered_client": ("term", "newest"),  # newest: from which clients had answers when it was asked
-    "decided": ("index", "entry"),  # the node led when it committed that, or was the first; from `History`
+    "crashed": (),  # the process ended, for any reason
+    "effect": ("node", "term", "accepted", "fenced"),  # a write; the first argument is the resource
+    "answered_leader": ("node", "term"),  # a leader's read; the first argument is the resource
+    "answered_client": ("term", "newest"),  # newest: the highest term to have replied before the request
+    "decided": ("index", "entry"),  # from `History`: committed by a leader, or before any other node
 }
-"""The kinds of event and their values, each passed as `handler(node, *values)`."""
+"""The kinds of event and their values. A handler is called as `handler(node, *values)`."""
 
 
-_wanted: dict[type, tuple[str, ...]] = {}
+_handled_kinds: dict[type, tuple[str, ...]] = {}
 
 
 def handlers(checker: object) -> dict[str, Handler]:
-    """Return what to call for each kind of event: the method of that name, where there is one."""
+    """Return the checker's handlers by kind of event. A handler is a method named after its kind."""
     cls = type(checker)
-    if cls not in _wanted:
-        _wanted[cls] = tuple(kind for kind in KINDS if hasattr(cls, kind))
-    return {kind: getattr(checker, kind) for kind in _wanted[cls]}
+    if cls not in _handled_kinds:
+        _handled_kinds[cls] = tuple(kind for kind in KINDS if hasattr(cls, kind))
+    return {kind: getattr(checker, kind) for kind in _handled_kinds[cls]}
 
 
 class View(Protocol):
-    """The whole truth about a running cluster."""
+    """Read access to the global state of a running cluster."""
 
     @property
     def servers(self) -> tuple[str, ...]:
-        """The members of the service, whose majority decides."""
+        """The servers whose majority forms a quorum."""
 
     def log(self, node: str) -> ReplicatedLog | None:
-        """Return the log of the live process; None when it is down or keeps none.
+        """Return the in-memory log of the node, or None if the node is down or has no log.
 
-        The same object until the process ends or notes `truncated` or `restored`.
+        The object stays the same until the process ends or reports `truncated` or `restored`.
         """
 
     def durable_log(self, node: str) -> ReplicatedLog | None:
-        """Return the log that a restart would find on disk; None when the node keeps none."""
+        """Return the log that a restart would find on disk, or None if the node has no log."""
 
     def durable_vote(self, node: str) -> tuple[int, str | None] | None:
-        """Return the term on a node's disk and who has its vote in it; None if that is no `VotingStorage`."""
+        """Return the term and vote on the node's disk, or None if it is not a `VotingStorage`."""
 
     def clock(self, node: str) -> int:
-        """Return what the node's monotonic clock shows, in nanoseconds."""
+        """Return the node's monotonic clock, in nanoseconds."""
 
     def reads_alone(self, node: str) -> bool:
-        """Return whether the live process answers reads now without asking anybody (`LeaseReader`)."""
+        """Return whether the node would now serve reads locally, under a read lease (`LeaseReader`)."""
 
 
 class Invariant:
-    """One property, checked event by event. A subclass says what it is and where it is from.
+    """A safety property that is checked event by event.
 
-    It has a method for each kind of event that it wants, of that name. `appended` and `committed` come
-    through the `History`, which passes on only what is not evidently in order.
+    A subclass defines a method for each kind of event in `KINDS` that it needs. The first line of its
+    docstring is shown to users, and should state the property and its source. `appended` and `committed`
+    events are filtered by `History`, which forwards only those that its fast path cannot verify.
     """
 
     name: ClassVar[str]
@@ -91,7 +92,7 @@ class Invariant:
         self._reported: set[Hashable] = set()
 
     def violated(self, key: Hashable, nodes: tuple[str, ...], evidence: str) -> None:
-        """Report, unless the same `key` was reported before or there were `REPORTS_MAX` reports."""
+        """Report a violation, unless `key` was already reported or `REPORTS_MAX` is reached."""
         if key in self._reported or len(self._reported) >= REPORTS_MAX:
             return
         self._reported.add(key)
@@ -99,7 +100,7 @@ class Invariant:
 
 
 def show(value: Any) -> str:
-    """Return an entry or a command as short text for evidence."""
+    """Return the `repr` of an entry or a command, shortened to 80 characters for use in evidence."""
     text = repr(value)
     return text if len(text) <= 80 else text[:77] + "..."
 
@@ -111,27 +112,28 @@ Committed = tuple[Entry, int, str]
 """An entry, the term in which the first node reported it as committed, and that node."""
 
 RETAINED_MAX = 20_000
-"""At most so many indices are kept, however far behind the slowest server is.
+"""The maximum number of log indices retained, however far the slowest server lags.
 
-A server that was down for longer than this many entries is checked from the first index on that is kept.
+A server that lags by more than this is checked only from the first retained index.
 """
 RETAINED_MIN = 1_024
-"""The newest indices are kept even when every server is past them, for servers that restart."""
+"""The number of newest indices retained even if all servers are past them, to check servers that restart."""
 PRUNE_EVERY = 1_024
 
-JUDGED = ("appended", "committed", "decided")
-"""Kinds of event that the history passes on to the invariants.
+FILTERED_KINDS = ("appended", "committed", "decided")
+"""The kinds of event that invariants receive from `History` rather than directly.
 
-Of `appended` and `committed` they get what is not evidently in order. `decided` is the history's own: the
-node committed that entry while it led, or before anybody else, so it decided and did not merely follow.
+It forwards only the `appended` and `committed` events that its fast path cannot verify. It generates
+`decided` when a node commits an entry as leader or before any other node, as opposed to learning of the
+commit.
 """
 _UNKNOWN = -1
 
 
 class Window(Generic[T]):
-    """Items by log index, from `first` on. What is older was forgotten and is never taken back.
+    """A sliding window of items by log index. Indices below `first` are pruned and cannot be added again.
 
-    `items` may be read directly, which is the fast path of the checkers, but only `put` writes.
+    For speed, checkers may read `items` directly, but they must write through `put`.
     """
 
     __slots__ = ("first", "items", "last", "prune_at")
@@ -152,7 +154,7 @@ class Window(Generic[T]):
         return self.last >= self.prune_at
 
     def prune(self, slowest: int) -> None:
-        """Forget what lies below both the index `slowest` and the newest `RETAINED_MIN` items."""
+        """Drop the items up to index `slowest`, but keep between `RETAINED_MIN` and `RETAINED_MAX`."""
         newest = min(slowest + 1, self.last - RETAINED_MIN + 1)
         self.first = max(self.first, newest, self.last - (RETAINED_MAX - PRUNE_EVERY) + 1)
         for index in [index for index in self.items if index < self.first]:
@@ -160,85 +162,86 @@ class Window(Generic[T]):
         self.prune_at = self.last + PRUNE_EVERY
 
 
-def forget_oldest(known: dict[Any, Any]) -> None:
-    """Keep a table at `RETAINED_MAX` items; call it after each new one."""
-    if len(known) > RETAINED_MAX:
-        del known[next(iter(known))]
+def forget_oldest(table: dict[Any, Any]) -> None:
+    """Limit a table to `RETAINED_MAX` items by dropping the oldest. Call it after each insertion."""
+    if len(table) > RETAINED_MAX:
+        del table[next(iter(table))]
 
 
-def same_entry(one: Entry, other: Entry) -> bool:
-    """Return whether two entries are equal; a copy of an entry is as good as the entry."""
-    return one is other or (one.term == other.term and one.command == other.command)
+def same_entry(first: Entry, second: Entry) -> bool:
+    """Return whether two entries have the same term and command."""
+    return first is second or (first.term == second.term and first.command == second.command)
 
 
 class History:
-    """Who leads, where each log ends, what was appended, and what was committed first.
+    """State shared by the invariants: current leaders, log ends, and the first append and commit per index.
 
-    While the invariants judge an `appended`, `ends` is as before the event. While they judge a `committed`,
-    the entries are remembered already; `before` is the node's commit index until then, `log` its live log,
-    and `fresh` the newly committed indices that are still in that log.
+    While invariants handle `appended`, `ends` still has its value from before the event. While they handle
+    `committed`, the entries are already recorded, `previous_commit_index` is the node's commit index before
+    the event, `log` is its in-memory log, and `newly_committed` holds the newly committed indices still in
+    that log.
 
-    Memory: two windows, pruned below the slowest server, and the latest `RETAINED_MAX` entries that have the
-    same index as one of a newer term. A server that is down counts as being where it was.
+    Memory is bounded: two windows that are pruned below the slowest server, and at most `RETAINED_MAX`
+    entries that were superseded by an entry of a newer term. A server that is down keeps its last position.
     """
 
     def __init__(self, view: View) -> None:
         self.view = view
         self.leading: dict[str, int] = {}  # the term under which each leader leads
-        # Where members change: the sets of voters of each of which the node needs a majority.
+        # With membership changes: the voter sets in each of which a node needs a majority.
         self.voters: dict[str, tuple[tuple[str, ...], ...]] = {}
         self.ends: dict[str, tuple[int, int]] = {}  # index and term of each log's last entry
         self.appends: Window[Appended] = Window()
         self.older: dict[tuple[int, int], Appended] = {}  # by index and term
         self.commits: Window[Committed] = Window()
         self.commit_index: dict[str, int] = {}  # of each incarnation
-        self.before = 0
+        self.previous_commit_index = 0
         self.log: ReplicatedLog | None = None
-        self.fresh = range(0)
+        self.newly_committed = range(0)
         self._appended_items = self.appends.items
         self._committed_items = self.commits.items
         self._logs: dict[str, ReplicatedLog] = {}
-        self._ended: dict[str, int] = {}  # where a log ended whose end is not known now
+        self._ended: dict[str, int] = {}  # the last known end of logs that are missing from `ends`
         self._reached: dict[str, int] = {}
-        self._judges: dict[str, list[Handler]] = {kind: [] for kind in JUDGED}
+        self._subscribers: dict[str, list[Handler]] = {kind: [] for kind in FILTERED_KINDS}
 
-    def judge(self, kind: str, handler: Handler) -> None:
-        """Call `handler` for each event of that kind, one of `JUDGED`."""
-        self._judges[kind].append(handler)
+    def subscribe(self, kind: str, handler: Handler) -> None:
+        """Call `handler` for the events of `kind`, which is one of `FILTERED_KINDS`."""
+        self._subscribers[kind].append(handler)
 
-    # Life and leadership ------------------------------------------------------------------------
+    # Lifecycle and leadership -------------------------------------------------------------------
 
     def led(self, node: str, term: int) -> None:
-        """Take note of a leader."""
+        """Record that the node is a leader."""
         self.leading[node] = term
 
     def followed(self, node: str, reason: str) -> None:
-        """Take note of the end of a leadership."""
+        """Record that the node is no longer a leader."""
         self.leading.pop(node, None)
 
-    service_led, service_followed = led, followed  # the log is that of the service's members
+    service_led, service_followed = led, followed  # a coordination service's servers hold the log
 
     def membership(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
     ) -> None:
-        """Another configuration is in force at a node."""
+        """Record the configuration that is now in effect on the node."""
         self.voters[node] = (voters, outgoing) if outgoing else (voters,)
 
     def started(self, node: str, incarnation: int) -> None:
-        """Take the end of the log from what the disk had."""
+        """Record the end of the log that the node recovered from disk."""
         log = self.view.log(node)
         if log is not None:
             self.ends[node] = (log.last_index, _UNKNOWN)
 
     def crashed(self, node: str) -> None:
-        """Forget what is volatile (Raft Figure 2), but not how far the node was."""
+        """Drop the node's volatile state (Raft Figure 2), but keep its progress for pruning."""
         self.leading.pop(node, None)
         self._forget_log(node)
         reached = self.commit_index.pop(node, 0)
         self._reached[node] = max(reached, self._reached.get(node, 0))
 
     def restored(self, node: str, index: int, term: int) -> None:
-        """Count what a snapshot covers as committed: only that goes into snapshots (Raft §7)."""
+        """Treat the entries of a snapshot as committed, since snapshots contain no others (Raft §7)."""
         self._forget_log(node)
         if index > self.commit_index.get(node, 0):
             self.commit_index[node] = index
@@ -255,7 +258,7 @@ class History:
     # Appending ----------------------------------------------------------------------------------
 
     def appended(self, node: str, prev_index: int, prev_term: int, entries: Sequence[Entry]) -> None:
-        """Pass on what is not at the end of the log, or not what others appended there."""
+        """Record an append. Forward it unless it extends the log's end and agrees with earlier appends."""
         window = self.appends
         items = window.items
         index, term = prev_index, prev_term
@@ -274,17 +277,17 @@ class History:
             if self.ends.get(node) == (prev_index, prev_term):
                 self.ends[node] = (index, term)
                 return
-        for judge in self._judges["appended"]:
-            judge(node, prev_index, prev_term, entries)
+        for handler in self._subscribers["appended"]:
+            handler(node, prev_index, prev_term, entries)
         self._remember_appended(node, prev_index, prev_term, entries)
 
     def truncated(self, node: str, from_index: int) -> None:
-        """Move the end of the log; the term there has to be looked up when it matters."""
+        """Move the end of the log back. The term at the new end is looked up only when needed."""
         self.ends[node] = (from_index - 1, _UNKNOWN)
         self._logs.pop(node, None)
 
     def appended_at(self, index: int, term: int) -> Appended | None:
-        """Return the entry of that term that was appended at `index` first, if it is remembered."""
+        """Return the first append of an entry with this index and term, if it is still retained."""
         newest = self._appended_items.get(index)
         if newest is not None and newest[0].term == term:
             return newest
@@ -309,7 +312,7 @@ class History:
     def _put(self, index: int, record: Appended) -> bool:
         other = self._appended_items.get(index)
         if other is not None:
-            # The newest term is what the servers converge to, so it takes the fast place.
+            # Servers converge on the newest term, so that entry goes where the fast path looks.
             other, record = (other, record) if other[0].term < record[0].term else (record, other)
             self.older[index, other[0].term] = other
             forget_oldest(self.older)
@@ -318,55 +321,55 @@ class History:
     # Committing ---------------------------------------------------------------------------------
 
     def committed(self, node: str, index: int, term: int) -> None:
-        """Pass on what are not the next entries of the node's log, or not what others committed there."""
-        log, at = self._logs.get(node), self.commit_index.get(node, 0) + 1
-        if log is None or not log.first_index <= at <= index <= log.last_index:
-            self._judge_committed(node, index, term)
+        """Record a commit. Forward it unless it advances within the log and agrees with earlier commits."""
+        log, position = self._logs.get(node), self.commit_index.get(node, 0) + 1
+        if log is None or not log.first_index <= position <= index <= log.last_index:
+            self._committed_slow_path(node, index, term)
             return
         items, decides = self._committed_items, node in self.leading
-        while at <= index:
-            entry = log.entry(at)
-            known = items.get(at)
+        while position <= index:
+            entry = log.entry(position)
+            known = items.get(position)
             if known is None:
-                decides |= self._commit_first(node, at, term, entry)
+                decides |= self._commit_first(node, position, term, entry)
             elif known[0] is not entry:
-                self._judge_committed(node, index, term)
+                self._committed_slow_path(node, index, term)
                 return
-            at += 1
+            position += 1
         self.commit_index[node] = index
         if decides:
-            for judge in self._judges["decided"]:
-                judge(node, index, entry)
+            for handler in self._subscribers["decided"]:
+                handler(node, index, entry)
 
     def _commit_first(self, node: str, index: int, term: int, entry: Entry) -> bool:
-        """Remember a commitment, and return whether it is the first at that index."""
+        """Record a commit, and return whether it is the first at that index."""
         if index <= self.commits.last:
             return False
         if self.commits.put(index, (entry, term, node)):
             self._prune_commits()
         return True
 
-    def _judge_committed(self, node: str, index: int, term: int) -> None:
-        self.before = before = self.commit_index.get(node, 0)
-        self.fresh = range(0)
+    def _committed_slow_path(self, node: str, index: int, term: int) -> None:
+        self.previous_commit_index = previous = self.commit_index.get(node, 0)
+        self.newly_committed = range(0)
         decides = node in self.leading or index > self.commits.last
-        if index > before:
+        if index > previous:
             self.commit_index[node] = index
         log = self.log = self.view.log(node)
         if log is not None:
             self._logs[node] = log
-            self.fresh = range(max(before + 1, log.first_index), min(index, log.last_index) + 1)
+            self.newly_committed = range(max(previous + 1, log.first_index), min(index, log.last_index) + 1)
             if index > self.commits.last:
                 self._remember_committed(node, term, log)
-        for judge in self._judges["committed"]:
-            judge(node, index, term)
-        if log is not None and decides and index in self.fresh:
-            for judge in self._judges["decided"]:
-                judge(node, index, log.entry(index))
+        for handler in self._subscribers["committed"]:
+            handler(node, index, term)
+        if log is not None and decides and index in self.newly_committed:
+            for handler in self._subscribers["decided"]:
+                handler(node, index, log.entry(index))
 
     def _remember_committed(self, node: str, term: int, log: ReplicatedLog) -> None:
         prune = False
-        for index in range(max(self.fresh.start, self.commits.last + 1), self.fresh.stop):
+        for index in range(max(self.newly_committed.start, self.commits.last + 1), self.newly_committed.stop):
             prune |= self.commits.put(index, (log.entry(index), term, node))
         if prune:
             self._prune_commits()

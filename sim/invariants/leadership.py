@@ -1,7 +1,8 @@
-"""What is checked about leaders: that there is one at a time, and that an old one does no harm.
+"""Invariants about leadership: there is one leader at a time, and a deposed leader causes no anomalies.
 
-SB1, SB2 and SB3 are levels of split brain: two think that they lead, two lead in one term, and a resource
-accepts an effect of an old leader.
+Three of them cover forms of split brain: two nodes consider themselves leader at once
+(`ExclusiveLeadership`), two nodes lead the same term (`ElectionSafety`), and a resource accepts a deposed
+leader's write (`StaleWrite`).
 """
 
 from __future__ import annotations
@@ -10,10 +11,11 @@ from sim.invariants.base import History, Invariant, Report, forget_oldest
 
 
 class ElectionSafety(Invariant):
-    """At most one node ever leads in a term (Raft §5.2, Figure 3; SB2).
+    """At most one node is ever leader in a given term (Raft §5.2, Figure 3).
 
-    Not two at once, and not one after the other either. This holds for every protocol whose terms are terms,
-    revisions or fencing tokens, and nothing excuses it. The latest `RETAINED_MAX` terms are remembered.
+    This also rules out two successive leaders of one term. It applies whether a protocol's terms are Raft
+    terms, revisions or fencing tokens, and no fault excuses a violation. The latest `RETAINED_MAX` terms are
+    retained.
     """
 
     name = "election_safety"
@@ -24,11 +26,11 @@ class ElectionSafety(Invariant):
         self.service_leaders: dict[int, str] = {}
 
     def led(self, node: str, term: int) -> None:
-        """Compare with the node that led in that term before."""
+        """Check that no other node has led this term."""
         self._compare(self.leaders, node, term)
 
     def service_led(self, node: str, term: int) -> None:
-        """Do the same for the members of a service, whose terms are their own."""
+        """Check the same for the servers of a coordination service, which have their own terms."""
         self._compare(self.service_leaders, node, term)
 
     def _compare(self, leaders: dict[int, str], node: str, term: int) -> None:
@@ -40,85 +42,85 @@ class ElectionSafety(Invariant):
 
 
 class MajorityVote(Invariant):
-    """A server votes once in a term, and whoever is elected has the votes of a majority (Raft §5.2).
+    """A server votes at most once per term, and a leader has the votes of a majority (Raft §5.2).
 
-    A broken vote takes bad luck to bring two leaders in one term. So votes are judged themselves: those on
-    disks, as a server that restarts knows of no others. Where disks show no votes, those count that were
-    noted (`vote_granted`), and the leader's own. A protocol that does neither is left out.
+    A voting bug only rarely produces two leaders in one term, so the votes are checked directly. The votes on
+    disk count, because a restarted server knows no others. If the storage does not expose votes, the
+    `vote_granted` events and the leader's own vote count. A protocol that provides neither is not checked.
     """
 
     name = "majority_vote"
 
     def __init__(self, history: History, report: Report) -> None:
         super().__init__(history, report)
-        self._ever: set[str] = set()  # who was a voter at any time, where members change
-        self._noted: dict[tuple[int, str], set[str]] = {}  # the voters, by term and candidate
+        self._ever_voters: set[str] = set()  # with membership changes: all past and present voters
+        self._reported_votes: dict[tuple[int, str], set[str]] = {}  # the voters, by term and candidate
 
     def membership(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
     ) -> None:
-        """Remember the voters. One that was removed may still have to lead (Dissertation §4.2.2)."""
-        self._ever.update(voters, outgoing)
+        """Record the voters. A removed voter may still have to lead (Ongaro's dissertation, §4.2.2)."""
+        self._ever_voters.update(voters, outgoing)
 
     def vote_granted(self, node: str, candidate: str, term: int) -> None:
-        """Compare with the vote on the server's disk."""
+        """Check that the server's disk holds no vote for another candidate in this term."""
         vote = self.view.durable_vote(node)
         if vote is None:
-            self._noted.setdefault((term, candidate), set()).add(node)
-            forget_oldest(self._noted)
+            self._reported_votes.setdefault((term, candidate), set()).add(node)
+            forget_oldest(self._reported_votes)
         elif vote[0] == term and vote[1] not in (None, candidate):
             evidence = f"{node} votes for {candidate} in term {term}, in which it voted for {vote[1]}"
             self.violated((node, term), (node,), evidence)
 
     def led(self, node: str, term: int) -> None:
-        """Count the votes."""
+        """Check that a majority of each voter set voted for the new leader."""
         on_disk = self.view.durable_vote(node) is not None
-        if not on_disk and (term, node) not in self._noted:
+        if not on_disk and (term, node) not in self._reported_votes:
             return
-        if self._ever and node not in self._ever:
+        if self._ever_voters and node not in self._ever_voters:
             self.violated((node, term), (node,), f"{node} leads in term {term}, though it never was a voter")
         for voters in self.history.voters.get(node, (self.view.servers,)):
-            given = [voter for voter in voters if self._has_voted(voter, term, node)]
-            if 2 * len(given) <= len(voters):
-                evidence = f"{node} leads in term {term} with {len(given)} of {len(voters)} votes"
-                nodes = (node, *(voter for voter in given if voter != node))
+            granted = [voter for voter in voters if self._has_voted(voter, term, node)]
+            if 2 * len(granted) <= len(voters):
+                evidence = f"{node} leads in term {term} with {len(granted)} of {len(voters)} votes"
+                nodes = (node, *(voter for voter in granted if voter != node))
                 self.violated((node, term), nodes, f"{evidence} on disk" if on_disk else evidence)
 
     service_led = led
 
     def _has_voted(self, voter: str, term: int, candidate: str) -> bool:
-        """Return whether it has, or may have: a disk in a later term does not tell."""
+        """Return whether `voter` may have voted for `candidate`; a later term on disk hides the vote."""
         vote = self.view.durable_vote(voter)
         if vote is None:
-            return voter == candidate or voter in self._noted.get((term, candidate), ())
+            return voter == candidate or voter in self._reported_votes.get((term, candidate), ())
         return vote[0] > term or vote == (term, candidate)
 
 
 class TermOrigin(Invariant):
-    """A term spreads only after a server has campaigned in it (Raft §5.1).
+    """A term spreads to other servers only after a server has campaigned in it (Raft §5.1).
 
-    Each new term deposes the leader. So a mere question must begin none, as with pre-vote (Dissertation
-    §9.6). A candidate enters its term before it campaigns: the second server in a term is judged.
+    Every new term deposes the leader, so a pre-vote request must not start one (Ongaro's dissertation, §9.6).
+    A candidate enters its term before it campaigns, so only the second server to enter a term is a violation.
     """
 
     name = "term_origin"
 
     def __init__(self, history: History, report: Report) -> None:
         super().__init__(history, report)
-        self._highest = 0  # of the campaigns, and of the terms that servers began the run with
+        self._highest = 0  # the highest term of any campaign, or that a server started the run with
         self._terms: dict[str, int] = {}
 
     def campaigned(self, node: str, term: int) -> None:
-        """Others may enter that term from now on."""
+        """Record that other servers may now enter this term."""
         self._highest = max(self._highest, term)
 
     def term_seen(self, node: str, term: int) -> None:
-        """Look for another server in a term without a campaign."""
+        """Check that no two servers are in a term in which no server has campaigned."""
         if node not in self._terms:
             self._highest = max(self._highest, term)
         self._terms[node] = term
         if term > self._highest:
-            nodes = tuple(each for each, seen in self._terms.items() if seen == term)
+            nodes = tuple(server for server, seen in self._terms.items() if seen == term)
             if len(nodes) > 1:
                 self.violated(
                     term, nodes, f"{nodes[0]} and {nodes[1]} are in term {term}, which no campaign began"
@@ -126,12 +128,12 @@ class TermOrigin(Invariant):
 
 
 class MonotoneTerm(Invariant):
-    """The term that a process has seen, and the one that a node leads, never decrease (Raft §5.1).
+    """A process's current term never decreases, nor does the term that a node leads (Raft §5.1).
 
-    Across a restart the term that a node has seen may decrease, since a term that was not yet durable is
-    lost with the memory. The term that it *leads* may not: a leader has a majority (or the lock service)
-    behind it, which never accepts a lower term again. Leading the same term again is allowed: a lease
-    that was doubted and then renewed keeps its token.
+    The current term may decrease across a restart, because a term that was not yet durable is lost. The term
+    that a node leads may not: it was granted by a majority or a lock service, which never accepts a lower
+    term again. Leading the same term again is allowed, because a lease that was in doubt and is then renewed
+    keeps its token.
     """
 
     name = "monotone_term"
@@ -142,17 +144,17 @@ class MonotoneTerm(Invariant):
         self._led: dict[str, int] = {}
 
     def term_seen(self, node: str, term: int) -> None:
-        """Compare with the term that this incarnation was in."""
+        """Check the term against the previous one of this incarnation."""
         self._advance(self._seen, node, term, "was in")
 
     def led(self, node: str, term: int) -> None:
-        """Compare with the term that this node led before, in any incarnation."""
+        """Check the term against the last one that this node led, in any incarnation."""
         self._advance(self._led, node, term, "led")
 
     service_led = led
 
     def crashed(self, node: str) -> None:
-        """The next incarnation goes on from what its disk knows."""
+        """Forget the current term. The next incarnation starts from the term on disk."""
         self._seen.pop(node, None)
 
     def _advance(self, terms: dict[str, int], node: str, term: int, verb: str) -> None:
@@ -164,12 +166,11 @@ class MonotoneTerm(Invariant):
 
 
 class ExclusiveLeadership(Invariant):
-    """No two nodes think at the same time that they lead (Gray and Cheriton, "Leases", SOSP 1989; SB1).
+    """No two nodes consider themselves leader at the same time (Gray and Cheriton, "Leases", SOSP 1989).
 
-    A lease promises that as long as its assumptions on clock rates and pauses hold. A quorum protocol such
-    as Raft does not, so there it is measured and not judged. A paused node still believes, a crashed one
-    does not. If leadership changes hands within one instant, the old leader must stop before the new one
-    begins.
+    A lease guarantees this while its assumptions about clock rates and pauses hold. A quorum protocol such as
+    Raft does not, so there the overlap is only measured. A paused leader still counts, but a crashed one does
+    not. In a handover within one instant, the old leader must step down before the new one takes over.
     """
 
     name = "exclusive_leadership"
@@ -179,7 +180,7 @@ class ExclusiveLeadership(Invariant):
         self._leading: dict[str, int] = {}
 
     def led(self, node: str, term: int) -> None:
-        """Compare with all that believe now."""
+        """Check that no other node considers itself leader."""
         for other, led in self._leading.items():
             if other != node:
                 evidence = f"{other} thinks that it leads in term {led}, {node} that it leads in term {term}"
@@ -187,18 +188,19 @@ class ExclusiveLeadership(Invariant):
         self._leading[node] = term
 
     def followed(self, node: str, reason: str) -> None:
-        """The belief ends."""
+        """Record that the node stepped down."""
         self._leading.pop(node, None)
 
     def crashed(self, node: str) -> None:
-        """A dead process believes nothing."""
+        """Record that the node is no longer a leader."""
         self._leading.pop(node, None)
 
 
 class TokenOrder(Invariant):
-    """Who acquires a lease gets a higher token than all before (Burrows, "Chubby", USENIX OSDI 2006).
+    """Each new lease holder gets a higher fencing token than all earlier holders.
 
-    Otherwise a fenced store refuses the rightful leader. To lead again under the same token is allowed.
+    Otherwise a fenced store would reject the rightful leader (Burrows, "Chubby", USENIX OSDI 2006). Leading
+    again with the same token is allowed.
     """
 
     name = "token_order"
@@ -208,7 +210,7 @@ class TokenOrder(Invariant):
         self._newest = (-1, "")
 
     def led(self, node: str, term: int) -> None:
-        """Compare with the highest token so far."""
+        """Check the token against the highest one so far."""
         highest, holder = self._newest
         if term < highest:
             evidence = f"{node} leads under {term} after {holder} led under {highest}"
@@ -218,25 +220,25 @@ class TokenOrder(Invariant):
 
 
 class AnswerOrder(Invariant):
-    """Once clients had an answer from a leader, no older leader answers what is asked later (Raft §8).
+    """Once a leader has replied to a client, no older leader replies to a later request (Raft §8).
 
-    The newer leader has a majority behind it. So an older one can commit nothing, and what it reads may be
-    stale, whether or not anything was written since.
+    The newer leader has the support of a majority. An older one can therefore commit nothing, and its reads
+    may be stale. This is reported whether or not anything was written in between.
     """
 
     name = "answer_order"
 
     def answered_client(self, node: str, term: int, newest: int) -> None:
-        """Compare with the newest term that had answered when this was asked."""
+        """Check the term against the highest one that had replied when the request was made."""
         if term < newest:
             evidence = f"{node} answered in term {term} what was asked after an answer from term {newest}"
             self.violated((node, term), (node,), evidence)
 
 
 class AnswerOrigin(Invariant):
-    """Only the leader of a term confirms commands in that term (Raft §8).
+    """Only the leader of a term acknowledges client commands in that term (Raft §8).
 
-    A leader that was deposed must not answer the reads that still wait: no majority has confirmed them.
+    A deposed leader must not reply to its pending reads, because no majority has confirmed them.
     """
 
     name = "answer_origin"
@@ -246,37 +248,38 @@ class AnswerOrigin(Invariant):
         self._led: dict[tuple[str, int], None] = {}
 
     def led(self, node: str, term: int) -> None:
-        """Remember it: an answer may arrive long after."""
+        """Record the leadership. It is retained because a reply may arrive long after it ends."""
         self._led[node, term] = None
         forget_oldest(self._led)
 
     def answered_client(self, node: str, term: int, newest: int) -> None:
-        """Require that the node has led that term."""
+        """Check that the node has led this term."""
         if (node, term) not in self._led:
             self.violated((node, term), (node,), f"{node} answered in term {term}, which it never led")
 
 
 class ReadLease(Invariant):
-    """No server can be elected while an old leader may still read without asking anybody.
+    """No server can be elected while an old leader still serves reads under its read lease.
 
-    The old one would miss what the new one commits (Gray and Cheriton, "Leases", SOSP 1989; for Raft: Ongaro,
-    2014, §6.4.1). It is judged as soon as a majority has voted for another one, whether or not a client asks
-    the old one just then: the last vote may be on its way for a moment, or for long.
+    The old leader would miss the new one's commits (Gray and Cheriton, "Leases", SOSP 1989; Ongaro's
+    dissertation, §6.4.1). The check runs as soon as a majority has voted for another server, because the last
+    vote could arrive at any time after that. It does not depend on whether a client actually reads from the
+    old leader.
     """
 
     name = "read_lease"
 
     def vote_granted(self, node: str, candidate: str, term: int) -> None:
-        """Ask the old leaders if this vote elects the candidate; of the other votes, those on disks count."""
+        """Check the old leaders if this vote, with the votes on disk, gives the candidate a majority."""
         vote, view = (term, candidate), self.view
         for voters in self.history.voters.get(candidate, (view.servers,)):
-            given = [voter for voter in voters if voter == node or view.durable_vote(voter) == vote]
-            if 2 * len(given) <= len(voters):
+            granted = [voter for voter in voters if voter == node or view.durable_vote(voter) == vote]
+            if 2 * len(granted) <= len(voters):
                 return
         self.led(candidate, term)
 
     def led(self, node: str, term: int) -> None:
-        """Ask all leaders of earlier terms. Votes may be long on the way, and then elect an old one."""
+        """Check the leaders of earlier terms only, since delayed votes can elect a leader of an old term."""
         if node not in self.view.servers:
             return
         for other, led in self.history.leading.items():
@@ -288,10 +291,11 @@ class ReadLease(Invariant):
 
 
 class StaleWrite(Invariant):
-    """A resource never accepts an effect of a lower term once a leader of a higher one wrote or read (SB3).
+    """A resource accepts no write of a lower term after a leader of a higher term has written or read.
 
-    An old leader still writes (Kleppmann, "How to do distributed locking", 2016). What the nodes believed
-    does not matter here, nor whether the resource is fenced; only what it accepted does.
+    A violation means that a deposed leader is still writing (Kleppmann, "How to do distributed locking",
+    2016). Only what the resource accepted matters, not what the nodes believed or whether the resource is
+    fenced.
     """
 
     name = "stale_write"
@@ -301,7 +305,7 @@ class StaleWrite(Invariant):
         self._highest: dict[str, tuple[int, str]] = {}
 
     def effect(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
-        """Compare with the highest term that the resource accepted before."""
+        """Check an accepted write against the highest term that the resource has served."""
         if not accepted:
             return
         highest, holder = self._highest.get(resource, (term, node))
@@ -312,16 +316,16 @@ class StaleWrite(Invariant):
             self._highest[resource] = (term, node)
 
     def answered_leader(self, resource: str, node: str, term: int) -> None:
-        """A leader acts on what it has read, so what an older one changes afterwards is stale too."""
+        """Record a read. The leader acts on what it read, so later writes of older leaders are stale too."""
         self._highest[resource] = max((term, node), self._highest.get(resource, (term, node)))
 
 
 class Fencing(Invariant):
-    """The terms that a fenced resource accepts never decrease, not even across its restarts.
+    """The fencing tokens that a fenced resource accepts never decrease, even across its restarts.
 
-    The resource must keep its highest term on disk (Kleppmann, "How to do distributed locking", 2016;
-    sequencers in Chubby, OSDI 2006, §2.4). `stale_write` judges the damage; this judges the mechanism that
-    should prevent it, and says nothing about resources that do not fence.
+    The resource must keep its highest token on disk (Kleppmann, "How to do distributed locking", 2016;
+    sequencers in Chubby, OSDI 2006, §2.4). `stale_write` detects the anomaly, whereas this checks the
+    mechanism that should prevent it. Resources without fencing are ignored.
     """
 
     name = "fencing"
@@ -331,7 +335,7 @@ class Fencing(Invariant):
         self._highest: dict[str, int] = {}
 
     def effect(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
-        """Compare with the highest term that the resource ever accepted."""
+        """Check an accepted write against the highest token that the resource has ever accepted."""
         if not (accepted and fenced):
             return
         highest = self._highest.get(resource, term)

@@ -1,8 +1,8 @@
-"""What is checked about replicated logs, from the first append to the state machine.
+"""Invariants about replicated logs, from the append of an entry to its application.
 
-The first four are the properties of logs in Raft's Figure 3; the others are what they rest on. They hold for
-every protocol that notes what happens to a log of terms and commands. "Raft" is Ongaro and Ousterhout,
-"In Search of an Understandable Consensus Algorithm", USENIX ATC 2014.
+The first four are the log properties of Raft's Figure 3, and the others are conditions on which those depend.
+They apply to any protocol that reports events about a log of terms and commands. "Raft" refers to Ongaro and
+Ousterhout, "In Search of an Understandable Consensus Algorithm", USENIX ATC 2014.
 """
 
 from __future__ import annotations
@@ -14,43 +14,44 @@ from sim.invariants.base import History, Invariant, Report, Window, same_entry, 
 
 
 class LeaderAppendOnly(Invariant):
-    """A node that leads never truncates or overwrites its own log (Raft §5.3, Figure 3).
+    """A leader never truncates or overwrites its own log (Raft §5.3, Figure 3).
 
-    Where the log ended is known from the notes, and not from the log itself, since a note may come after the
-    change that it tells of.
+    The previous end of the log comes from earlier events rather than from the log itself, because an event
+    may be reported after the change that it describes.
     """
 
     name = "leader_append_only"
 
     def appended(self, node: str, prev_index: int, prev_term: int, entries: Sequence[Entry]) -> None:
-        """Require that a leader appends at the end."""
+        """Check that a leader appends only at the end of its log."""
         end = self.history.ends.get(node)
         if end is not None and prev_index < end[0]:
-            self._changed(node, prev_index + 1, f"overwrote its log, which ended at index {end[0]},")
+            self._report_if_leader(node, prev_index + 1, f"overwrote its log, which ended at index {end[0]},")
 
     def truncated(self, node: str, from_index: int) -> None:
-        """Require that only followers do."""
-        self._changed(node, from_index, "truncated its log")
+        """Check that the node is not a leader."""
+        self._report_if_leader(node, from_index, "truncated its log")
 
-    def _changed(self, node: str, index: int, what: str) -> None:
+    def _report_if_leader(self, node: str, index: int, action: str) -> None:
         term = self.history.leading.get(node)
         if term is not None:
-            evidence = f"{node}, leader of term {term}, {what} from index {index} on"
+            evidence = f"{node}, leader of term {term}, {action} from index {index} on"
             self.violated((node, index), (node,), evidence)
 
 
 class LogMatching(Invariant):
-    """Logs that share the index and term of an entry are identical up to it (Raft §5.3, Figure 3).
+    """Logs with an entry of the same index and term are identical up to that entry (Raft §5.3, Figure 3).
 
-    It is checked by induction, as the paper proves it: everywhere and at all times, (index, term) determines
-    the command and the term of the predecessor. Two logs with the same entry then have the same predecessor,
-    and so on down to index 1. That the predecessor is the claimed one is checked on the node's own log.
+    The check follows the paper's proof by induction: on all nodes and at all times, (index, term) must
+    determine the command and the term of the previous entry. Two logs with the same entry then have the same
+    previous entry, and so on down to index 1. The claimed previous term is verified against the node's own
+    log.
     """
 
     name = "log_matching"
 
     def appended(self, node: str, prev_index: int, prev_term: int, entries: Sequence[Entry]) -> None:
-        """Compare each entry, and its predecessor, with what others had there."""
+        """Check each entry and its previous term against the first append with that index and term."""
         if self.history.ends.get(node) != (prev_index, prev_term):
             self._check_predecessor(node, prev_index, prev_term)
         term = prev_term
@@ -62,9 +63,9 @@ class LogMatching(Invariant):
         log = self.view.log(node)
         if log is None or not log.first_index <= index <= log.last_index:
             return
-        own = log.entry(index).term
-        if own != term:
-            evidence = f"{node} appended after index {index} of term {term}, but has term {own} there"
+        own_term = log.entry(index).term
+        if own_term != term:
+            evidence = f"{node} appended after index {index} of term {term}, but has term {own_term} there"
             self.violated((node, index, term), (node,), evidence)
 
     def _compare(self, node: str, index: int, prev_term: int, entry: Entry) -> None:
@@ -78,50 +79,50 @@ class LogMatching(Invariant):
 
 
 class LeaderCompleteness(Invariant):
-    """The log of a leader has every entry that was committed in a lower term (Raft §5.4, Figure 3).
+    """A leader's log contains every entry that was committed in a lower term (Raft §5.4, Figure 3).
 
-    It is checked when a node begins to lead, over the committed entries that are remembered. *Lower*
-    matters: a candidate whose votes were long on the way may begin to lead an old term while a newer one
-    commits. That is legal, since no node follows it any more.
+    The retained commits are checked when a node becomes leader. Only lower terms count: delayed votes can
+    make a candidate the leader of an old term while a newer leader commits. That is safe, because no node
+    follows it.
 
-    The term of a commitment is that of the first node that reports it. That is the leader, or a node that
-    heard it from the leader in that term or later, which can only make the check more lenient.
+    A commit is attributed to the term of the first node that reports it. That node is the leader, or learned
+    of the commit in the same or a later term, which can only make the check more lenient.
     """
 
     name = "leader_completeness"
 
     def led(self, node: str, term: int) -> None:
-        """Look for the first committed entry that the new leader lacks."""
+        """Report the first committed entry that the new leader lacks."""
         log = self.view.log(node)
         if log is None:
             return
         # Entries below the log's first one are in the leader's snapshot.
         first = log.first_index
-        for index, (entry, committed_in, by) in self.history.commits.items.items():
+        for index, (entry, committed_in, committed_by) in self.history.commits.items.items():
             if committed_in >= term or index < first:
                 continue
             if index > log.last_index or not same_entry(log.entry(index), entry):
                 evidence = (
                     f"{node} leads in term {term} without index {index} ({show(entry)}, committed in term "
-                    f"{committed_in} by {by}): {_instead(log, index)}"
+                    f"{committed_in} by {committed_by}): {_describe_log_at(log, index)}"
                 )
-                self.violated((node, term), (node, by), evidence)
+                self.violated((node, term), (node, committed_by), evidence)
                 return
 
-    service_led = led  # the log is that of the service's members
+    service_led = led  # a coordination service's servers hold the log
 
 
-def _instead(log: ReplicatedLog, index: int) -> str:
+def _describe_log_at(log: ReplicatedLog, index: int) -> str:
     if index > log.last_index:
         return f"its log ends at index {log.last_index}"
     return f"it has {show(log.entry(index))}"
 
 
 class StateMachineSafety(Invariant):
-    """No two nodes apply different entries at one index, and each applies them in order (Raft §5.4.3).
+    """No two nodes apply different entries at the same index, and each applies them in order (Raft §5.4.3).
 
-    Each incarnation applies its log without gaps, from index 1 or from the snapshot that it restored. What
-    was applied first at each index is remembered, down to the slowest server.
+    Each incarnation must apply its log without gaps, from index 1 or from the snapshot that it restored. The
+    first entry applied at each index is retained until the slowest server has passed it.
     """
 
     name = "state_machine_safety"
@@ -134,7 +135,7 @@ class StateMachineSafety(Invariant):
         self._reached: dict[str, int] = {}
 
     def applied(self, node: str, first_index: int, entries: Sequence[Entry]) -> None:
-        """Compare with what was applied there first."""
+        """Check the entries against those first applied at the same indices."""
         if first_index != self._next.get(node, 1):
             self._out_of_order(node, first_index)
         items = self._items
@@ -150,11 +151,11 @@ class StateMachineSafety(Invariant):
         self._next[node] = index
 
     def restored(self, node: str, index: int, term: int) -> None:
-        """The state machine jumped to a snapshot; it goes on behind it."""
+        """Expect the entry that follows the snapshot next."""
         self._next[node] = index + 1
 
     def crashed(self, node: str) -> None:
-        """The state machine is volatile (Raft Figure 2); the next incarnation begins again."""
+        """Expect index 1 next, because the state machine is volatile (Raft Figure 2)."""
         self._reached[node] = max(self._next.pop(node, 1) - 1, self._reached.get(node, 0))
 
     def _out_of_order(self, node: str, first_index: int) -> None:
@@ -173,21 +174,21 @@ class StateMachineSafety(Invariant):
 
 
 class CommittedImmutable(Invariant):
-    """An entry that a node knows as committed is not removed there, nor replaced anywhere (Raft §5.3, §5.4).
+    """No node truncates its committed entries, or commits a conflicting entry (Raft §5.3, §5.4).
 
-    A node that does not know yet that an entry is committed may still drop it on the word of an old leader,
-    as long as a majority keeps it (Raft Figure 8).
+    A node that does not yet know that an entry is committed may still drop it at the request of an old
+    leader, as long as a majority keeps it (Raft Figure 8).
     """
 
     name = "committed_immutable"
 
     def committed(self, node: str, index: int, term: int) -> None:
-        """Compare what the node commits now with what was committed there first."""
+        """Check the newly committed entries against those first committed at the same indices."""
         log = self.history.log
         if log is None:
             return
         items = self.history.commits.items
-        for i in self.history.fresh:
+        for i in self.history.newly_committed:
             known = items.get(i)
             if known is None:
                 continue
@@ -197,7 +198,7 @@ class CommittedImmutable(Invariant):
                 self.violated((i, node), (known[2], node), evidence)
 
     def truncated(self, node: str, from_index: int) -> None:
-        """Require that only what is not committed goes."""
+        """Check that only uncommitted entries are removed."""
         commit_index = self.history.commit_index.get(node, 0)
         if from_index <= commit_index:
             evidence = f"{node} truncated from index {from_index} on, but had committed up to {commit_index}"
@@ -205,10 +206,11 @@ class CommittedImmutable(Invariant):
 
 
 class NeedlessTruncation(Invariant):
-    """A follower removes no entry that its present leader made (Raft §5.3, §7).
+    """A follower never removes an entry that its current leader created (Raft §5.3, §7).
 
-    It cannot conflict with that leader's log, and the leader may have counted the copy. It takes bad luck
-    until a committed entry is lost that way. Only entries on disk count: no others were acknowledged.
+    Such an entry cannot conflict with the leader's log, and the leader may have counted this copy towards a
+    commit. The bug only rarely loses a committed entry, so it is checked directly. Only entries on disk
+    count, because no others were acknowledged.
     """
 
     name = "needless_truncation"
@@ -218,11 +220,11 @@ class NeedlessTruncation(Invariant):
         self._terms: dict[str, int] = {}
 
     def term_seen(self, node: str, term: int) -> None:
-        """Remember whose follower it is."""
+        """Record the node's current term."""
         self._terms[node] = term
 
     def truncated(self, node: str, from_index: int) -> None:
-        """Compare the log with the disk, which does not know of the truncation yet."""
+        """Compare the log with the disk, which does not reflect the truncation yet."""
         log, saved = self.view.log(node), self.view.durable_log(node)
         if log is None or saved is None or saved.last_index < max(log.last_index + 1, saved.first_index):
             return
@@ -233,15 +235,15 @@ class NeedlessTruncation(Invariant):
 
 
 class CommitOnQuorum(Invariant):
-    """What is committed is on the disks of a majority of the servers (Raft §5.3, §5.4, Figure 2).
+    """A committed entry is durable on a majority of the servers (Raft §5.3, §5.4, Figure 2).
 
-    Servers write to stable storage before they answer. So this fires at the instant of a commitment that
-    counted too few answers, or answers given before the fsync, long before a crash would make the loss
-    visible. Entries below the first one of a log are in its snapshot, and count. Only the newest entry is
-    looked up; the ones before it follow by Log Matching. Who merely follows is asked only if it is the first.
+    Servers must write to stable storage before they reply. This invariant fires at the moment of a commit
+    that counted too few replies, or replies sent before the fsync, long before a crash would expose the loss.
+    Entries in a snapshot count as durable. Only the newest entry is looked up, since Log Matching implies the
+    earlier ones. A follower's commit is checked only if it is the first at that index.
 
-    Where servers vote, it must be of the leader's own term. Copies of an older one may still be overwritten,
-    however many there are (Figure 8).
+    In protocols with votes, the entry must also be from the leader's own term, because an older entry can
+    still be overwritten however many copies it has (Figure 8).
     """
 
     name = "commit_on_quorum"
@@ -251,7 +253,7 @@ class CommitOnQuorum(Invariant):
         self._voters, self._leading = history.voters, history.leading
 
     def decided(self, node: str, index: int, entry: Entry) -> None:
-        """Count the disks that have the entry, until they are a majority."""
+        """Check the entry's term, and that a majority of each voter set has the entry on disk."""
         term = self._leading.get(node, entry.term)
         if entry.term != term and self.view.durable_vote(node) is not None:
             evidence = f"{node}, leader of term {term}, committed index {index} of term {entry.term}"
@@ -272,14 +274,14 @@ class CommitOnQuorum(Invariant):
                 missing -= 1
                 if not missing:
                     return
-        self._short(node, index, entry, servers)
+        self._report_no_quorum(node, index, entry, servers)
 
-    def _short(self, node: str, index: int, entry: Entry, servers: tuple[str, ...]) -> None:
+    def _report_no_quorum(self, node: str, index: int, entry: Entry, servers: tuple[str, ...]) -> None:
         holders = tuple(s for s in servers if _holds(self.view.durable_log(s), index, entry))
         term = self._leading.get(node)
-        who = f"{node}, which does not lead," if term is None else f"{node}, leader of term {term},"
+        committer = f"{node}, which does not lead," if term is None else f"{node}, leader of term {term},"
         evidence = (
-            f"{who} committed index {index} ({show(entry)}), "
+            f"{committer} committed index {index} ({show(entry)}), "
             f"durable on {len(holders)} of {len(servers)}: {', '.join(holders) or 'none'}"
         )
         self.violated((node, index), (node, *(s for s in holders if s != node)), evidence)
@@ -292,15 +294,16 @@ def _holds(log: ReplicatedLog | None, index: int, entry: Entry) -> bool:
 
 
 class DurableTerm(Invariant):
-    """A disk that has an entry has its term too, or a later one (Raft §5.1, Figure 2).
+    """The term on a server's disk is at least that of the last entry on its disk (Raft §5.1, Figure 2).
 
-    Else the server forgets the term in a crash, keeps the entry, and votes or follows in an earlier one.
+    Otherwise a crash keeps the entry but loses the term, and the server can vote or follow in an earlier
+    term.
     """
 
     name = "durable_term"
 
     def crashed(self, node: str) -> None:
-        """Compare what the server will find on its disk."""
+        """Check the state that the server will recover from its disk."""
         vote, log = self.view.durable_vote(node), self.view.durable_log(node)
         if vote is None or log is None or log.last_index < log.first_index:
             return
@@ -311,40 +314,42 @@ class DurableTerm(Invariant):
 
 
 class SameMembers(Invariant):
-    """Servers whose logs end with the same entry know the same voters (Raft §6, §7).
+    """Servers whose logs end with the same entry agree on the set of voters (Raft §6, §7).
 
-    Their logs are identical then, and the newest configuration in a log is in force. One that a snapshot or a
-    truncation got wrong takes bad luck to split the cluster. It is judged whenever somebody campaigns.
+    Their logs are identical, and the newest configuration in a log is the one in effect. A configuration
+    corrupted by a snapshot or a truncation only rarely splits the cluster, so this is checked directly, at
+    every campaign.
     """
 
     name = "same_members"
 
     def campaigned(self, node: str, term: int) -> None:
-        """Compare the servers whose last entries are known."""
+        """Compare the voters of all servers whose last entries are known."""
         voters = self.history.voters
         first: dict[tuple[int, int], str] = {}
         for server, end in self.history.ends.items():
             other = first.setdefault(end, server)
             if end[1] > 0 and voters.get(server) != voters.get(other):
-                known = " against ".join(
+                voter_sets = " against ".join(
                     " + ".join(map(", ".join, voters.get(n, ()))) for n in (other, server)
                 )
-                evidence = f"{other} and {server} have the same log up to index {end[0]}, but voters {known}"
+                evidence = (
+                    f"{other} and {server} have the same log up to index {end[0]}, but voters {voter_sets}"
+                )
                 self.violated((other, server), (other, server), evidence)
 
 
 class MonotoneCommit(Invariant):
-    """The commit index of a process never decreases and never exceeds its own log (Raft §5.3, Figure 2).
+    """A process's commit index never decreases and never exceeds the end of its log (Raft §5.3, Figure 2).
 
-    A node cannot have committed what it does not have: a follower bounds its leader's commit index by the
-    index of its last new entry.
+    A follower must cap the leader's commit index at the index of its own last new entry.
     """
 
     name = "monotone_commit"
 
     def committed(self, node: str, index: int, term: int) -> None:
-        """Compare with the commit index before, and with the own log."""
-        before, log = self.history.before, self.history.log
+        """Check the commit index against its previous value and the end of the node's log."""
+        before, log = self.history.previous_commit_index, self.history.log
         if index < before:
             evidence = f"{node} had committed up to index {before}, and then up to {index}"
             self.violated((node, index), (node,), evidence)

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 import pytest
 
 from protocols.api import Entry, ProtocolSpec
-from sim.invariants import GENERIC, PROMISED, Invariant, applicable, attach
+from sim.invariants import GENERIC, OPT_IN, Invariant, applicable, attach
 from sim.invariants.base import KINDS, REPORTS_MAX, Handler, handlers, show
 from sim.invariants.leadership import ElectionSafety, ExclusiveLeadership, TokenOrder
 from tests.support.invariant_replay import Replay, Violation, replay
@@ -29,7 +29,7 @@ def test_some_properties_apply_only_to_protocols_that_promise_them() -> None:
     assert applicable(leases, NoParameters()) == (*GENERIC, ExclusiveLeadership, TokenOrder)
     random = replace(leases, ordered_terms=False)
     assert applicable(random, NoParameters()) == (*GENERIC, ExclusiveLeadership)
-    for cls in PROMISED:
+    for cls in OPT_IN:
         assert applicable(replace(SPEC, guarantees=(cls.name,)), NoParameters()) == (*GENERIC, cls)
 
 
@@ -37,7 +37,7 @@ def test_a_promise_that_nobody_judges_is_refused() -> None:
     """A misspelt name must not pass for a promise that is kept."""
     misspelt = replace(SPEC, conditions=lambda _: {"exclusive_leader": None})
 
-    with pytest.raises(ValueError, match=r"toy promises what is no property: exclusive_leader$"):
+    with pytest.raises(ValueError, match=r"toy guarantees unknown properties: exclusive_leader$"):
         applicable(misspelt, NoParameters())
 
 
@@ -61,7 +61,7 @@ def test_attach_subscribes_every_property_that_applies() -> None:
     assert reports == [("election_safety", ("n1", "n2"), "term 1: led by n1 and by n2")]
 
 
-@pytest.mark.parametrize("cls", [*GENERIC, *PROMISED])
+@pytest.mark.parametrize("cls", [*GENERIC, *OPT_IN])
 def test_every_property_says_what_it_is_and_handles_only_kinds_that_exist(cls: type[Invariant]) -> None:
     """A sentence with a source; a method for a kind that nobody emits would never be called."""
     public = {name for name in vars(cls) if not name.startswith("_")} - {"name"}
@@ -73,7 +73,7 @@ def test_every_property_says_what_it_is_and_handles_only_kinds_that_exist(cls: t
 
 def test_names_are_unique() -> None:
     """They are keys of the table of metrics."""
-    assert len({cls.name for cls in (*GENERIC, *PROMISED)}) == len(GENERIC) + len(PROMISED)
+    assert len({cls.name for cls in (*GENERIC, *OPT_IN)}) == len(GENERIC) + len(OPT_IN)
 
 
 def test_one_property_is_reported_ten_times_and_then_no_more() -> None:
