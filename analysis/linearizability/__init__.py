@@ -1,9 +1,13 @@
-"""Linearizability: whether every operation can have taken effect at one instant between call and return.
+"""A linearizability checker: can each operation take effect at one instant between its call and return?
+
+Typical use::
 
     (line,) = read_histories(file, "history.jsonl")
-    found = check(line.history)
+    result = check(line.history)
 
-The verdict has three values. It is "unknown" if a budget runs out, and certain otherwise.
+The verdict is "linearizable", "not", or "unknown" if the budget runs out. `history` defines operations and
+models, `reading` loads histories, `windows` preprocesses them, `search` looks for a linearization, and
+`check` reports the result.
 """
 
 from __future__ import annotations

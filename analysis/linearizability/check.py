@@ -1,4 +1,4 @@
-"""Whether a history is linearizable, and if not, what cannot be put in order, also as a picture."""
+"""Checks a history for linearizability, locates the first violation, and draws it as text."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any, Final, Literal
 
 from analysis.linearizability.history import (
     PORCUPINE,
-    UNSEEN,
+    UNOBSERVED,
     Conventions,
     History,
     HistoryError,
@@ -17,8 +17,8 @@ from analysis.linearizability.history import (
     model_named,
 )
 from analysis.linearizability.reading import from_operations
-from analysis.linearizability.search import Budget, Found, Meter, OutOfBudget, Search
-from analysis.linearizability.windows import Window, Windows, impossible, windows_of
+from analysis.linearizability.search import Budget, BudgetMeter, OutOfBudget, Search, SearchResult
+from analysis.linearizability.windows import Window, Windows, first_impossible_read, windows_of
 from analysis.measures.state_history import started
 from sim.trace.run_data import Run
 
@@ -28,12 +28,16 @@ UNLIMITED: Final = Budget()
 
 @dataclass(frozen=True, slots=True)
 class Stuck:
-    """Where a history stops being linearizable.
+    """The point at which a history stops being linearizable.
 
-    Without the return of `operation` there is an order of everything that returned before it: `prefix` is
-    one. With that return there is none, whichever of the `concurrent` operations (called before it, and not
-    returned) come first. `states`: some of what the object may hold before it, as the search had to try it.
-    `certain`: false if the budget ran out before it was clear that this return is the first without an order.
+    Attributes:
+        key: The key of the object.
+        operation: The first operation whose return cannot be linearized, whichever of the `concurrent`
+            operations are placed before it.
+        concurrent: The other operations that were called, but had not returned, when it returned.
+        prefix: A linearization of all operations that returned before it.
+        states: Some of the states that the object may have before it: those that the search visited.
+        certain: False if the budget ran out before the search proved that no earlier return is a violation.
     """
 
     key: Hashable
@@ -46,11 +50,14 @@ class Stuck:
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """What was found of one history.
+    """The result of checking one history.
 
-    `reason`: of an unknown verdict, "time" or "memory", whichever ran out first, otherwise "".
-    `configurations`: how many the search visited. `stuck`: of the object that is not linearizable. `orders`:
-    of a linearizable history, by key, an order that explains every result.
+    Attributes:
+        verdict: "linearizable", "not" or "unknown".
+        configurations: The number of configurations that the search visited.
+        reason: For an unknown verdict, the limit that was reached first: "time" or "memory". Otherwise "".
+        stuck: For a history that is not linearizable, where it fails.
+        orders: For a linearizable history, a (key, linearization) pair for each object.
     """
 
     verdict: Verdict
@@ -66,18 +73,18 @@ def check(
     budget: Budget = UNLIMITED,
     model: str | None = None,
 ) -> Check:
-    """Return whether the history is linearizable; `model` replaces its own.
+    """Check whether a history is linearizable. `model` overrides the history's own model.
 
-    A history is linearizable if and only if it is so for each object by itself. The verdict is "unknown" if
-    the budget runs out before either answer is certain.
+    A history is linearizable if and only if the subhistory of each object is, so objects are checked
+    separately. The verdict is "unknown" if the budget runs out first.
 
     Source: Herlihy and Wing, "Linearizability" (TOPLAS 1990), theorem 1 (locality); Horn and Kroening,
     "Faster linearizability checking via P-compositionality" (FORTE 2015).
 
     Raises:
-        HistoryError: the model does not exist, or does not have these operations.
+        HistoryError: The model does not exist, or does not support one of the operations.
     """
-    meter = Meter(budget)
+    meter = BudgetMeter(budget)
     chosen = model_named(history.model if model is None else model)
     by_key: dict[Hashable, list[Operation]] = {}
     for operation in history.operations:
@@ -86,103 +93,104 @@ def check(
         (key, windows_of(operations, chosen, history.initial, conventions))
         for key, operations in by_key.items()
     ]
-    # The short ones first: one that fails decides, and a long one may use the budget up.
+    # Short subhistories go first: any violation settles the verdict, and a long one may exhaust the budget.
     objects.sort(key=lambda item: len(item[1].windows))
     return _check(objects, meter)
 
 
 def check_run(run: Run, budget: Budget = UNLIMITED) -> Check:
-    """Return whether what the clients of a run saw is linearizable.
+    """Check whether the client history of a run is linearizable.
 
     Raises:
-        HistoryError: the run kept no operations (trace levels `summary` and `full` do), or not those of the
-            key-value store.
+        HistoryError: The run recorded no operations (the trace levels `summary` and `full` record them), or
+            they are not commands of the key-value store.
     """
-    begun = started(run.records)
-    history = from_operations(run.details, f"{begun.scenario} seed {begun.seed}")
+    start = started(run.records)
+    history = from_operations(run.details, f"{start.scenario} seed {start.seed}")
     if not history.operations:
         raise HistoryError("found no operations, expected a run at trace level summary or full")
     return check(history, PORCUPINE, budget)
 
 
-def _check(objects: Sequence[tuple[Hashable, Windows]], meter: Meter) -> Check:
+def _check(objects: Sequence[tuple[Hashable, Windows]], meter: BudgetMeter) -> Check:
     reason = ""
     orders = []
     for key, windows in objects:
         search = Search(windows, meter)
-        place = impossible(windows)
+        impossible_at = first_impossible_read(windows)
         try:
-            found = search.run() if place is None else Found(False, place)
-        except OutOfBudget as over:
-            reason = reason or over.reason
+            result = search.run() if impossible_at is None else SearchResult(False, impossible_at)
+        except OutOfBudget as exhausted:
+            reason = reason or exhausted.reason
             continue
-        if not found.ok:
-            stuck = _stuck(key, windows, search, found)
+        if not result.ok:
+            stuck = _stuck(key, windows, search, result)
             return Check("not", meter.configurations, stuck=stuck)
-        orders.append((key, found.order))
+        orders.append((key, result.order))
     if reason:
         return Check("unknown", meter.configurations, reason)
     return Check("linearizable", meter.configurations, orders=tuple(orders))
 
 
-def _stuck(key: Hashable, windows: Windows, search: Search, found: Found) -> Stuck:
-    """Return where the object's history stops being linearizable.
+def _stuck(key: Hashable, windows: Windows, search: Search, result: SearchResult) -> Stuck:
+    """Locate the first return of the object's history that cannot be linearized.
 
-    The first search may have given up configurations for what comes later, and then does not know it. So
-    longer and longer beginnings are tried, until one has no order.
+    A search that pruned configurations by looking ahead may have stopped before that return. In that case
+    ever longer prefixes are searched, until one has no linearization.
     """
-    goal = found.reached
-    before = Found(True, goal)
+    goal = result.reached
+    before = SearchResult(True, goal)
     certain = True
     try:
         before = search.run(goal)
-        if not before.ok:  # what needed no search was not the first
-            goal, found = before.reached, before
+        if not before.ok:  # there is a violation before the one found without a search
+            goal, result = before.reached, before
             before = search.run(goal)
-        if found.cut:
-            while (found := search.run(goal + 1)).ok:
-                goal, before = goal + 1, found
+        if result.pruned:
+            while (result := search.run(goal + 1)).ok:
+                goal, before = goal + 1, result
     except OutOfBudget:
         certain = False
     window = windows.windows[goal]
-    # Without a search `found` has no states; those before it are fewer.
-    states = found.states if found.reached == goal and found.states else before.states
-    # The search does not tell states apart that nothing sees; one of them is that after the prefix.
-    last = windows.replay(before.order) if before.states else UNSEEN
-    shown = dict.fromkeys(last if state is UNSEEN else state for state in states)
-    shown.pop(UNSEEN, None)
-    return Stuck(key, window.own.operation, _concurrent(window), before.order, tuple(shown), certain)
+    # `result` has no states if no search ran; then use the final state of the prefix.
+    states = result.states if result.reached == goal and result.states else before.states
+    # The search merges unobserved states. Show the concrete state after the prefix in their place.
+    last = windows.replay(before.order) if before.states else UNOBSERVED
+    shown = dict.fromkeys(last if state is UNOBSERVED else state for state in states)
+    shown.pop(UNOBSERVED, None)
+    return Stuck(key, window.returning.operation, _concurrent(window), before.order, tuple(shown), certain)
 
 
 def _concurrent(window: Window) -> tuple[Operation, ...]:
-    steps = [step.operation for step in (*window.pures, *window.movers) if step is not window.own]
-    doubtful = [member for each, called in window.doubtful for _, member in each.members[:called]]
-    return tuple(sorted([*steps, *doubtful], key=lambda operation: operation.call))
+    steps = [step.operation for step in (*window.observers, *window.mutators) if step is not window.returning]
+    indeterminate = [member for group, called in window.indeterminate for _, member in group.members[:called]]
+    return tuple(sorted([*steps, *indeterminate], key=lambda operation: operation.call))
 
 
-# The picture -------------------------------------------------------------------------------------
+# Drawing -----------------------------------------------------------------------------------------
 
 LABEL_MAX: Final = 28
 SHOWN_BEFORE: Final = 4
 SHOWN_STATES: Final = 8
-_SILENT: Final = ("acquire", "release", "write", "put", "append", "add", "remove")
+_WITHOUT_RESULT: Final = ("acquire", "release", "write", "put", "append", "add", "remove")
 """Operations whose result is not shown."""
 
 
 def draw(stuck: Stuck, before: int = SHOWN_BEFORE) -> str:
-    """Return as text the operations around the point where the order ends, a line for each process.
+    """Draw the operations around a violation as text, with one lane for each process.
 
-    An interval reaches from call to return (`>`: it never returned). Calls and returns stand in the order in
-    which they happened, not to scale. What cannot be put in order is drawn with `#`, what is concurrent to it
-    with `=`, and the last `before` operations that could be, with `-`.
+    Each interval spans from call to return, and ends in `>` if the operation never returned. Calls and
+    returns are in chronological order, but not to scale. The operation that cannot be linearized is drawn
+    with `#`, concurrent operations with `=`, and the last `before` operations of the linearizable prefix with
+    `-`.
     """
     near = (*stuck.concurrent, stuck.operation)
     past = [operation for operation in stuck.prefix if operation not in near]
     shown = sorted([*past[max(len(past) - before, 0) :], *near], key=lambda operation: operation.call)
-    own, key = stuck.operation, "" if stuck.key is None else f"key {_value(stuck.key)}: "
-    end = "never" if own.end is None else own.end
-    told = f"process {own.process}, {_label(own, 0)} ({own.call} to {end})"
-    lines = [f"{key}no order explains: {told}", *_lanes(shown, stuck)]
+    culprit, key = stuck.operation, "" if stuck.key is None else f"key {_value(stuck.key)}: "
+    end = "never" if culprit.end is None else culprit.end
+    description = f"process {culprit.process}, {_label(culprit, 0)} ({culprit.call} to {end})"
+    lines = [f"{key}no order explains: {description}", *_lanes(shown, stuck)]
     lines.append(f"before it the object may hold: {_states(stuck.states)}")
     if stuck.prefix:
         tail = stuck.prefix[max(len(stuck.prefix) - before, 0) :]
@@ -193,13 +201,13 @@ def draw(stuck: Stuck, before: int = SHOWN_BEFORE) -> str:
 
 
 def _label(operation: Operation, limit: int = LABEL_MAX) -> str:
-    """Return the operation in short, as `write 4`, `cas 1 2 -> false` or `read -> ?`; limit 0: in full."""
+    """Format an operation, as in `cas 1 2 -> false` or `read -> ?`, in `limit` characters (0: no limit)."""
     argument = operation.argument
     parts = argument if isinstance(argument, list | tuple) else () if argument is None else (argument,)
     text = " ".join([operation.f, *map(_value, parts)])
     if operation.status != "ok":
         text += " -> ?"
-    elif operation.f not in _SILENT and (operation.result is not None or not parts):
+    elif operation.f not in _WITHOUT_RESULT and (operation.result is not None or not parts):
         text += f" -> {_value(operation.result)}"
     return text if not 0 < limit < len(text) else text[: limit - 3] + "..."
 
@@ -227,7 +235,7 @@ def _lanes(shown: Sequence[Operation], stuck: Stuck) -> list[str]:
     lanes: list[str] = []
     for process, name in names.items():
         rows: list[str] = []  # more than one if operations of the process overlap
-        for operation in (each for each in shown if each.process == process):
+        for operation in (candidate for candidate in shown if candidate.process == process):
             start = columns[operation.call, False]
             end = width if operation.end is None else columns[operation.end, True]
             row = next((index for index, text in enumerate(rows) if len(text) <= start), len(rows))
@@ -245,7 +253,7 @@ def _interval(operation: Operation, length: int, stuck: Stuck) -> str:
 
 
 def _columns(shown: Sequence[Operation]) -> dict[tuple[int, bool], int]:
-    """Return the column of each instant, calls and returns apart, so that every label has room."""
+    """Assign a column to each (time, is_return) pair, leaving enough room for every label."""
     calls = [(operation.call, False, operation) for operation in shown]
     ends = [(operation.end, True, operation) for operation in shown if operation.end is not None]
     columns: dict[tuple[int, bool], int] = {}
@@ -255,7 +263,11 @@ def _columns(shown: Sequence[Operation]) -> dict[tuple[int, bool], int]:
         if is_return:
             column = max(column, columns[operation.call, False] + len(_label(operation)) + 5)
         columns[at, is_return] = column
-    opened = [columns[each.call, False] + len(_label(each)) + 5 for each in shown if each.end is None]
-    if opened:
-        columns[-1, False] = max(column, *opened)  # no operation has this instant: it is the right margin
+    open_ends = [
+        columns[operation.call, False] + len(_label(operation)) + 5
+        for operation in shown
+        if operation.end is None
+    ]
+    if open_ends:
+        columns[-1, False] = max(column, *open_ends)  # a dummy instant that reserves the right margin
     return columns

@@ -1,7 +1,7 @@
-"""Histories of client operations, and what each operation does to its object.
+"""Histories of client operations, and the models that give the operations their meaning.
 
-A model turns an operation into an *effect*, or into None if the operation says nothing. Operations with equal
-effects are interchangeable, which the search makes use of.
+A model translates an operation into an *effect*, or into None if the operation does not constrain the order.
+Operations with equal effects are interchangeable, which the search exploits.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ STATUSES: Final = get_args(Status)
 
 
 class HistoryError(ValueError):
-    """A history cannot be checked; the message says what was found and what was expected."""
+    """A history is invalid. The message states what was found and what was expected."""
 
 
 class Initial(Enum):
-    """Where the initial value comes from, if the conventions do not give one."""
+    """The default of `Conventions.initial`: use the initial value of the history."""
 
     FROM_HISTORY = "from the history"
 
@@ -30,24 +30,31 @@ class Initial(Enum):
 class Operation:
     """One operation of a client on one object.
 
-    status: "ok" completed; "pending" never returned; "unknown" returned without saying what it did; "fail"
-    certainly not done. `call` and `end` are points on one axis, positions in a log or nanoseconds; `end` is
-    None for an operation that never returned.
+    Attributes:
+        process: The client.
+        f: The name of the operation, as in Jepsen: "read", "write", "cas" and so on.
+        argument: Its argument, or None.
+        result: Its return value, or None.
+        status: "ok" if it completed, "pending" if it never returned, "unknown" if it returned with an
+            indeterminate outcome, and "fail" if it certainly had no effect.
+        call: The time of the call, on any common axis, such as positions in a log or nanoseconds.
+        end: The time of the return, or None if it never returned.
+        key: The object. Objects with different keys are independent.
     """
 
     process: Hashable
-    f: str  # as the histories call it: "read", "write", ...
+    f: str
     argument: Any
     result: Any
     status: Status
     call: int
     end: int | None
-    key: Hashable = None  # of the object; objects of different keys are independent
+    key: Hashable = None
 
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """What clients saw. `linearizable` is what the source of the history says of it, None if nothing."""
+    """The operations that clients performed. `linearizable` is the verdict that its source claims, if any."""
 
     id: str
     model: str  # a key of `MODELS`
@@ -58,17 +65,18 @@ class History:
 
 @dataclass(frozen=True, slots=True)
 class Conventions:
-    """What an operation says that did not end well, and what a read of nothing says.
+    """How to interpret unsuccessful operations, indeterminate operations and reads of null.
 
-    failed: a completed compare-and-set, acquire or release that returned false either "observed" that it was
-        not possible, or is "dropped" since it may have failed for other reasons.
-    nil_reads: a completed read of null observed the "absence" of a value, or is "legal" always.
-    unknown: an operation that returned without a result took effect before it returned ("interval"), or at
-        any time after its call ("open"); or never, under both. An operation that never returned takes effect
-        at any time after its call, or never.
-    initial: the initial value, instead of the history's own.
+    Under all conventions, an operation with the status "fail" had no effect, and one that never returned may
+    take effect at any time after its call, or never.
 
-    Operations of status "fail" did nothing, under every convention.
+    Attributes:
+        failed: A completed compare-and-set, acquire or release that returned false either "observed" that its
+            precondition did not hold, or is "dropped" because it may have failed for another reason.
+        nil_reads: A completed read of null either observed the "absence" of a value, or is always "legal".
+        unknown: An operation with the status "unknown" takes effect either before it returned ("interval") or
+            at any time after its call ("open"). In both cases it may also have no effect.
+        initial: An initial value that overrides the history's own.
     """
 
     failed: Literal["observed", "dropped"] = "observed"
@@ -78,10 +86,10 @@ class Conventions:
 
 
 PORCUPINE: Final = Conventions()
-"""As porcupine's model of etcd reads histories (github.com/anishathalye/porcupine)."""
+"""The conventions of Porcupine's etcd model (github.com/anishathalye/porcupine)."""
 
 KNOSSOS: Final = Conventions(failed="dropped", nil_reads="legal")
-"""As knossos does: a :fail did not happen, and a read of nil says nothing (github.com/jepsen-io/knossos)."""
+"""The conventions of Knossos (github.com/jepsen-io/knossos): failures and nil reads constrain nothing."""
 
 
 # Effects -----------------------------------------------------------------------------------------
@@ -90,33 +98,33 @@ State = Hashable
 
 
 class Special(Enum):
-    """What stands in the place of a state."""
+    """Sentinels that are used in place of a state."""
 
     ILLEGAL = "the operation cannot have had its result"
-    UNSEEN = "any state that no operation of the history sees, or tells from another such state"
+    UNOBSERVED = "any of the states that no operation of the history observes or distinguishes"
 
 
 ILLEGAL: Final = Special.ILLEGAL
-UNSEEN: Final = Special.UNSEEN
+UNOBSERVED: Final = Special.UNOBSERVED
 
 
 @dataclass(frozen=True, slots=True)
 class Observe:
-    """The whole state was seen."""
+    """A read of the whole state, which equals `value`."""
 
     value: State
 
 
 @dataclass(frozen=True, slots=True)
 class Differ:
-    """The state was seen to be another one: a compare-and-set that failed."""
+    """An observation that the state is not `value`: a failed compare-and-set."""
 
     value: State
 
 
 @dataclass(frozen=True, slots=True)
 class Holds:
-    """An element was seen to be in a set, or not to be."""
+    """An observation of whether a set contains `element`."""
 
     element: State
     present: bool
@@ -139,28 +147,28 @@ class Swap:
 
 @dataclass(frozen=True, slots=True)
 class Append:
-    """The state, a string, is continued."""
+    """`text` is appended to the state, which is a string."""
 
     text: str
 
 
 @dataclass(frozen=True, slots=True)
 class Add:
-    """An element is in the set afterwards."""
+    """`element` is added to a set."""
 
     element: State
 
 
 @dataclass(frozen=True, slots=True)
 class Remove:
-    """An element is not in the set afterwards."""
+    """`element` is removed from a set."""
 
     element: State
 
 
 @dataclass(frozen=True, slots=True)
 class Transact:
-    """Several registers were read and written at once, in this order: (whether it is a write, key, value)."""
+    """An atomic sequence of reads and writes of several registers. Each step is (is_write, key, value)."""
 
     steps: tuple[tuple[bool, State, State], ...]
 
@@ -168,11 +176,11 @@ class Transact:
 Effect = Observe | Differ | Holds | Write | Swap | Append | Add | Remove | Transact
 BLIND: Final = (Write, Append, Add, Remove)
 """Effects that are legal in every state."""
-_SEEING: Final = (Observe, Differ, Holds)
+_OBSERVATIONS: Final = (Observe, Differ, Holds)
 
 
 def apply(effect: Effect, state: Any) -> State:
-    """Return the state after the effect, or `ILLEGAL` if it cannot come about in `state`."""
+    """Return the state after the effect, or `ILLEGAL` if the effect is not possible in `state`."""
     match effect:
         case Observe(value):
             return state if state == value else ILLEGAL
@@ -185,11 +193,11 @@ def apply(effect: Effect, state: Any) -> State:
         case Swap(old, new):
             return new if state == old else ILLEGAL
         case Append(text):
-            return state if state is UNSEEN else str(state) + text
+            return state if state is UNOBSERVED else str(state) + text
         case Add(element):
             return frozenset((*state, element))
         case Remove(element):
-            return frozenset(each for each in state if each != element)
+            return frozenset(member for member in state if member != element)
         case Transact(steps):
             return _transact(steps, dict(state))
 
@@ -204,7 +212,7 @@ def _transact(steps: tuple[tuple[bool, State, State], ...], values: dict[State, 
 
 
 def _registers(values: Mapping[State, State]) -> State:
-    """Return the state of several registers; one that holds nothing is as one that was never written."""
+    """Return the canonical state of several registers. A null register equals one that was never written."""
     return tuple(sorted(((k, v) for k, v in values.items() if v is not None), key=repr))
 
 
@@ -212,7 +220,7 @@ def is_pure(effect: Effect) -> bool:
     """Return whether the effect never changes a state in which it is legal."""
     if isinstance(effect, Transact):
         return not any(writes for writes, _, _ in effect.steps)
-    return isinstance(effect, _SEEING) or (isinstance(effect, Swap) and effect.old == effect.new)
+    return isinstance(effect, _OBSERVATIONS) or (isinstance(effect, Swap) and effect.old == effect.new)
 
 
 def needed_state(effect: Effect) -> State:
@@ -223,9 +231,9 @@ def needed_state(effect: Effect) -> State:
 
 
 def leads_to(effect: Effect, value: State) -> bool:
-    """Return whether `value` can come about by this effect, and additions after it, whatever was before.
+    """Return whether this effect, followed by any appends or adds, may produce `value` from another state.
 
-    An addition alone leads only to what the state before it can grow into.
+    It is False for an append or an add itself, which `can_grow_into` covers.
     """
     if isinstance(effect, Write):
         return can_grow_into(effect.value, value)
@@ -233,7 +241,7 @@ def leads_to(effect: Effect, value: State) -> bool:
 
 
 def can_grow_into(state: Any, value: Any) -> bool:
-    """Return whether additions, or nothing, may lead from `state` to `value`."""
+    """Return whether zero or more appends or adds can turn `state` into `value`."""
     if isinstance(state, str) and isinstance(value, str):
         return value.startswith(state)
     if isinstance(state, frozenset) and isinstance(value, frozenset):
@@ -248,22 +256,22 @@ Reader = Callable[[Operation, Conventions], Effect | None]
 
 @dataclass(frozen=True, slots=True)
 class Model:
-    """One kind of object: how its initial value is read, and each of its operations."""
+    """The sequential specification of a kind of object: parsers for its initial value and its operations."""
 
     name: str
     initial: Callable[[Any], State]
     effects: Mapping[str, Reader]
 
     def start(self, initial: Any, conventions: Conventions) -> State:
-        """Return the state in which the object begins; HistoryError if the model has no such value."""
+        """Return the initial state. Raises `HistoryError` if the value is invalid for this model."""
         chosen = initial if conventions.initial is Initial.FROM_HISTORY else conventions.initial
         return self.initial(chosen)
 
     def effect(self, operation: Operation, conventions: Conventions) -> Effect | None:
-        """Return what the operation does; None if nothing, or nothing that matters.
+        """Return the effect of the operation, or None if it does not constrain the order.
 
         Raises:
-            HistoryError: the operation ends before it begins, or the model does not have it so.
+            HistoryError: The operation's times are inconsistent, or it is not valid for this model.
         """
         if operation.end is None and operation.status in ("ok", "unknown"):
             raise HistoryError(f"end: found null, expected a position, since status is {operation.status!r}")
@@ -275,7 +283,7 @@ class Model:
 
 
 def _value(value: Any) -> Hashable:
-    """Return the value as one that can be compared and hashed; true is not 1, a list not a string."""
+    """Convert a JSON value to a hashable form in which different types differ, such as true and 1."""
     if isinstance(value, bool):
         return ("bool", value)
     if isinstance(value, list | tuple):
@@ -287,20 +295,20 @@ def _value(value: Any) -> Hashable:
     return value
 
 
-def _sees(state_of: Callable[[Any], State]) -> Reader:
-    """Return the reader of an operation that returns the whole state."""
+def _state_reader(state_of: Callable[[Any], State]) -> Reader:
+    """Return a `Reader` for an operation that returns the whole state."""
 
     def read(operation: Operation, conventions: Conventions) -> Effect | None:
-        nothing = operation.result is None and conventions.nil_reads == "legal"
-        return None if operation.status != "ok" or nothing else Observe(state_of(operation.result))
+        uninformative = operation.result is None and conventions.nil_reads == "legal"
+        return None if operation.status != "ok" or uninformative else Observe(state_of(operation.result))
 
     return read
 
 
 def _has_succeeded(operation: Operation) -> bool:
-    """Return whether the operation did what it was to do, if it did anything.
+    """Return whether the operation succeeded, assuming that it took effect.
 
-    One that completed without a result has succeeded: some logs give no results of such operations.
+    Completing without a result counts as success, because some logs omit the results of such operations.
     """
     if operation.status == "ok" and not isinstance(operation.result, bool | None):
         raise HistoryError(f"ret: found {operation.result!r}, expected true, false or null")
@@ -316,8 +324,8 @@ def _cas(operation: Operation, conventions: Conventions) -> Effect | None:
     return Differ(old) if conventions.failed == "observed" else None
 
 
-def _turns(held: bool, operation: Operation, conventions: Conventions) -> Effect | None:
-    """Return the effect of an operation after which a lock is held, or is free."""
+def _lock_operation(held: bool, operation: Operation, conventions: Conventions) -> Effect | None:
+    """Return the effect of an acquire (`held` is True) or a release (`held` is False)."""
     if _has_succeeded(operation):
         return Swap(not held, held)
     return Observe(held) if conventions.failed == "observed" else None
@@ -351,7 +359,7 @@ def _set(what: str, value: Any) -> State:
     if not isinstance(value, list | tuple | None):
         raise HistoryError(f"{what}: found {value!r}, expected a list")
     elements = [_value(element) for element in value or ()]
-    # No set has an element twice: a result that has one stays a list, and equals no state.
+    # A result with duplicates is not a set. It stays a tuple, which equals no state.
     return tuple(elements) if what == "ret" and len(set(elements)) < len(elements) else frozenset(elements)
 
 
@@ -359,17 +367,20 @@ _READS, _WRITES = ("r", "read"), ("w", "write")
 
 
 def _transaction(operation: Operation, conventions: Conventions) -> Effect | None:
-    """Return the effect of `[["write", "x", 1], ["read", "y", null]]`; the result has what was read."""
+    """Return the effect of a transaction such as `[["write", "x", 1], ["read", "y", null]]`.
+
+    The values that were read are taken from the result.
+    """
     steps = []
-    done = (
+    micro_operations = (
         operation.result if operation.status == "ok" and operation.result is not None else operation.argument
     )
-    for step in done if isinstance(done, list | tuple) else [None]:
+    for step in micro_operations if isinstance(micro_operations, list | tuple) else [None]:
         if not isinstance(step, list | tuple) or len(step) != 3 or step[0] not in (*_READS, *_WRITES):
             raise HistoryError(f"found {step!r}, expected [read or write, key, value]")
         f, key, value = step
-        saw_nothing = value is None and conventions.nil_reads == "legal"
-        if f in _WRITES or (operation.status == "ok" and not saw_nothing):
+        uninformative = value is None and conventions.nil_reads == "legal"
+        if f in _WRITES or (operation.status == "ok" and not uninformative):
             steps.append((f in _WRITES, _value(key), _value(value)))
     return Transact(tuple(steps)) if steps else None
 
@@ -377,11 +388,11 @@ def _transaction(operation: Operation, conventions: Conventions) -> Effect | Non
 def _initial_registers(value: Any) -> State:
     if not isinstance(value, dict | None):
         raise HistoryError(f"init: found {value!r}, expected an object with a value for each key, or null")
-    return _registers({key: _value(each) for key, each in (value or {}).items()})
+    return _registers({key: _value(item) for key, item in (value or {}).items()})
 
 
 _REGISTER: dict[str, Reader] = {
-    "read": _sees(_value),
+    "read": _state_reader(_value),
     "write": lambda operation, conventions: Write(_value(operation.argument)),
 }
 _MODELS = (
@@ -392,18 +403,22 @@ _MODELS = (
         "kv-append",
         partial(_text_or_none, "init"),
         {
-            "get": _sees(partial(_text_or_none, "ret")),
+            "get": _state_reader(partial(_text_or_none, "ret")),
             "put": lambda operation, conventions: Write(_text("arg", operation.argument)),
             "append": lambda operation, conventions: Append(_text("arg", operation.argument)),
         },
     ),
-    Model("mutex", _initial_lock, {"acquire": partial(_turns, True), "release": partial(_turns, False)}),
+    Model(
+        "mutex",
+        _initial_lock,
+        {"acquire": partial(_lock_operation, True), "release": partial(_lock_operation, False)},
+    ),
     Model(
         "set",
         partial(_set, "init"),
         {
             "add": lambda operation, conventions: Add(_value(operation.argument)),
-            "read": _sees(partial(_set, "ret")),
+            "read": _state_reader(partial(_set, "ret")),
             "remove": lambda operation, conventions: Remove(_value(operation.argument)),
             "contains": _contains,
         },
@@ -414,7 +429,7 @@ MODELS: Final[Mapping[str, Model]] = {model.name: model for model in _MODELS}
 
 
 def model_named(name: str) -> Model:
-    """Return the model; HistoryError if there is none of that name."""
+    """Return the model with this name. Raises `HistoryError` if there is none."""
     if name not in MODELS:
         raise HistoryError(f"model: found {name!r}, expected one of {', '.join(MODELS)}")
     return MODELS[name]

@@ -1,4 +1,4 @@
-"""What the clients of a run saw, judged as a property of the run: there must be an order that explains it."""
+"""Checks the client history of a finished run for linearizability, and records any violation."""
 
 from __future__ import annotations
 
@@ -11,38 +11,38 @@ from sim.trace.run_data import Run
 
 PROPERTY = "linearizability"
 METRIC = f"{VIOLATION_PREFIX}{PROPERTY}"
-"""A scenario that speaks of it under `expect:` has its histories checked."""
-ENOUGH = Budget(configurations=5_000)
-"""A number and not a time, so that no verdict depends on the machine."""
+"""A scenario that names this metric under `expect:` has its client histories checked."""
+DEFAULT_BUDGET = Budget(configurations=5_000)
+"""Limits configurations rather than time, so that the verdict does not depend on the machine."""
 
 
 def is_expected(expect: Sequence[Condition]) -> bool:
-    """Return whether a scenario says something of the order of its clients' commands."""
+    """Return whether a scenario has an expectation about linearizability."""
     return any(condition.metric == METRIC for condition in expect)
 
 
-def unordered(run: Run, budget: Budget = ENOUGH) -> Violated | None:
-    """Return the first operation that no order explains, None if all can be explained.
+def unordered(run: Run, budget: Budget = DEFAULT_BUDGET) -> Violated | None:
+    """Return a violation for the first operation that cannot be linearized, or None if there is none.
 
-    The run must have kept its operations. A search that is not over within the budget finds nothing.
+    The run must have recorded its operations. A search that exhausts the budget also returns None.
     """
     if not any(type(record) is Operation for record in run.details):
         return None
-    found = check_run(run, budget)
-    if found.verdict != "not" or found.stuck is None:
+    result = check_run(run, budget)
+    if result.verdict != "not" or result.stuck is None:
         return None
-    last = found.stuck.operation
-    at_ns = run.records[-1].at_ns if last.end is None else last.end
-    what = f"{last.process}: {last.f}({last.argument or ''}) of key {last.key} = {last.result}"
-    evidence = f"{what}, from {last.call / 1e9:.3f} s to {at_ns / 1e9:.3f} s, fits no order"
-    return Violated(at_ns, PROPERTY, (str(last.process),), evidence, "")
+    op = result.stuck.operation
+    at_ns = run.records[-1].at_ns if op.end is None else op.end
+    description = f"{op.process}: {op.f}({op.argument or ''}) of key {op.key} = {op.result}"
+    evidence = f"{description}, from {op.call / 1e9:.3f} s to {at_ns / 1e9:.3f} s, fits no order"
+    return Violated(at_ns, PROPERTY, (str(op.process),), evidence, "")
 
 
 def judge_history(run: Run) -> None:
-    """Add the violation to the records of a run, at its end."""
-    found = unordered(run)
-    if found is not None:
+    """Check the run, and insert any violation into its records just before `RunEnded`."""
+    violation = unordered(run)
+    if violation is not None:
         ended = run.records.pop()
         assert isinstance(ended, RunEnded)
-        late = Violated(ended.at_ns, found.property, found.nodes, found.evidence, "")
-        run.records += [late, ended]
+        at_end = Violated(ended.at_ns, violation.property, violation.nodes, violation.evidence, "")
+        run.records += [at_end, ended]

@@ -1,4 +1,4 @@
-"""Where histories come from: files with one JSON object a line, and simulated runs."""
+"""Loads histories from JSON Lines files and from simulated runs."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _MISSING: Final = object()
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """A history, and its line in the file, from 1."""
+    """A history and its line number in the file, starting at 1."""
 
     number: int
     history: History
@@ -37,26 +37,30 @@ class Line:
 def read_histories(
     lines: Iterable[str], name: str, model: str | None = None, conventions: Conventions = PORCUPINE
 ) -> list[Line]:
-    """Return the histories of a file; empty lines are skipped.
+    """Parse one history from each line, skipping empty lines.
 
-    A line is `{id, model, init, linearizable, ops}`, an operation `{proc, f, arg, ret, status, call, end}`
-    and perhaps `key`; other keys are ignored. `call` and `end` are whole numbers, `end` is null for an
-    operation that never returned; `status` is one of "ok", "pending", "unknown" and "fail". `model` replaces
-    that of the lines, `name` stands for the file in messages. Every operation is tried under `conventions`,
-    so that the histories can be checked without an error.
+    A line is a JSON object `{id, model, init, linearizable, ops}`. An operation is `{proc, f, arg, ret,
+    status, call, end}`, optionally with a `key`. Other keys are ignored. `call` and `end` are integers, and
+    `end` is null if the operation never returned. `status` is "ok", "pending", "unknown" or "fail".
+
+    Args:
+        lines: The lines of the file.
+        name: The file name to use in error messages.
+        model: A model that overrides the one named on each line.
+        conventions: Every operation is validated under these, so that checking it later cannot raise.
 
     Raises:
-        HistoryError: `name:line: path: what was found, what was expected`.
+        HistoryError: A line is invalid. The message has the form `name:line: path: found X, expected Y`.
     """
-    found = []
+    histories = []
     for number, text in enumerate(lines, start=1):
         if not text.strip():
             continue
         try:
-            found.append(Line(number, _history(_parse(text), f"line {number}", model, conventions)))
+            histories.append(Line(number, _history(_parse(text), f"line {number}", model, conventions)))
         except HistoryError as error:
             raise HistoryError(f"{name}:{number}: {error}") from None
-    return found
+    return histories
 
 
 def _parse(text: str) -> Any:
@@ -71,7 +75,7 @@ def _history(value: Any, default_id: str, model: str | None, conventions: Conven
     name = model or _take(value, "model", str)
     if (
         model is None and name not in MODELS
-    ):  # `check` says so; the other histories of the file can be checked
+    ):  # `check` reports the unknown model, so the file's other histories can still be checked
         return History(str(value.get("id", default_id)), name, ())
     chosen = model_named(name)
     chosen.start(value.get("init"), conventions)
@@ -79,7 +83,7 @@ def _history(value: Any, default_id: str, model: str | None, conventions: Conven
     return History(
         id=str(value.get("id", default_id)),
         model=name,
-        operations=tuple(_operation(each, i, chosen, conventions) for i, each in enumerate(operations)),
+        operations=tuple(_operation(item, i, chosen, conventions) for i, item in enumerate(operations)),
         initial=value.get("init"),
         linearizable=_take(value, "linearizable", bool | None, None),
     )
@@ -112,40 +116,41 @@ _KINDS = {int: "a whole number", str: "a string", list: "a list", bool: "true or
 
 def _check_object(value: Any) -> None:
     if not isinstance(value, dict):
-        found = "a number" if type(value) in (int, float) else _KINDS[type(value)]
-        raise HistoryError(f"found {found}, expected an object")
+        kind = "a number" if type(value) in (int, float) else _KINDS[type(value)]
+        raise HistoryError(f"found {kind}, expected an object")
 
 
 def _take(value: Mapping[str, Any], key: str, kind: Any, default: Any = _MISSING) -> Any:
-    found = value.get(key, default)
-    if found is _MISSING:
+    field = value.get(key, default)
+    if field is _MISSING:
         raise HistoryError(f"{key}: missing")
-    # For Python true is a number; here it is not one.
-    if not isinstance(found, kind) or (isinstance(found, bool) and kind not in (bool, bool | None)):
-        expected = " or ".join(_KINDS[each] for each in getattr(kind, "__args__", (kind,)))
-        raise HistoryError(f"{key}: found {found!r}, expected {expected}")
-    return found
+    # bool is a subclass of int in Python, but true is not a JSON number.
+    if not isinstance(field, kind) or (isinstance(field, bool) and kind not in (bool, bool | None)):
+        expected = " or ".join(_KINDS[member] for member in getattr(kind, "__args__", (kind,)))
+        raise HistoryError(f"{key}: found {field!r}, expected {expected}")
+    return field
 
 
 # Conventions -------------------------------------------------------------------------------------
 
 
 def recognised(histories: Iterable[History]) -> Conventions:
-    """Return the conventions that histories seem to have.
+    """Infer the conventions of histories from their operations.
 
-    Where operations have the status "fail", as in Jepsen's logs, those are knossos's. Else a compare-and-set
-    that did not succeed is a completed one which returned false, as porcupine has it.
+    If any operation has the status "fail", as in Jepsen's logs, they are those of Knossos. Otherwise they are
+    those of Porcupine, where an unsuccessful compare-and-set completes and returns false.
     """
-    failed = any(each.status == "fail" for history in histories for each in history.operations)
+    failed = any(operation.status == "fail" for history in histories for operation in history.operations)
     return KNOSSOS if failed else PORCUPINE
 
 
 def another_reading(history: History, conventions: Conventions) -> str:
-    """Return the name of the other conventions if they read some operation in another way, else ""."""
+    """Return the name of the other preset if it interprets any operation differently, and otherwise ""."""
     model = model_named(history.model)
     other = "porcupine" if conventions == KNOSSOS else "knossos"
     differ = any(
-        model.effect(each, conventions) != model.effect(each, _PRESETS[other]) for each in history.operations
+        model.effect(operation, conventions) != model.effect(operation, _PRESETS[other])
+        for operation in history.operations
     )
     return other if differ else ""
 
@@ -159,16 +164,16 @@ _CHOICES: Final = {
 
 
 def conventions_from(text: str) -> Conventions:
-    """Return the conventions: `porcupine`, `knossos`, `failed=dropped,nil-reads=legal`, in order.
+    """Parse comma-separated presets and choices, such as `knossos` or `failed=dropped,nil-reads=legal`.
 
-    `initial=VALUE`, the value in JSON, comes last, since it may have commas.
+    Later items override earlier ones. `initial=JSON` must come last, because its value may contain commas.
 
     Raises:
-        HistoryError: there is no such convention.
+        HistoryError: An item is not a known preset or choice.
     """
     head, has_initial, initial = text.partition("initial=")
     chosen = PORCUPINE
-    for part in filter(None, (each.strip() for each in head.split(","))):
+    for part in filter(None, (item.strip() for item in head.split(","))):
         chosen = _PRESETS[part] if part in _PRESETS else replace(chosen, **_choice(part))
     if not has_initial:
         return chosen
@@ -189,32 +194,32 @@ def _choice(part: str) -> dict[str, Any]:
 # Runs --------------------------------------------------------------------------------------------
 
 _NAMES: Final = {"get": "read", "put": "write", "cas": "cas"}
-"""The commands of the key-value store (`protocols.client_sessions`), as a compare-and-set register
-calls them."""
+"""The register operation for each command of the key-value store (`protocols.client_sessions`)."""
 
 
 def from_operations(records: Iterable[Record], name: str = "run") -> History:
-    """Return the client operations among the records as a history of registers, one per key.
+    """Convert the client operations among `records` to a history with one register per key.
 
-    Outcome "fail" becomes an operation that did nothing, "info" one that takes effect at any time after its
-    call or never. Times are true nanoseconds. Commands without a key are skipped.
+    An operation with the outcome "fail" had no effect. One with "info" may take effect at any time after its
+    call, or never. Times are nanoseconds of simulated time, not of a node's clock. Commands without a key are
+    skipped.
 
     Raises:
-        HistoryError: a command is not one of the key-value store.
+        HistoryError: A command is not a command of the key-value store.
     """
     operations = (record for record in records if isinstance(record, sim.trace.records.Operation))
     return History(
-        name, "cas-register", tuple(_of_record(each) for each in operations if len(each.command) > 1)
+        name, "cas-register", tuple(_from_record(record) for record in operations if len(record.command) > 1)
     )
 
 
-def _of_record(record: sim.trace.records.Operation) -> Operation:
+def _from_record(record: sim.trace.records.Operation) -> Operation:
     name, key, *arguments = record.command
     if name not in _NAMES:
         raise HistoryError(f"found the command {name!r}, expected one of {', '.join(_NAMES)}")
     statuses: dict[str, Status] = {"ok": "ok", "fail": "fail", "info": "unknown"}
-    never = record.completed_at_ns < 0
-    status = "pending" if never else statuses[record.outcome]
+    pending = record.completed_at_ns < 0
+    status = "pending" if pending else statuses[record.outcome]
     return Operation(
         process=record.client,
         f=_NAMES[name],
@@ -222,6 +227,6 @@ def _of_record(record: sim.trace.records.Operation) -> Operation:
         result=record.value if status == "ok" else None,
         status=status,
         call=record.at_ns,
-        end=None if never else record.completed_at_ns,
+        end=None if pending else record.completed_at_ns,
         key=key,
     )

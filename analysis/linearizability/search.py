@@ -1,21 +1,21 @@
-"""The search for an order: depth first, and never twice into the same configuration.
+"""A depth-first search for a linearization, with memoization of failed configurations.
 
-A configuration is what has been put in order, and the state that this led to (Lowe). Nothing else decides
-whether it can be completed, so one that failed need not be tried again. Everything else here saves work, and
-loses no order if there is one:
+A *configuration* is the set of operations linearized so far and the resulting state (Lowe). It alone
+determines whether the linearization can be completed, so a configuration that failed is never explored again.
+The following optimizations prune the search without losing any linearization. `windows` defines their terms.
 
-- Operations are put in order just in time: when the next return demands it (Lowe, "just-in-time
-  linearization"). So the furthest return reached is the end of the longest linearizable prefix.
-- What is legal now and never changes a state is put in order at once.
-- A configuration fails if another one failed that had used less of the doubtful operations, and had no more
-  writes that still must take place visibly.
-- A state fails if nothing leads from it to what is seen next.
-- Of the next operations only some are tried (see `Moves`).
+- Operations are linearized only when the next return requires it (Lowe's "just-in-time linearization"). The
+  furthest return reached is therefore the end of the longest linearizable prefix.
+- A pure operation that is legal in the current state is linearized immediately.
+- A configuration is pruned if a failed one dominates it: one that used a subset of its indeterminate
+  operations and had a subset of its writes still to take visible effect.
+- A configuration is pruned if no remaining operation can produce the next state that is observed.
+- Only some of the candidate operations are tried (see `Moves`).
 
-Where many operations always overlap, the time to find an order has a heavy tail: one wrong turn near the
-beginning may cost everything. So the search begins anew after a while, takes other turns, and goes further
-each time (Gomes, Selman and Kautz, "Boosting combinatorial search through randomization", AAAI 1998). To show
-that there is no order takes at most twice as long.
+In highly concurrent histories the search time is heavy-tailed, because one early wrong choice can dominate
+it. The search therefore restarts with different choices and a doubled limit (Gomes, Selman and Kautz,
+"Boosting combinatorial search through randomization", AAAI 1998). The abandoned attempts together cost less
+than the limit of the last one.
 
 Source: Wing and Gong, "Testing and verifying concurrent objects" (JPDC 1993); Lowe, "Testing for
 linearizability" (Concurrency and Computation 2017).
@@ -29,7 +29,7 @@ from typing import Any, Final
 
 from analysis.linearizability.history import (
     ILLEGAL,
-    UNSEEN,
+    UNOBSERVED,
     Add,
     Append,
     Differ,
@@ -42,13 +42,13 @@ from analysis.linearizability.history import (
     Write,
     apply,
 )
-from analysis.linearizability.windows import Horizon, Routes, Step, Window, Windows
+from analysis.linearizability.windows import Routes, StateAbstraction, Step, Window, Windows
 
 # Limits ------------------------------------------------------------------------------------------
 
 
 class OutOfBudget(Exception):
-    """The search has to stop; `reason` is "time" or "memory"."""
+    """The search exceeded its budget. `reason` is "time" or "memory"."""
 
     def __init__(self, reason: str) -> None:
         super().__init__(reason)
@@ -57,11 +57,12 @@ class OutOfBudget(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Budget:
-    """The limits of one check.
+    """The resource limits of one check.
 
-    configurations: so many are kept in memory at once at most; one takes about 300 bytes.
-    seconds: None: no limit. The time is told by `clock`, a monotonic one in seconds. The caller gives it,
-        since nothing in the analysis depends on the time of day.
+    Attributes:
+        configurations: The maximum number of configurations in memory at once. Each takes about 300 bytes.
+        seconds: The time limit, or None for no limit. It applies only if `clock` is given.
+        clock: A monotonic clock in seconds. The caller supplies it, so that `analysis` never reads real time.
     """
 
     configurations: int = 3_000_000
@@ -69,8 +70,8 @@ class Budget:
     clock: Callable[[], float] | None = None
 
 
-class Meter:
-    """Says when a budget is used up, counted from now on."""
+class BudgetMeter:
+    """Tracks the use of a budget. The time limit starts when the meter is created."""
 
     __slots__ = ("_clock", "_deadline", "_limit", "configurations", "kept")
 
@@ -80,23 +81,23 @@ class Meter:
         self._deadline = 0.0
         if self._clock is not None and budget.seconds is not None:
             self._deadline = self._clock() + budget.seconds
-        self.configurations = 0  # in all
-        self.kept = 0  # at present
+        self.configurations = 0  # over all searches
+        self.kept = 0  # in the current search
 
     def restart(self) -> None:
-        """Begin another search, for which nothing is kept yet; the time goes on."""
+        """Reset the memory count for a new search. The time limit keeps running."""
         self.kept = 0
         self.check_time()
 
     def keep(self) -> None:
-        """Count a configuration that is to be kept; raise `OutOfBudget` if it is too many."""
+        """Count one more stored configuration, or raise `OutOfBudget` if the limit is reached."""
         if self.kept >= self._limit:
             raise OutOfBudget("memory")
         self.kept += 1
         self.configurations += 1
 
     def check_time(self) -> None:
-        """Raise `OutOfBudget` if the time is over."""
+        """Raise `OutOfBudget` if the deadline has passed."""
         if self._clock is not None and self._clock() >= self._deadline:
             raise OutOfBudget("time")
 
@@ -105,69 +106,85 @@ class Meter:
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
-    """A configuration: bits of what is done, covered and used, and the number of the state."""
+class Configuration:
+    """A node of the search tree.
+
+    Attributes:
+        index: The current window.
+        done: The bits of the open operations that are already linearized.
+        covered: The bits of the blind operations that may be placed just before the last write (see `Moves`).
+        used: The bits of the indeterminate operations that are linearized.
+        state: The number of the object's state in `Transitions`.
+        taken: The operations linearized by the move that led here.
+        is_write: Whether that move overwrote the whole state.
+        overwritten: A covered operation that the move placed just before the last write.
+    """
 
     index: int
     done: int
     covered: int
     used: int
     state: int
-    taken: tuple[Operation, ...] = ()  # what was put in order to come here
-    is_write: bool = False  # what was taken overwrites everything
-    behind: Operation | None = None  # that took place just before the last write
+    taken: tuple[Operation, ...] = ()
+    is_write: bool = False
+    overwritten: Operation | None = None
 
 
-class View:
-    """What `Moves` asks of a window: of what kind it is, and which operations would see a state there."""
+class WindowProfile:
+    """Cached facts about a window: the kinds of its effects, and which operations observe each state."""
 
-    __slots__ = ("_differs", "_doubtful_seers", "_seers", "additions", "registers", "writes")
+    __slots__ = ("_differs", "_indeterminate_readers", "_readers", "additions", "registers", "writes")
 
     def __init__(self, window: Window) -> None:
-        effects = [*(step.effect for step in window.movers), *(each.effect for each, _ in window.doubtful)]
+        effects = [
+            *(step.effect for step in window.mutators),
+            *(group.effect for group, _ in window.indeterminate),
+        ]
         self.registers = all(isinstance(effect, Write | Swap) for effect in effects)
         self.writes = any(isinstance(effect, Write) for effect in effects)
         self.additions = bool(effects) and all(isinstance(effect, Add) for effect in effects)
-        self._seers: dict[State, int] = {}
-        self._doubtful_seers: dict[State, int] = {}
+        self._readers: dict[State, int] = {}
+        self._indeterminate_readers: dict[State, int] = {}
         self._differs: list[tuple[int, State]] = []
-        for step in (*window.pures, *window.movers):
+        for step in (*window.observers, *window.mutators):
             effect = step.effect
             if isinstance(effect, Observe | Swap):
                 seen = effect.value if isinstance(effect, Observe) else effect.old
-                self._seers[seen] = self._seers.get(seen, 0) | step.bit
+                self._readers[seen] = self._readers.get(seen, 0) | step.bit
             elif isinstance(effect, Differ):
                 self._differs.append((step.bit, effect.value))
-        for each, called in window.doubtful:
-            if isinstance(each.effect, Swap):
-                mask = sum(bit for bit, _ in each.members[:called])
-                self._doubtful_seers[each.effect.old] = self._doubtful_seers.get(each.effect.old, 0) | mask
+        for group, called in window.indeterminate:
+            if isinstance(group.effect, Swap):
+                mask = sum(bit for bit, _ in group.members[:called])
+                self._indeterminate_readers[group.effect.old] = (
+                    self._indeterminate_readers.get(group.effect.old, 0) | mask
+                )
 
-    def sees(self, state: State, done: int, used: int) -> bool:
-        """Return whether something that is not done needs this state, or needs it not to be another."""
-        if self._seers.get(state, 0) & ~done or self._doubtful_seers.get(state, 0) & ~used:
+    def is_observed(self, state: State, done: int, used: int) -> bool:
+        """Return whether a remaining operation needs this state, or is a failed swap that is legal in it."""
+        if self._readers.get(state, 0) & ~done or self._indeterminate_readers.get(state, 0) & ~used:
             return True
         return any(bit & ~done and state != value for bit, value in self._differs)
 
 
 class Transitions:
-    """The states of an object, and where each operation leads: found once, and kept as numbers."""
+    """A lazily built transition table, with states and effects represented by numbers."""
 
     def __init__(self, windows: Windows) -> None:
-        self._letters = windows.letters
-        self._horizon = Horizon(windows.letters)
+        self._effects = windows.distinct_effects
+        self._abstraction = StateAbstraction(windows.distinct_effects)
         self._numbers: dict[State, int] = {}
         self.states: list[State] = []
-        self.table: list[dict[int, int]] = []  # by state, letter -> state, -1 if illegal
-        self.initial = self._number(self._horizon.of(windows.initial))
+        self.table: list[dict[int, int]] = []  # state -> effect id -> next state, or -1 if illegal
+        self.initial = self._number(self._abstraction.of(windows.initial))
 
-    def after(self, state: int, letter: int) -> int:
-        """Return the state to which an operation leads; -1 if it is illegal there."""
+    def after(self, state: int, effect_id: int) -> int:
+        """Return the state after the effect, or -1 if the effect is illegal in `state`."""
         row = self.table[state]
-        after = row.get(letter)
+        after = row.get(effect_id)
         if after is None:
-            result = apply(self._letters[letter], self.states[state])
-            after = row[letter] = -1 if result is ILLEGAL else self._number(self._horizon.of(result))
+            result = apply(self._effects[effect_id], self.states[state])
+            after = row[effect_id] = -1 if result is ILLEGAL else self._number(self._abstraction.of(result))
         return after
 
     def _number(self, state: State) -> int:
@@ -179,135 +196,145 @@ class Transitions:
 
 
 class Moves:
-    """Finds what may come next: as little as possible, and never so little that an order is lost.
+    """Generates the successors of a configuration, omitting those that no linearization needs.
 
-    Any order can be brought into a normal form in which everything happens as late as it can, without what
-    nothing notices. Only orders of that form are tried:
+    Every linearization has a normal form in which each operation happens as late as possible and unobserved
+    effects are left out. Only linearizations in that form are explored:
 
-    - Nothing notices a write that is followed at once by another write. So what a write overwrites need not
-      be put in order before it. Once a write took place, each blind operation that was called before may have
-      taken place just before it ("covered"). It may also still take place later.
-    - An operation that need not be done in this window comes in it only if something of this window sees it,
-      directly afterwards. Otherwise it could wait.
-    - Additions to a set commute. So all those come together that the next read to be satisfied asks for.
+    - A write that is immediately overwritten is unobservable, so it need not be placed explicitly. After a
+      write, each blind operation that was already called is *covered*: it may be placed just before that
+      write. It may also still take effect later.
+    - An operation that need not return in this window is linearized here only if another operation of the
+      window observes it immediately afterwards. Otherwise it can be postponed.
+    - Adds to a set commute, so all adds that one read needs are linearized in a single move.
     """
 
     def __init__(self, windows: Sequence[Window], transitions: Transitions) -> None:
         self._windows = windows
         self._after = transitions.after
         self._states = transitions.states
-        self._views: dict[int, View] = {}
+        self._profiles: dict[int, WindowProfile] = {}
 
-    def from_(self, place: Place) -> Iterator[Place]:
-        """Yield where one more operation leads, or one more read of a set with all that it asks for."""
-        window = self._windows[place.index]
-        view = self._views.get(place.index)
-        if view is None:
-            view = self._views[place.index] = View(window)
-        own = window.own
-        if own.optional or place.covered & own.bit:
-            covered = place.covered & ~own.bit
-            behind = None if own.optional else own.operation
-            yield Place(place.index + 1, place.done, covered, place.used, place.state, behind=behind)
-        if view.additions:
-            yield from self._additions(place, window)
+    def from_(self, config: Configuration) -> Iterator[Configuration]:
+        """Yield the successors: each linearizes one operation, or all adds that one read of a set needs."""
+        window = self._windows[config.index]
+        profile = self._profiles.get(config.index)
+        if profile is None:
+            profile = self._profiles[config.index] = WindowProfile(window)
+        returning = window.returning
+        if returning.optional or config.covered & returning.bit:
+            covered = config.covered & ~returning.bit
+            overwritten = None if returning.optional else returning.operation
+            yield Configuration(
+                config.index + 1, config.done, covered, config.used, config.state, overwritten=overwritten
+            )
+        if profile.additions:
+            yield from self._additions(config, window)
         else:
             tried: set[tuple[int, bool]] = set()
-            yield from self._steps(place, window, view, tried)
-            yield from self._doubtful(place, window, view, tried)
+            yield from self._steps(config, window, profile, tried)
+            yield from self._indeterminate(config, window, profile, tried)
 
     def _steps(
-        self, place: Place, window: Window, view: View, tried: set[tuple[int, bool]]
-    ) -> Iterator[Place]:
-        """Yield where an operation leads that has not returned, the one to return first before others."""
-        for step in window.movers:
-            if place.done & step.bit:
+        self, config: Configuration, window: Window, profile: WindowProfile, tried: set[tuple[int, bool]]
+    ) -> Iterator[Configuration]:
+        """Yield a successor for each useful open mutator, in the order of their returns."""
+        for step in window.mutators:
+            if config.done & step.bit:
                 continue
-            free = step.optional or bool(place.covered & step.bit)
-            after = self._after(place.state, step.letter)
-            # One that has to take effect does not stand for one that may, nor the other way round.
-            if after < 0 or (step.letter, free) in tried:
+            free = step.optional or bool(config.covered & step.bit)
+            after = self._after(config.state, step.effect_id)
+            # A mandatory and an optional operation are not interchangeable, even with equal effects.
+            if after < 0 or (step.effect_id, free) in tried:
                 continue
-            tried.add((step.letter, free))
-            # A swap that has to take effect may need this state, which a write is about to destroy.
-            needs_this_state = view.writes and not free and isinstance(step.effect, Swap)
-            if step is window.own or needs_this_state or self._is_called_for(place, step.effect, after, view):
-                yield _with_step(place, window, step, after)
+            tried.add((step.effect_id, free))
+            # A mandatory swap may need the current state, which a write is about to destroy.
+            needs_this_state = profile.writes and not free and isinstance(step.effect, Swap)
+            if (
+                step is window.returning
+                or needs_this_state
+                or self._is_observable(config, step.effect, after, profile)
+            ):
+                yield _with_step(config, window, step, after)
 
-    def _doubtful(
-        self, place: Place, window: Window, view: View, tried: set[tuple[int, bool]]
-    ) -> Iterator[Place]:
-        for doubtful, called in window.doubtful:
-            letter = doubtful.letter
-            # What has to be done sooner, and does the same, was tried.
-            if (letter, False) in tried or (letter, True) in tried:
+    def _indeterminate(
+        self, config: Configuration, window: Window, profile: WindowProfile, tried: set[tuple[int, bool]]
+    ) -> Iterator[Configuration]:
+        for group, called in window.indeterminate:
+            effect_id = group.effect_id
+            # An operation with the same effect and an earlier deadline was already tried.
+            if (effect_id, False) in tried or (effect_id, True) in tried:
                 continue
-            count = (place.used & doubtful.mask).bit_count()
-            after = self._after(place.state, letter) if count < called else -1
-            if after < 0 or after == place.state:
+            count = (config.used & group.mask).bit_count()
+            after = self._after(config.state, effect_id) if count < called else -1
+            if after < 0 or after == config.state:
                 continue
-            if self._is_called_for(place, doubtful.effect, after, view):
-                bit, operation = doubtful.members[count]
-                covered = place.covered | _covered_by(doubtful.effect, window, place.done)
-                is_write = isinstance(doubtful.effect, Write)
-                yield Place(place.index, place.done, covered, place.used | bit, after, (operation,), is_write)
+            if self._is_observable(config, group.effect, after, profile):
+                bit, operation = group.members[count]
+                covered = config.covered | _covered_by(group.effect, window, config.done)
+                is_write = isinstance(group.effect, Write)
+                yield Configuration(
+                    config.index, config.done, covered, config.used | bit, after, (operation,), is_write
+                )
 
-    def _is_called_for(self, place: Place, effect: Effect, after: int, view: View) -> bool:
-        """Return whether something in this window may see what the effect does."""
+    def _is_observable(
+        self, config: Configuration, effect: Effect, after: int, profile: WindowProfile
+    ) -> bool:
+        """Return whether an operation of this window may observe the result of the effect."""
         state = self._states[after]
         if isinstance(effect, Append):
-            # A string that nothing sees can wait until it is overwritten, or has to be appended to.
-            return state is not UNSEEN
-        return not view.registers or view.sees(state, place.done, place.used)
+            # An unobserved append can be postponed until it is overwritten or must return.
+            return state is not UNOBSERVED
+        return not profile.registers or profile.is_observed(state, config.done, config.used)
 
-    def _additions(self, place: Place, window: Window) -> Iterator[Place]:
-        own = window.own
-        if not own.pure:
-            after = self._after(place.state, own.letter)
-            yield _with_step(place, window, own, after)
-            if after == place.state:
+    def _additions(self, config: Configuration, window: Window) -> Iterator[Configuration]:
+        returning = window.returning
+        if not returning.pure:
+            after = self._after(config.state, returning.effect_id)
+            yield _with_step(config, window, returning, after)
+            if after == config.state:
                 return
-        providers = _providers(place, window)
-        for missing in dict.fromkeys(_asked_for(place, window, self._states[place.state])):
+        providers = _providers(config, window)
+        for missing in dict.fromkeys(_missing_elements(config, window, self._states[config.state])):
             if missing <= providers.keys():
-                yield self._add(place, [providers[each] for each in providers if each in missing])
+                yield self._add(config, [providers[element] for element in providers if element in missing])
 
-    def _add(self, place: Place, chosen: Sequence[Provider]) -> Place:
-        done, used, state = place.done, place.used, place.state
+    def _add(self, config: Configuration, chosen: Sequence[Provider]) -> Configuration:
+        done, used, state = config.done, config.used, config.state
         for provider in chosen:
             done |= provider.done
             used |= provider.used
-            state = self._after(state, provider.letter)
+            state = self._after(state, provider.effect_id)
         taken = tuple(provider.operation for provider in chosen)
-        return Place(place.index, done, place.covered, used, state, taken)
+        return Configuration(config.index, done, config.covered, used, state, taken)
 
 
 @dataclass(frozen=True, slots=True)
 class Provider:
-    """An operation that adds an element: the bit that it takes, done or used."""
+    """An operation that can add an element to a set, with the bit that it sets in `done` or in `used`."""
 
-    letter: int
+    effect_id: int
     operation: Operation
     done: int = 0
     used: int = 0
 
 
-def _with_step(place: Place, window: Window, step: Step, after: int) -> Place:
-    done = place.done | step.bit
-    covered = (place.covered | _covered_by(step.effect, window, done)) & ~step.bit
+def _with_step(config: Configuration, window: Window, step: Step, after: int) -> Configuration:
+    done = config.done | step.bit
+    covered = (config.covered | _covered_by(step.effect, window, done)) & ~step.bit
     is_write = isinstance(step.effect, Write)
-    return Place(place.index, done, covered, place.used, after, (step.operation,), is_write)
+    return Configuration(config.index, done, covered, config.used, after, (step.operation,), is_write)
 
 
 def _covered_by(effect: Effect, window: Window, done: int) -> int:
     return window.blind & ~done if isinstance(effect, Write) else 0
 
 
-def _asked_for(place: Place, window: Window, state: Any) -> Iterator[frozenset[State]]:
-    """Yield for each read that is not done what would have to be added to satisfy it."""
-    for step in window.pures:
+def _missing_elements(config: Configuration, window: Window, state: Any) -> Iterator[frozenset[State]]:
+    """Yield, for each remaining read, the elements that must be added to make it legal."""
+    for step in window.observers:
         effect = step.effect
-        if place.done & step.bit:
+        if config.done & step.bit:
             continue
         if isinstance(effect, Holds) and effect.present:
             yield frozenset((effect.element,))
@@ -315,59 +342,63 @@ def _asked_for(place: Place, window: Window, state: Any) -> Iterator[frozenset[S
             yield effect.value - state
 
 
-def _providers(place: Place, window: Window) -> dict[State, Provider]:
-    """Return which operation can add which element; one that has to comes before one that may."""
-    found: dict[State, Provider] = {}
-    for step in sorted(window.movers, key=lambda step: step.optional):
-        if not place.done & step.bit and isinstance(step.effect, Add):
-            found.setdefault(step.effect.element, Provider(step.letter, step.operation, done=step.bit))
-    for each, called in window.doubtful:
-        count = (place.used & each.mask).bit_count()
-        if count < called and isinstance(each.effect, Add):
-            bit, operation = each.members[count]
-            found.setdefault(each.effect.element, Provider(each.letter, operation, used=bit))
-    return found
+def _providers(config: Configuration, window: Window) -> dict[State, Provider]:
+    """Return an operation that can add each element, preferring mandatory operations to optional ones."""
+    providers: dict[State, Provider] = {}
+    for step in sorted(window.mutators, key=lambda step: step.optional):
+        if not config.done & step.bit and isinstance(step.effect, Add):
+            providers.setdefault(step.effect.element, Provider(step.effect_id, step.operation, done=step.bit))
+    for group, called in window.indeterminate:
+        count = (config.used & group.mask).bit_count()
+        if count < called and isinstance(group.effect, Add):
+            bit, operation = group.members[count]
+            providers.setdefault(group.effect.element, Provider(group.effect_id, operation, used=bit))
+    return providers
 
 
 # The search --------------------------------------------------------------------------------------
 
-TIME_CHECK: Final = 0x7F
-"""The clock is looked at once in so many configurations, plus one."""
+TIME_CHECK_MASK: Final = 0x7F
+"""The clock is read once every `TIME_CHECK_MASK + 1` configurations."""
 FIRST_ATTEMPT: Final = 4000
-"""After so many configurations the search begins anew; each attempt may visit twice as many."""
+"""The number of configurations after which the search first restarts. It doubles with each restart."""
 _WORD: Final = (1 << 64) - 1
 _THREE_TENTHS: Final = int(0.3 * (1 << 64))
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
-    """How far the search came.
+class SearchResult:
+    """The outcome of a search.
 
-    `reached` is the number of windows that could be left; `order` an order of everything before that window,
-    if it was the goal, otherwise empty. `states`: that after the order, or all before the window that cannot
-    be left, in the order found. `cut`: configurations were given up for what comes after their window.
+    Attributes:
+        ok: Whether the search reached its goal.
+        reached: The number of returns that could be linearized.
+        order: If `ok`, a linearization up to the goal. Otherwise empty.
+        states: If `ok`, the final state. Otherwise all states seen in the furthest window, in order of
+            discovery.
+        pruned: Whether configurations were pruned by looking ahead to later windows.
     """
 
     ok: bool
     reached: int
     order: tuple[Operation, ...] = ()
     states: tuple[State, ...] = ()
-    cut: bool = False
+    pruned: bool = False
 
 
 @dataclass(slots=True)
 class _Frame:
-    """A configuration on the way: how it was reached, what was then put in order, and what is left to try."""
+    """A stack frame: a configuration, the pure operations linearized on entry, and the untried moves."""
 
-    place: Place
+    config: Configuration
     seen: list[Operation] = field(default_factory=list)
-    moves: list[Place] = field(default_factory=list)
+    moves: list[Configuration] = field(default_factory=list)
 
 
 class Search:
-    """Searches one object's history."""
+    """Searches for a linearization of one object's history."""
 
-    def __init__(self, windows: Windows, meter: Meter) -> None:
+    def __init__(self, windows: Windows, meter: BudgetMeter) -> None:
         self._windows = windows.windows
         self._routes = Routes(windows.windows)
         self._meter = meter
@@ -381,102 +412,102 @@ class Search:
         self._attempt = 0
         self._reached = -1
         self._reached_in: dict[int, None] = {}  # the states, in order
-        self._cut = False
+        self._pruned = False
         self._failed: dict[tuple[int, int, int], int | list[int]] = {}
 
-    def run(self, goal: int | None = None) -> Found:
-        """Return whether the first `goal` returns can be explained, all of them if None.
+    def run(self, goal: int | None = None) -> SearchResult:
+        """Search for a linearization of the first `goal` returns, or of all returns if `goal` is None.
 
-        Operations that return later may be put in order or not.
+        Operations that return later may or may not be included.
 
         Raises:
-            OutOfBudget: the search could not be finished.
+            OutOfBudget: The budget ran out before the search finished.
         """
         self._goal = len(self._windows) if goal is None else goal
         self._attempt = 0
-        while (found := self._try(FIRST_ATTEMPT << self._attempt)) is None:
+        while (result := self._attempt_search(FIRST_ATTEMPT << self._attempt)) is None:
             self._attempt += 1
-        return found
+        return result
 
-    def _try(self, limit: int) -> Found | None:
-        """Search from the beginning; None if more than `limit` configurations were not enough."""
+    def _attempt_search(self, limit: int) -> SearchResult | None:
+        """Search from the start. Return None if that takes more than `limit` configurations."""
         self._reached = -1
-        self._cut = False
+        self._pruned = False
         self._failed = {}
         self._meter.restart()
         frames: list[_Frame] = []
-        place: Place | None = Place(0, 0, 0, 0, self._initial)
-        while place is not None:
-            frames.append(self._enter(place))
+        config: Configuration | None = Configuration(0, 0, 0, 0, self._initial)
+        while config is not None:
+            frames.append(self._enter(config))
             if self._reached == self._goal:
-                return Found(True, self._goal, _order(frames), (self._states[place.state],))
+                return SearchResult(True, self._goal, _order(frames), (self._states[config.state],))
             if self._meter.kept > limit:
                 return None
-            place = _next(frames)
+            config = _next(frames)
         states = tuple(self._states[number] for number in self._reached_in)
-        return Found(False, self._reached, states=states, cut=self._cut)
+        return SearchResult(False, self._reached, states=states, pruned=self._pruned)
 
-    def _turns(self) -> bool:
-        """Return whether to try the second move first: never at first, then in three of ten cases.
+    def _should_swap_moves(self) -> bool:
+        """Return whether to try the second move first: never before a restart, then 30 % of the time.
 
-        Multiplicative hashing (Knuth, TAOCP 3, §6.4): the same history is searched the same way.
+        The choice uses multiplicative hashing (Knuth, TAOCP 3, §6.4), so that the search is deterministic.
         """
         mixed = (self._meter.kept * 0x9E3779B97F4A7C15 + self._attempt * 0xD1B54A32D192ED03) & _WORD
         return self._attempt > 0 and (mixed * 0x94D049BB133111EB & _WORD) < _THREE_TENTHS
 
-    def _enter(self, place: Place) -> _Frame:
-        """Return the configuration that a place is part of, without moves if it is known to fail."""
-        frame = _Frame(place)
-        place = self._settle(place, frame.seen)
-        self._note(place)
-        if place.index < self._goal and not self._is_hopeless(place) and self._is_new(place):
-            frame.moves = [*self._moves.from_(place)]
+    def _enter(self, config: Configuration) -> _Frame:
+        """Return the stack frame for a configuration. It has no moves if it is known to fail."""
+        frame = _Frame(config)
+        config = self._settle(config, frame.seen)
+        self._record_progress(config)
+        if config.index < self._goal and not self._is_dead_end(config) and self._is_new(config):
+            frame.moves = [*self._moves.from_(config)]
             frame.moves.reverse()
-            if len(frame.moves) > 1 and self._turns():
+            if len(frame.moves) > 1 and self._should_swap_moves():
                 frame.moves[-2:] = reversed(frame.moves[-2:])
         return frame
 
-    def _settle(self, place: Place, seen: list[Operation]) -> Place:
-        """Put in order what sees this state, and leave the windows whose own operation is in order."""
-        index, done, covered, state = place.index, place.done, place.covered, place.state
+    def _settle(self, config: Configuration, seen: list[Operation]) -> Configuration:
+        """Linearize all legal pure operations, and advance past the returns that are now linearized."""
+        index, done, covered, state = config.index, config.done, config.covered, config.state
         row = self._table[state]
         while index < self._goal:
             window = self._windows[index]
-            for step in window.pures:
+            for step in window.observers:
                 if not done & step.bit:
-                    after = row.get(step.letter)
+                    after = row.get(step.effect_id)
                     if after is None:
-                        after = self._after(state, step.letter)
+                        after = self._after(state, step.effect_id)
                     if after >= 0:
                         done |= step.bit
                         seen.append(step.operation)
-            own = window.own.bit
-            if not done & own:
+            returning = window.returning.bit
+            if not done & returning:
                 break
-            done ^= own
-            covered &= ~own
+            done ^= returning
+            covered &= ~returning
             index += 1
-        return Place(index, done, covered, place.used, state)
+        return Configuration(index, done, covered, config.used, state)
 
-    def _note(self, place: Place) -> None:
-        if place.index > self._reached:
-            self._reached = place.index
+    def _record_progress(self, config: Configuration) -> None:
+        if config.index > self._reached:
+            self._reached = config.index
             self._reached_in.clear()
-        if place.index == self._reached:
-            self._reached_in[place.state] = None
+        if config.index == self._reached:
+            self._reached_in[config.state] = None
 
-    def _is_hopeless(self, place: Place) -> bool:
-        route = self._routes.next(place.index, place.done, self._goal)
-        if route is None or route.is_open(self._states[place.state], place.done, place.used):
+    def _is_dead_end(self, config: Configuration) -> bool:
+        route = self._routes.next(config.index, config.done, self._goal)
+        if route is None or route.is_open(self._states[config.state], config.done, config.used):
             return False
-        self._cut |= route.index > place.index
+        self._pruned |= route.index > config.index
         return True
 
-    def _is_new(self, place: Place) -> bool:
-        """Remember the configuration; return whether none is known that was as good or better."""
-        key = (place.index, place.done, place.state)
-        # Less of this is better: doubtful operations used up, and writes that have not been overwritten.
-        spent = place.used | (self._windows[place.index].blind & ~place.done & ~place.covered)
+    def _is_new(self, config: Configuration) -> bool:
+        """Record the configuration and return True, unless a recorded one dominates it."""
+        key = (config.index, config.done, config.state)
+        # A subset of these bits dominates: indeterminate operations used, and writes not yet covered.
+        spent = config.used | (self._windows[config.index].blind & ~config.done & ~config.covered)
         known = self._failed.get(key)
         if known is None:
             self._failed[key] = spent
@@ -485,18 +516,18 @@ class Search:
                 return False
             self._failed[key] = [known, spent]
         else:
-            for each in known:
-                if each & spent == each:
+            for earlier in known:
+                if earlier & spent == earlier:
                     return False
             known.append(spent)
         self._meter.keep()
-        if not self._meter.kept & TIME_CHECK:
+        if not self._meter.kept & TIME_CHECK_MASK:
             self._meter.check_time()
         return True
 
 
-def _next(frames: list[_Frame]) -> Place | None:
-    """Go back to the last configuration with something left to try; return that, None if there is none."""
+def _next(frames: list[_Frame]) -> Configuration | None:
+    """Backtrack to the last frame with an untried move and return that move, or None if there is none."""
     while frames and not frames[-1].moves:
         frames.pop()
     return frames[-1].moves.pop() if frames else None
@@ -506,11 +537,11 @@ def _order(frames: list[_Frame]) -> tuple[Operation, ...]:
     order: list[Operation] = []
     last_write = 0
     for frame in frames:
-        if frame.place.behind is not None:
-            order.insert(last_write, frame.place.behind)
+        if frame.config.overwritten is not None:
+            order.insert(last_write, frame.config.overwritten)
             last_write += 1
-        if frame.place.is_write:
+        if frame.config.is_write:
             last_write = len(order)
-        order += frame.place.taken
+        order += frame.config.taken
         order += frame.seen
     return tuple(order)

@@ -8,14 +8,14 @@ import pytest
 
 from analysis.linearizability import PORCUPINE, Budget, History, Operation, check
 from analysis.linearizability.history import model_named
-from analysis.linearizability.windows import impossible, windows_of
+from analysis.linearizability.windows import first_impossible_read, windows_of
 from sim.rng.streams import Seed
 from tests.support.linearizability_cases import history, op
 
 
 def found(*operations: Operation, initial: object = 0, model: str = "cas-register") -> int | None:
     """Return the window of the first impossible observation."""
-    return impossible(windows_of(operations, model_named(model), initial, PORCUPINE))
+    return first_impossible_read(windows_of(operations, model_named(model), initial, PORCUPINE))
 
 
 def test_a_value_that_nobody_wrote_cannot_be_read() -> None:
@@ -72,7 +72,7 @@ def overlapping(seed: int, clients: int = 30, each: int = 20, values: int = 10) 
         reads = stream.random() < 0.5
         value = value if reads else stream.randrange(0, values)
         done.append((client, reads, value, begun, end))
-    places = {at: place for place, at in enumerate(sorted(t for one in done for t in one[3:]))}
+    places = {at: config for config, at in enumerate(sorted(t for one in done for t in one[3:]))}
     operations = (
         Operation(client, "read", None, value, "ok", places[begun], places[end])
         if reads
