@@ -13,7 +13,7 @@ models, `reading` loads histories, `windows` preprocesses them, `search` looks f
 from __future__ import annotations
 
 from analysis.linearizability.check import Check as Check
-from analysis.linearizability.check import Stuck as Stuck
+from analysis.linearizability.check import Violation as Violation
 from analysis.linearizability.check import check as check
 from analysis.linearizability.check import check_run as check_run
 from analysis.linearizability.check import draw as draw
@@ -24,9 +24,9 @@ from analysis.linearizability.history import Conventions as Conventions
 from analysis.linearizability.history import History as History
 from analysis.linearizability.history import HistoryError as HistoryError
 from analysis.linearizability.history import Operation as Operation
-from analysis.linearizability.reading import another_reading as another_reading
+from analysis.linearizability.reading import alternative_conventions as alternative_conventions
 from analysis.linearizability.reading import conventions_from as conventions_from
 from analysis.linearizability.reading import from_operations as from_operations
+from analysis.linearizability.reading import infer_conventions as infer_conventions
 from analysis.linearizability.reading import read_histories as read_histories
-from analysis.linearizability.reading import recognised as recognised
 from analysis.linearizability.search import Budget as Budget

@@ -27,7 +27,7 @@ UNLIMITED: Final = Budget()
 
 
 @dataclass(frozen=True, slots=True)
-class Stuck:
+class Violation:
     """The point at which a history stops being linearizable.
 
     Attributes:
@@ -56,14 +56,14 @@ class Check:
         verdict: "linearizable", "not" or "unknown".
         configurations: The number of configurations that the search visited.
         reason: For an unknown verdict, the limit that was reached first: "time" or "memory". Otherwise "".
-        stuck: For a history that is not linearizable, where it fails.
+        violation: For a history that is not linearizable, where it fails.
         orders: For a linearizable history, a (key, linearization) pair for each object.
     """
 
     verdict: Verdict
     configurations: int
     reason: str = ""
-    stuck: Stuck | None = None
+    violation: Violation | None = None
     orders: tuple[tuple[Hashable, tuple[Operation, ...]], ...] = ()
 
 
@@ -124,15 +124,15 @@ def _check(objects: Sequence[tuple[Hashable, Windows]], meter: BudgetMeter) -> C
             reason = reason or exhausted.reason
             continue
         if not result.ok:
-            stuck = _stuck(key, windows, search, result)
-            return Check("not", meter.configurations, stuck=stuck)
+            violation = _locate_violation(key, windows, search, result)
+            return Check("not", meter.configurations, violation=violation)
         orders.append((key, result.order))
     if reason:
         return Check("unknown", meter.configurations, reason)
     return Check("linearizable", meter.configurations, orders=tuple(orders))
 
 
-def _stuck(key: Hashable, windows: Windows, search: Search, result: SearchResult) -> Stuck:
+def _locate_violation(key: Hashable, windows: Windows, search: Search, result: SearchResult) -> Violation:
     """Locate the first return of the object's history that cannot be linearized.
 
     A search that pruned configurations by looking ahead may have stopped before that return. In that case
@@ -158,7 +158,9 @@ def _stuck(key: Hashable, windows: Windows, search: Search, result: SearchResult
     last = windows.replay(before.order) if before.states else UNOBSERVED
     shown = dict.fromkeys(last if state is UNOBSERVED else state for state in states)
     shown.pop(UNOBSERVED, None)
-    return Stuck(key, window.returning.operation, _concurrent(window), before.order, tuple(shown), certain)
+    return Violation(
+        key, window.returning.operation, _concurrent(window), before.order, tuple(shown), certain
+    )
 
 
 def _concurrent(window: Window) -> tuple[Operation, ...]:
@@ -176,7 +178,7 @@ _WITHOUT_RESULT: Final = ("acquire", "release", "write", "put", "append", "add",
 """Operations whose result is not shown."""
 
 
-def draw(stuck: Stuck, before: int = SHOWN_BEFORE) -> str:
+def draw(violation: Violation, before: int = SHOWN_BEFORE) -> str:
     """Draw the operations around a violation as text, with one lane for each process.
 
     Each interval spans from call to return, and ends in `>` if the operation never returned. Calls and
@@ -184,17 +186,17 @@ def draw(stuck: Stuck, before: int = SHOWN_BEFORE) -> str:
     with `#`, concurrent operations with `=`, and the last `before` operations of the linearizable prefix with
     `-`.
     """
-    near = (*stuck.concurrent, stuck.operation)
-    past = [operation for operation in stuck.prefix if operation not in near]
+    near = (*violation.concurrent, violation.operation)
+    past = [operation for operation in violation.prefix if operation not in near]
     shown = sorted([*past[max(len(past) - before, 0) :], *near], key=lambda operation: operation.call)
-    culprit, key = stuck.operation, "" if stuck.key is None else f"key {_value(stuck.key)}: "
+    culprit, key = violation.operation, "" if violation.key is None else f"key {_value(violation.key)}: "
     end = "never" if culprit.end is None else culprit.end
     description = f"process {culprit.process}, {_label(culprit, 0)} ({culprit.call} to {end})"
-    lines = [f"{key}no order explains: {description}", *_lanes(shown, stuck)]
-    lines.append(f"before it the object may hold: {_states(stuck.states)}")
-    if stuck.prefix:
-        tail = stuck.prefix[max(len(stuck.prefix) - before, 0) :]
-        skipped = len(stuck.prefix) - len(tail)
+    lines = [f"{key}no order explains: {description}", *_lanes(shown, violation)]
+    lines.append(f"before it the object may hold: {_states(violation.states)}")
+    if violation.prefix:
+        tail = violation.prefix[max(len(violation.prefix) - before, 0) :]
+        skipped = len(violation.prefix) - len(tail)
         order = [f"{skipped} before", *map(_label, tail)] if skipped else [*map(_label, tail)]
         lines.append(f"last of the longest order: {', '.join(order)}")
     return "\n".join(lines) + "\n"
@@ -227,7 +229,7 @@ def _states(states: Sequence[Hashable]) -> str:
     return ", ".join([*shown, f"{more} more"] if more > 0 else shown)
 
 
-def _lanes(shown: Sequence[Operation], stuck: Stuck) -> list[str]:
+def _lanes(shown: Sequence[Operation], violation: Violation) -> list[str]:
     columns = _columns(shown)
     width = max(columns.values(), default=0) + 2
     names = {operation.process: f"process {operation.process}" for operation in shown}
@@ -241,13 +243,13 @@ def _lanes(shown: Sequence[Operation], stuck: Stuck) -> list[str]:
             row = next((index for index, text in enumerate(rows) if len(text) <= start), len(rows))
             if row == len(rows):
                 rows.append("")
-            rows[row] = rows[row].ljust(start) + _interval(operation, end - start, stuck)
+            rows[row] = rows[row].ljust(start) + _interval(operation, end - start, violation)
         lanes += [f"{'' if index else name:<{margin}}  {row}" for index, row in enumerate(rows)]
     return lanes
 
 
-def _interval(operation: Operation, length: int, stuck: Stuck) -> str:
-    stroke = "#" if operation is stuck.operation else "=" if operation in stuck.concurrent else "-"
+def _interval(operation: Operation, length: int, violation: Violation) -> str:
+    stroke = "#" if operation is violation.operation else "=" if operation in violation.concurrent else "-"
     end = ">" if operation.end is None else "|"
     return "|" + f" {_label(operation)} ".center(length - 1, stroke) + end
 

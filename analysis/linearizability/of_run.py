@@ -21,7 +21,7 @@ def is_expected(expect: Sequence[Condition]) -> bool:
     return any(condition.metric == METRIC for condition in expect)
 
 
-def unordered(run: Run, budget: Budget = DEFAULT_BUDGET) -> Violated | None:
+def find_violation(run: Run, budget: Budget = DEFAULT_BUDGET) -> Violated | None:
     """Return a violation for the first operation that cannot be linearized, or None if there is none.
 
     The run must have recorded its operations. A search that exhausts the budget also returns None.
@@ -29,18 +29,18 @@ def unordered(run: Run, budget: Budget = DEFAULT_BUDGET) -> Violated | None:
     if not any(type(record) is Operation for record in run.details):
         return None
     result = check_run(run, budget)
-    if result.verdict != "not" or result.stuck is None:
+    if result.verdict != "not" or result.violation is None:
         return None
-    op = result.stuck.operation
+    op = result.violation.operation
     at_ns = run.records[-1].at_ns if op.end is None else op.end
     description = f"{op.process}: {op.f}({op.argument or ''}) of key {op.key} = {op.result}"
     evidence = f"{description}, from {op.call / 1e9:.3f} s to {at_ns / 1e9:.3f} s, fits no order"
     return Violated(at_ns, PROPERTY, (str(op.process),), evidence, "")
 
 
-def judge_history(run: Run) -> None:
+def record_violation(run: Run) -> None:
     """Check the run, and insert any violation into its records just before `RunEnded`."""
-    violation = unordered(run)
+    violation = find_violation(run)
     if violation is not None:
         ended = run.records.pop()
         assert isinstance(ended, RunEnded)

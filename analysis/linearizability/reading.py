@@ -134,7 +134,7 @@ def _take(value: Mapping[str, Any], key: str, kind: Any, default: Any = _MISSING
 # Conventions -------------------------------------------------------------------------------------
 
 
-def recognised(histories: Iterable[History]) -> Conventions:
+def infer_conventions(histories: Iterable[History]) -> Conventions:
     """Infer the conventions of histories from their operations.
 
     If any operation has the status "fail", as in Jepsen's logs, they are those of Knossos. Otherwise they are
@@ -144,7 +144,7 @@ def recognised(histories: Iterable[History]) -> Conventions:
     return KNOSSOS if failed else PORCUPINE
 
 
-def another_reading(history: History, conventions: Conventions) -> str:
+def alternative_conventions(history: History, conventions: Conventions) -> str:
     """Return the name of the other preset if it interprets any operation differently, and otherwise ""."""
     model = model_named(history.model)
     other = "porcupine" if conventions == KNOSSOS else "knossos"

@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from analysis.linearizability import Budget
-from analysis.linearizability.of_run import PROPERTY, unordered
+from analysis.linearizability.of_run import PROPERTY, find_violation
 from leadersim.loading import from_dict
 from sim.cluster.end_of_run import longest_timer
 from sim.engine.kernel import Livelock
@@ -84,7 +84,7 @@ def first_finding(outcome: Attempt) -> Finding | None:
     for record in outcome.run.records:
         if type(record) is Violated and not record.broken_assumption:
             return Finding(record.property, record.evidence, record.at_ns)
-    violation = None if PROPERTY in outcome.lapsed else unordered(outcome.run, LINEARIZABILITY_BUDGET)
+    violation = None if PROPERTY in outcome.lapsed else find_violation(outcome.run, LINEARIZABILITY_BUDGET)
     return None if violation is None else Finding(PROPERTY, violation.evidence, violation.at_ns)
 
 

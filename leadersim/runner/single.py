@@ -84,7 +84,7 @@ def simulate(scenario: Scenario, seed: int, trace: Level = "digest", **options: 
         return simulation.simulate(scenario, seed, trace, **options)
     # The check needs the client operations, which the level `digest` does not keep.
     finished = simulation.simulate(scenario, seed, "summary" if trace == "digest" else trace, **options)
-    of_run.judge_history(finished)
+    of_run.record_violation(finished)
     return finished
 
 

@@ -91,7 +91,7 @@ def assert_agreement(checked: History, conventions: Conventions) -> bool:
     if expected:
         assert_order_explains(checked, conventions, found)
     else:
-        assert_stuck_is_where_the_order_ends(checked, conventions, found)
+        assert_violation_ends_the_linearizable_prefix(checked, conventions, found)
     return expected
 
 
@@ -106,14 +106,16 @@ def assert_order_explains(checked: History, conventions: Conventions, found: Che
     assert is_legal(start(checked, conventions), tuple(by_number[number] for number in order))
 
 
-def assert_stuck_is_where_the_order_ends(checked: History, conventions: Conventions, found: Check) -> None:
+def assert_violation_ends_the_linearizable_prefix(
+    checked: History, conventions: Conventions, found: Check
+) -> None:
     """There is an order of everything up to the return of the operation, and with it there is none."""
-    assert found.stuck is not None
-    assert found.stuck.certain
-    last = found.stuck.operation
+    assert found.violation is not None
+    assert found.violation.certain
+    last = found.violation.operation
     all_parts = parts(checked, conventions)
     by_number = {id(part.operation): part for part in all_parts}
-    prefix = tuple(by_number[id(operation)] for operation in found.stuck.prefix)
+    prefix = tuple(by_number[id(operation)] for operation in found.violation.prefix)
     initial = start(checked, conventions)
 
     assert is_legal(initial, prefix)

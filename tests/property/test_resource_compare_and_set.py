@@ -122,7 +122,7 @@ def played(steps: list[Step], fsync: str = "0s") -> tuple[list[Contender], list[
 @settings(max_examples=150, deadline=None)
 @given(STEPS, st.sampled_from(["0s", "20ms"]))
 def test_what_is_let_in_follows_the_order_of_beliefs(steps: list[Step], fsync: str) -> None:
-    """No SB3, and no excuse for it."""
+    """No stale write, and no excuse for it."""
     assert played(steps, fsync)[1] == []
 
 

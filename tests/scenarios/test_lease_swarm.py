@@ -20,7 +20,7 @@ from tests.mutants.leases import AsNumbers
 from tests.scenarios.lease_swarm import ORDERED, UNORDERED, lease_swarm
 from tests.support.lease import outcome, world_of
 
-SB3 = ("stale_write", "fencing")
+STALE_WRITES = ("stale_write", "fencing")
 ALL = (*ORDERED, *UNORDERED)
 FEW = range(1, 8 * len(ALL) + 1)
 """Eight worlds for each protocol."""
@@ -39,7 +39,7 @@ class Trial:
     @property
     def sb3(self) -> bool:
         """Whether an effect of a deposed leader was taken."""
-        return not self.violated.isdisjoint(SB3)
+        return not self.violated.isdisjoint(STALE_WRITES)
 
 
 def trial(protocols: tuple[str, ...], fenced: bool, seed: int) -> Trial:
@@ -76,7 +76,7 @@ def trouble(trials: list[Trial]) -> dict[str, float]:
 
 @pytest.mark.slow
 def test_a_fence_lets_nothing_stale_through() -> None:
-    """SB3 does not happen, with any protocol; that leaders change, and that two lead, does."""
+    """No stale write happens, with any protocol; that leaders change, and that two lead, does."""
     trials = [trial(ALL, True, seed) for seed in FEW]
 
     assert through(trials) == {}

@@ -55,7 +55,7 @@ def history(
         histories = _read(path, model, asked or linearizability.PORCUPINE)
     except HistoryError as error:
         raise UserError(str(error)) from None
-    chosen = asked or linearizability.recognised(histories)
+    chosen = asked or linearizability.infer_conventions(histories)
     width = max((len(each.id) for each in histories), default=2)
     if not as_json:
         _print_row("id", width, "verdict", "seconds", "")
@@ -77,8 +77,8 @@ def history(
             print(json.dumps(line), flush=True)
         else:
             _print_row(each.id, width, found.verdict, f"{seconds:.3f}", remark)
-        if explain and found.stuck is not None:
-            say(f"{each.id}: {linearizability.draw(found.stuck)}")
+        if explain and found.violation is not None:
+            say(f"{each.id}: {linearizability.draw(found.violation)}")
         codes.append(code)
     return worst(codes)
 
@@ -106,7 +106,7 @@ def _judge(history: History, found: Check) -> tuple[Exit, str]:
 
 def _otherwise(history: History, chosen: Conventions, limits: Budget) -> str:
     """Return what to say of a violation that is one only as the conventions were guessed."""
-    other = linearizability.another_reading(history, chosen)
+    other = linearizability.alternative_conventions(history, chosen)
     if not other or linearizability.check(history, conventions_from(other), limits).verdict == "not":
         return ""
     return f"none as {other} logs it: --conventions {other}"

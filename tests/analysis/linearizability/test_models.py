@@ -257,7 +257,7 @@ def test_verdict_is_unknown_when_memory_runs_out() -> None:
     """One configuration is not enough for a history that needs two; a clock is not needed."""
     found = check(HARD, budget=Budget(configurations=5))
 
-    assert (found.verdict, found.reason, found.stuck) == ("unknown", "memory", None)
+    assert (found.verdict, found.reason, found.violation) == ("unknown", "memory", None)
 
 
 def test_verdict_is_unknown_when_time_runs_out() -> None:
@@ -265,7 +265,7 @@ def test_verdict_is_unknown_when_time_runs_out() -> None:
     ticks = iter(range(0, 1000, 10))
     found = check(HARD, budget=Budget(seconds=5, clock=lambda: float(next(ticks))))
 
-    assert (found.verdict, found.reason, found.stuck) == ("unknown", "time", None)
+    assert (found.verdict, found.reason, found.violation) == ("unknown", "time", None)
 
 
 def test_verdict_that_is_certain_survives_a_budget_that_ran_out() -> None:
@@ -277,4 +277,4 @@ def test_verdict_that_is_certain_survives_a_budget_that_ran_out() -> None:
     wrong = op("read", None, 5, 0, 1, key="wrong")
     found = check(history("cas-register", *hard, wrong, initial=0), budget=Budget(configurations=5))
 
-    assert (found.verdict, found.stuck and found.stuck.operation) == ("not", wrong)
+    assert (found.verdict, found.violation and found.violation.operation) == ("not", wrong)

@@ -93,5 +93,5 @@ def test_run_with_one_read_of_something_else_is_not() -> None:
     found = check(History("mutated", "cas-register", tuple(operations)))
 
     assert found.verdict == "not"
-    assert found.stuck is not None
-    assert found.stuck.operation == operations[middle]
+    assert found.violation is not None
+    assert found.violation.operation == operations[middle]

@@ -194,7 +194,7 @@ def test_numbers_of_requests_differ_between_incarnations() -> None:
 
 
 def test_resource_sees_the_token_and_records_the_term() -> None:
-    """Redlock's values are random: records count the acquisitions, which is what SB3 is judged by."""
+    """Redlock's values are random: records count the acquisitions, by which stale writes are judged."""
     cluster = world(
         protocol={"name": "redlock", "ttl": "2s"}, workload={"name": "external-store", "rate": "10/s"}
     )

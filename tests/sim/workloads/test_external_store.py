@@ -19,7 +19,7 @@ WRITES: dict[str, Any] = {"name": "external-store", "rate": "10/s"}
 
 
 def test_unfenced_store_accepts_a_stale_write() -> None:
-    """The damage of two leaders: SB3, reported as stale_write."""
+    """The anomaly that split brain causes is reported as stale_write."""
     bench = Bench("external-store", False)
     for time, term in ((10, 1), (20, 2), (30, 1), (40, 1)):
         bench.effect(time, "n1", term)

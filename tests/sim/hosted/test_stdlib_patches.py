@@ -82,7 +82,7 @@ def test_refusal_does_not_name_an_installed_leadersim(monkeypatch: pytest.Monkey
     monkeypatch.setattr(stdlib_patches, "refusals", [])
 
     with pytest.raises(
-        stdlib_patches.NotSimulated, match=r"called at tests/sim/hosted/test_questions.py:\d+ in test"
+        stdlib_patches.NotSimulated, match=r"called at tests/sim/hosted/test_stdlib_patches.py:\d+ in test"
     ):
         stdlib_patches.refuse("a question", "do not ask")
 

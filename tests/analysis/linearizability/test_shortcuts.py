@@ -53,8 +53,8 @@ def test_an_earlier_contradiction_is_named_before_an_obvious_one() -> None:
     result = check(history("cas-register", *swaps, late, initial=0))
 
     assert result.verdict == "not"
-    assert result.stuck is not None
-    assert result.stuck.operation == swaps[2]
+    assert result.violation is not None
+    assert result.violation.operation == swaps[2]
 
 
 def overlapping(seed: int, clients: int = 30, each: int = 20, values: int = 10) -> History:
