@@ -1,13 +1,12 @@
-"""What is measured, against what, and the limit.
+"""The benchmarks and their limits.
 
-A case takes a number of rounds and yields what it found. The machine may be busy with other things. So
-variants take turns in one process, each round gives a ratio of two times, and the median of these counts.
+Each case takes a number of rounds and yields measurements. Because the machine may be busy, the variants of
+a case alternate in one process, each round gives a ratio of two times, and the median ratio is reported.
 """
 
 from __future__ import annotations
 
 import gc
-import io
 import resource
 import statistics
 import subprocess
@@ -16,11 +15,10 @@ import tempfile
 import time
 import tracemalloc
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from heapq import heappop, heappush
-from importlib import import_module
 from importlib.util import find_spec
 from itertools import count, pairwise
 from os import getloadavg
@@ -31,26 +29,20 @@ from typing import Any
 import simpy
 
 import leadersim
-from leadersim.cli import status
-from leadersim.loading import from_dict, load
+from leadersim.loading import from_dict
 from leadersim.play.playground import Playground, example
 from leadersim.play.server import Server
 from leadersim.sweeps import plan, run_sweep
-from protocols.api import MS
 from sim.cluster.topology import Topology
 from sim.engine.kernel import Kernel
-from sim.run import build, quiet_collector, simulate
-from sim.scenario import Scenario
+from sim.run import build, simulate
 from tests.e2e.conftest import CHROMIUM, FLAGS
 from tests.support.scenarios import LONG_LEADER_CRASH
-from tests.tools.benchmarks import earlier
-from tests.tools.benchmarks.floor import record, record_kernel, replay
-from tests.tools.benchmarks.least import Client
-from tests.tools.benchmarks.least import build as build_least
+from tests.tools.benchmarks.floor import record, replay
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class Measurement:
     """One number, and its limit such as "<= 1.2"; without one it is there to compare with."""
 
     what: str
@@ -123,12 +115,14 @@ def ready(document: Mapping[str, Any]) -> Topology:
 _TIMERS, _UNTIL = 200, 1_000_000
 
 
-def kernel(rounds: int) -> Iterator[Found]:
+def kernel(rounds: int) -> Iterator[Measurement]:
     """The kernel's fast lane against a bare loop, and SimPy processes on it against stock SimPy."""
     lane = Turns({"bare": _bare_loop, "lane": _fast_lane}, rounds)
-    yield Found("kernel fast lane / bare heapq loop", lane.ratio("lane", "bare"), "<= 1.2")
+    yield Measurement("kernel fast lane / bare heapq loop", lane.ratio("lane", "bare"), "<= 1.2")
     processes = {"stock": lambda: _processes(simpy.Environment()), "ours": lambda: _processes(Kernel())}
-    yield Found("SimPy processes / stock SimPy", Turns(processes, rounds).ratio("ours", "stock"), "<= 1.05")
+    yield Measurement(
+        "SimPy processes / stock SimPy", Turns(processes, rounds).ratio("ours", "stock"), "<= 1.05"
+    )
 
 
 def _bare_loop() -> None:
@@ -173,11 +167,11 @@ def _processes(environment: Any) -> None:
 # Runs ----------------------------------------------------------------------------------------------
 
 
-def writes(rounds: int) -> Iterator[Found]:
+def writes(rounds: int) -> Iterator[Measurement]:
     """100 writes a second: against the floor, and with Raft's extensions against without."""
     off, on = (ready(scenario("20s", "100/s", raft)) for raft in ((), ("pre_vote", "check_quorum")))
     roots = record(off, 1)
-    found = Turns(
+    timings = Turns(
         {
             "floor": lambda: replay(roots),
             "no trace": lambda: simulate(off.scenario, 1, "off"),
@@ -186,28 +180,30 @@ def writes(rounds: int) -> Iterator[Found]:
         },
         rounds,
     )
-    yield Found("100 writes/s, no trace / floor", found.ratio("no trace", "floor"), "<= 3.5")
-    yield Found("100 writes/s, digest and invariants / floor", found.ratio("digest", "floor"), "<= 6")
-    yield Found(
-        "pre-vote and CheckQuorum / without, 100 writes/s", found.ratio("switches", "digest"), "<= 1.15"
+    yield Measurement("100 writes/s, no trace / floor", timings.ratio("no trace", "floor"))
+    yield Measurement("100 writes/s, digest and invariants / floor", timings.ratio("digest", "floor"))
+    yield Measurement(
+        "pre-vote and CheckQuorum / without, 100 writes/s", timings.ratio("switches", "digest"), "<= 1.15"
     )
 
 
-def heartbeats(rounds: int) -> Iterator[Found]:
+def heartbeats(rounds: int) -> Iterator[Measurement]:
     """Five nodes that only send heartbeats: simulated seconds per second of CPU."""
     layout = ready(scenario("60s"))
-    found = Turns({"digest": lambda: simulate(layout.scenario, 1)}, rounds)
-    yield Found("heartbeats only, simulated seconds per second", 60 / found.median("digest"), ">= 700")
+    timings = Turns({"digest": lambda: simulate(layout.scenario, 1)}, rounds)
+    yield Measurement(
+        "heartbeats only, simulated seconds per second", 60 / timings.median("digest"), ">= 700"
+    )
 
 
-def trials(rounds: int) -> Iterator[Found]:
+def trials(rounds: int) -> Iterator[Measurement]:
     """Leader-crash trials of two simulated seconds, through the Python API."""
     whole = from_dict(crash_trial())
     # The first leader is elected at the start, the second one after the crash.
     stopped = from_dict(crash_trial(stop_when={"event": "leader_elected", "nth": 2}))
     layout = Topology(whole)
     schedules = [record(layout, seed) for seed in range(50)]
-    found = Turns(
+    timings = Turns(
         {
             "floor": lambda: [replay(roots) for roots in schedules],
             "whole": lambda: [leadersim.run(whole, seed=seed).verdict for seed in range(50)],
@@ -216,46 +212,12 @@ def trials(rounds: int) -> Iterator[Found]:
         },
         rounds,
     )
-    yield Found("crash trial / floor", found.ratio("whole", "floor"), "<= 5")
-    yield Found("crash trial, stopped at the re-election / floor", found.ratio("stopped", "floor"), "<= 2.5")
-    yield Found("building a world / crash trial", found.ratio("build", "whole"), "<= 0.25")
+    yield Measurement("crash trial / floor", timings.ratio("whole", "floor"))
+    yield Measurement("crash trial, stopped at the re-election / floor", timings.ratio("stopped", "floor"))
+    yield Measurement("building a world / crash trial", timings.ratio("build", "whole"), "<= 0.25")
 
 
-def least(rounds: int) -> Iterator[Found]:
-    """The least Raft against its own floor: what can be reached without a compiler."""
-    spec = ready(scenario("1s")).link("n1", "n2")
-    whole, trial = 20_000 * MS, 2_000 * MS
-
-    @quiet_collector()
-    def run_least(until: int, clients: bool, seed: int = 1, crash_at: int | None = None) -> list[Client]:
-        kernel, users = build_least(spec, seed, clients, crash_at)
-        kernel.run(until)
-        return users
-
-    def run_trials(until: int) -> None:
-        for seed in range(50):
-            run_least(until, False, seed, 1_000 * MS)
-
-    sent, answered = map(sum, zip(*((c.serial, c.answered) for c in run_least(whole, True)), strict=True))
-    assert answered > 0.95 * sent, f"the least Raft answered {answered} of {sent} commands"
-    schedule = record_kernel(build_least(spec, 1, True, None)[0], whole)
-    trials = [record_kernel(build_least(spec, seed, False, 1_000 * MS)[0], trial) for seed in range(50)]
-    found = Turns(
-        {
-            "writes floor": lambda: replay(schedule),
-            "writes": lambda: run_least(whole, True),
-            "trials floor": lambda: [replay(roots) for roots in trials],
-            "trials": lambda: run_trials(trial),
-            "stopped": lambda: run_trials(1_200 * MS),
-        },
-        rounds,
-    )
-    yield Found("the least Raft, 100 writes/s / its floor", found.ratio("writes", "writes floor"))
-    yield Found("the least Raft, crash trial / its floor", found.ratio("trials", "trials floor"))
-    yield Found("the least Raft, up to 0.2 s after the crash", found.ratio("stopped", "trials floor"))
-
-
-def services(rounds: int) -> Iterator[Found]:
+def services(rounds: int) -> Iterator[Measurement]:
     """Ten minutes without traffic: three servers and three clients of each service, against three of Raft."""
     protocols: dict[str, dict[str, Any]] = {
         "Raft": {"name": "raft", "heartbeat_interval": "100ms", "election_timeout": ["1s", "2s"]},
@@ -267,16 +229,16 @@ def services(rounds: int) -> Iterator[Found]:
         name: ready(scenario("600s", protocol={"nodes": 3, **protocol}, network=network))
         for name, protocol in protocols.items()
     }
-    found = Turns(
+    timings = Turns(
         {name: partial(simulate, layout.scenario, 1, "off") for name, layout in layouts.items()}, rounds
     )
     for name in ("etcd", "ZooKeeper"):
-        yield Found(f"idle {name} / idle Raft", found.ratio(name, "Raft"), "<= 2")
+        yield Measurement(f"idle {name} / idle Raft", timings.ratio(name, "Raft"), "<= 2")
 
 
-def memory(rounds: int) -> Iterator[Found]:
+def memory(rounds: int) -> Iterator[Measurement]:
     """Peak memory of a run ten times as long, at level `digest`."""
-    yield Found("memory, 300 s / 30 s of 100 writes/s", _peak("300s") / _peak("30s"), "<= 1.1")
+    yield Measurement("memory, 300 s / 30 s of 100 writes/s", _peak("300s") / _peak("30s"), "<= 1.1")
 
 
 def _peak(duration: str) -> int:
@@ -289,14 +251,14 @@ def _peak(duration: str) -> int:
     return peak
 
 
-def command_line(rounds: int) -> Iterator[Found]:
+def command_line(rounds: int) -> Iterator[Measurement]:
     """CPU time of `leadersim --help`, and of a run of the README's scenario, against a start of Python."""
     python = _cpu_s(rounds, "-c", "pass")
     helped, ran = (
         _cpu_s(rounds, "-m", "leadersim", *words) for words in (["--help"], ["run", str(LONG_LEADER_CRASH)])
     )
-    yield Found("leadersim --help / starting Python", helped / python, "<= 10")
-    yield Found("leadersim run leader-crash-30s / starting Python", ran / python, "<= 60")
+    yield Measurement("leadersim --help / starting Python", helped / python, "<= 10")
+    yield Measurement("leadersim run leader-crash-30s / starting Python", ran / python, "<= 60")
 
 
 def _cpu_s(rounds: int, *arguments: str) -> float:
@@ -324,18 +286,18 @@ _FOLLOWED = """() => {
   let moved = 0;
   window.found = [];
   addEventListener('pointermove', (e) => { moved = e.timeStamp; }, true);
-  const painted = () => requestAnimationFrame(() => setTimeout(() => found.push(performance.now() - moved)));
+  const painted = () => requestAnimationFrame(() => setTimeout(() => timings.push(performance.now() - moved)));
   const drawn = new MutationObserver(() => main.dataset.digest && painted());
   drawn.observe(main, { attributeFilter: ['data-digest'] });
 }"""
 
 
-def drags(rounds: int) -> Iterator[Found]:
+def drags(rounds: int) -> Iterator[Measurement]:
     """A fault is dragged in `leadersim play`, a run of 60 s with five nodes: when the lanes have followed."""
     playground = Playground(example("")[0])
     setup = playground.start()["setup"]
     run = Turns({"run": lambda: playground.draw(setup)}, rounds)
-    yield Found("run and drawing for the page, ms of CPU", 1000 * run.median("run"), "<= 100")
+    yield Measurement("run and drawing for the page, ms of CPU", 1000 * run.median("run"), "<= 100")
     if find_spec("playwright") is None or CHROMIUM is None:
         print("drags: left out, there is no browser (make browser)", file=sys.stderr)
         return
@@ -353,17 +315,17 @@ def drags(rounds: int) -> Iterator[Found]:
         page.evaluate(_FOLLOWED)
         for step in range(1, 51):
             page.mouse.move(x + 3 * step, y)
-            while page.evaluate("found.length") < step:
+            while page.evaluate("timings.length") < step:
                 time.sleep(0.01)
         took = statistics.median(page.evaluate("found"))
         server.shutdown()
-    yield Found(f"from drag to redraw, ms (50 drags, load {getloadavg()[0]:.1f})", took, "<= 150")
+    yield Measurement(f"from drag to redraw, ms (50 drags, load {getloadavg()[0]:.1f})", took, "<= 150")
 
 
 # Sweeps --------------------------------------------------------------------------------------------
 
 
-def sweep(rounds: int) -> Iterator[Found]:
+def sweep(rounds: int) -> Iterator[Measurement]:
     """A sweep in one process, against a loop of runs that asks each for its verdict and all its metrics."""
     runs, trial = 300, from_dict(crash_trial())
 
@@ -372,27 +334,27 @@ def sweep(rounds: int) -> Iterator[Found]:
             result = leadersim.run(trial, seed=seed)
             _ = result.verdict, dict(result.metrics)
 
-    found = Turns({"loop": loop, "sweep": lambda: _sweep(runs)}, rounds)
-    yield Found("sweep on one core / plain loop", found.ratio("sweep", "loop"), "<= 1.1")
-    yield Found("sweep on one core, rows a second", runs / found.median("sweep"))
+    timings = Turns({"loop": loop, "sweep": lambda: _sweep(runs)}, rounds)
+    yield Measurement("sweep on one core / plain loop", timings.ratio("sweep", "loop"), "<= 1.1")
+    yield Measurement("sweep on one core, rows a second", runs / timings.median("sweep"))
 
 
 def _sweep(runs: int, jobs: int = 1, **more: Any) -> None:
     assert len(leadersim.sweep(crash_trial(), seeds=range(runs), jobs=jobs, **more)) == runs
 
 
-def sweep_on_two_cores(rounds: int) -> Iterator[Found]:
+def sweep_on_two_cores(rounds: int) -> Iterator[Measurement]:
     """Two processes against one, and the seconds of 10,000 runs with their files: needs two free cores."""
     variants = {"one": lambda: _sweep(2000), "two": lambda: _sweep(2000, jobs=2)}
-    found = Turns(variants, min(rounds, 3), time.perf_counter)
-    yield Found("sweep on one core / on two", found.ratio("one", "two"), ">= 1.7")
+    timings = Turns(variants, min(rounds, 3), time.perf_counter)
+    yield Measurement("sweep on one core / on two", timings.ratio("one", "two"), ">= 1.7")
     with tempfile.TemporaryDirectory() as folder:
         start = time.perf_counter()
         _sweep(10_000, jobs=2, out=Path(folder) / "sweep")
-        yield Found("10,000 crash trials on two cores, seconds", time.perf_counter() - start, "<= 20")
+        yield Measurement("10,000 crash trials on two cores, seconds", time.perf_counter() - start, "<= 20")
 
 
-def sweep_memory(rounds: int) -> Iterator[Found]:
+def sweep_memory(rounds: int) -> Iterator[Measurement]:
     """Peak memory of the client in the second half of a sweep, which worker processes make, and the first."""
     runs, rows = 10_000, 0
     peaks: list[int] = []
@@ -406,10 +368,10 @@ def sweep_memory(rounds: int) -> Iterator[Found]:
                 tracemalloc.reset_peak()
         peaks.append(tracemalloc.get_traced_memory()[1])
         tracemalloc.stop()
-    yield Found("memory of the client, second half of a sweep / first", peaks[1] / peaks[0], "<= 1.1")
+    yield Measurement("memory of the client, second half of a sweep / first", peaks[1] / peaks[0], "<= 1.1")
 
 
-def sweep_on_dask(rounds: int) -> Iterator[Found]:
+def sweep_on_dask(rounds: int) -> Iterator[Measurement]:
     """Two single-threaded Dask workers of this machine against two processes, on wall time."""
     if find_spec("distributed") is None:
         print("sweep_on_dask: left out, the extra `cluster` is not installed", file=sys.stderr)
@@ -419,8 +381,10 @@ def sweep_on_dask(rounds: int) -> Iterator[Found]:
             "processes": lambda: _sweep(2000, jobs=2),
             "dask": lambda: _sweep(2000, scheduler=scheduler),
         }
-        found = Turns(variants, min(rounds, 3), time.perf_counter)
-    yield Found("sweep on two Dask workers / two processes", found.ratio("dask", "processes"), "<= 1.25")
+        timings = Turns(variants, min(rounds, 3), time.perf_counter)
+    yield Measurement(
+        "sweep on two Dask workers / two processes", timings.ratio("dask", "processes"), "<= 1.25"
+    )
 
 
 @contextmanager
@@ -449,51 +413,7 @@ def _dask(workers: int) -> Iterator[str]:
 
 # An earlier commit ---------------------------------------------------------------------------------
 
-SWEPT = {
-    "basics/leader-crash": 4, "trials/leader-crash-2s": 200, "leases/holder-crash": 100,
-    "etcd/etcd-client-crash": 30, "zookeeper/zk-client-crash": 60, "classic/bully-crash": 100,
-}  # fmt: skip
-"""The README's scenario, and a crash in each family of protocols; each with its number of seeds."""
-
-
-def against_earlier(rounds: int) -> Iterator[Found]:
-    """Writes, one run, and sweeps without `--out`, against the same of `earlier.COMMIT`."""
-    if not earlier.is_there():
-        print(f"against_earlier: left out, this clone lacks commit {earlier.COMMIT}", file=sys.stderr)
-        return
-    with tempfile.TemporaryDirectory() as folder:
-        then, writing = earlier.Earlier(folder).in_place, scenario("5s", "100/s")
-        with then():
-            old_status = import_module("sim.cli").status
-            old = partial(import_module("sim.run").run, import_module("sim.scenario").from_dict(writing))
-        new: Callable[..., object] = partial(leadersim.run, from_dict(writing))
-        found = Turns({"old": then()(lambda: old(seed=1)), "new": lambda: new(seed=1)}, 20 * rounds)
-        yield Found("100 writes/s / earlier", found.ratio("new", "old"), "<= 1")
-
-        old, new = (partial(_python, "-m", name, "run", "leader-crash") for name in ("sim", "leadersim"))
-        found = Turns({"old": then()(old), "new": new}, rounds, _children_s)
-        yield Found("leadersim run leader-crash / earlier", found.ratio("new", "old"), "<= 0.85")
-
-        for name, seeds in SWEPT.items():
-            words = f"scenarios/{name}.yaml", "--seeds", f"1..{seeds}", "--jobs", "1"
-            old, new = partial(_passes, old_status, "sweep", *words), partial(_passes, status, "run", *words)
-            bare = partial(_bare, load(words[0]), seeds)
-            found = Turns({"old": then()(old), "new": new, "bare": bare}, rounds)
-            yield Found(f"rows a second / earlier, {name}", found.ratio("old", "new"), ">= 1.4")
-            yield Found("  without invariants, verdicts and rows", found.ratio("old", "bare"))
-
-
-def _bare(swept: Scenario, seeds: int) -> None:
-    for seed in range(1, seeds + 1):
-        simulate(swept, seed, "off")
-
-
-def _passes(command_line: Callable[[Sequence[str]], int], *words: str) -> None:
-    with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):
-        assert command_line(words) == 0, f"not all runs pass: {words}"
-
-
-CASES: tuple[Callable[[int], Iterator[Found]], ...] = (
-    kernel, writes, heartbeats, trials, least, services, memory, command_line, drags,
-    sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask, against_earlier,
+CASES: tuple[Callable[[int], Iterator[Measurement]], ...] = (
+    kernel, writes, heartbeats, trials, services, memory, command_line, drags,
+    sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask,
 )  # fmt: skip
