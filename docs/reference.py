@@ -163,7 +163,7 @@ def _cell(text: str) -> str:
 def protocols() -> Iterator[str]:
     """Yield the settings of protocols and workloads, and the presets."""
     yield "# Protocols and workloads\n"
-    for each in TOPICS["protocols"][0]():
+    for each in TOPICS["protocols"].items():
         yield from _settings(each)
         for preset in each["presets"]:
             yield f"\n**Preset `{preset['name']}`**: {_cell(preset['summary'])}\n"
@@ -172,7 +172,7 @@ def protocols() -> Iterator[str]:
                 value = json.dumps(setting["value"])
                 yield f"| `{setting['name']}` | `{value}` | {_cell(setting['source'])} |"
     yield "\n## Workloads\n\nWhat the leader does, and what two leaders would damage.\n"
-    for each in TOPICS["workloads"][0]():
+    for each in TOPICS["workloads"].items():
         yield from _settings(each, "###")
         yield f"\nMeasures {', '.join(f'`{name}`' for name in each['metrics'])}."
 
@@ -190,7 +190,7 @@ def metrics() -> Iterator[str]:
     yield "# Metrics\n"
     yield "Names for `expect:`, `--json` and tables. [How we measure](../measure.md) defines the first.\n"
     yield from ("| metric | unit | meaning |", "|---|---|---|")
-    for each in TOPICS["metrics"][0]():
+    for each in TOPICS["metrics"].items():
         yield f"| `{each['name']}` | {each['unit']} | {_cell(each['doc'])} |"
 
 

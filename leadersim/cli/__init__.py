@@ -1,7 +1,7 @@
-"""The command `leadersim`: it returns the codes of `leadersim.cli.output.console.Exit` whatever happens.
+"""The `leadersim` command. Every outcome maps to an exit code of `leadersim.cli.output.console.Exit`.
 
-Only click is imported here. The module of a command is imported when the command is asked for; it imports the
-engine, rich and numpy when the command runs. So help is instant.
+To keep --help fast, this module imports only click. The module of a command is imported on first use, and
+the engine, rich and numpy only when the command runs.
 """
 
 from __future__ import annotations
@@ -20,80 +20,82 @@ import click
 
 from leadersim.cli.output.console import Exit, color_option, discard, guard, say, warn
 from leadersim.cli.output.notices import printing_notices
+from leadersim.cli.suggestions import command_hint, unknown_option_message
 from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError
 
 COMMANDS = {
-    # Its name, the module that has it, and the question that it answers.
-    "Ask": {
-        "run": ("run", "What happens to my cluster?"),
-        "compare": ("compare", "Which protocol suits it best?"),
-        "tune": ("tune", "Which timeouts should I use?"),
-        "year": ("year", "How many minutes a year are we without a leader?"),
+    # Help section -> command -> summary. A command is the function of that name in commands/NAME.py.
+    "Measure": {
+        "run": "Run a scenario: failover time, split brain, invariant violations.",
+        "compare": "Compare protocols under the same faults and seeds.",
+        "tune": "Search a grid of settings, such as timeouts, for the best one.",
+        "year": "Estimate downtime and split brain per year from fault rates.",
     },
     "Find bugs": {
-        "fuzz": ("fuzz", "Can this protocol be broken? Tries random faults."),
-        "explain": ("explain", "Which fault broke it, and which setting prevents that?"),
-        "play": ("play", "Watch a run in the browser and change it."),
+        "fuzz": "Inject random faults, and shrink any counterexample.",
+        "explain": "Find the fault that broke a run, and a setting that prevents it.",
+        "play": "Watch a run in the browser and edit its faults.",
     },
     "Look up and share": {
-        "show": ("show", "List examples, protocols, settings and metrics."),
-        "report": ("report", "Save results as HTML, PNG, CSV or a Perfetto trace."),
-        "history": ("history", "Is a recorded client history linearizable?"),
+        "show": "Look up examples, protocols, faults, metrics and invariants.",
+        "report": "Export results as HTML, a plot, CSV or a Perfetto trace.",
+        "history": "Check recorded client histories for linearizability.",
     },
 }
-_MODULES = {name: module for group in COMMANDS.values() for name, (module, _) in group.items()}
-_NO_ROOM = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO)  # of a disk, on which stdout ends
+_NAMES = [name for section in COMMANDS.values() for name in section]
+_DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO)  # when stdout is redirected to a file
 HELP = """\
 Usage: leadersim COMMAND SCENARIO [OPTIONS]
 
-Simulate leader election under failure. SCENARIO is a YAML file, a folder, or
-the name of an example.
+Simulate leader election under faults, deterministically. SCENARIO is a YAML
+file, a directory, or the name of an example.
 
 {commands}
-Options of every command that runs something
+Common options (all of them: leadersim help COMMAND)
   --seeds N, --seeds A..B   Run N times (seeds 0 to N-1), or seeds A to B.
-  --seed N                  Repeat the run with seed N.
-  --set KEY=VALUE           Change a value of the scenario.
+  --seed N                  Replay the run with seed N.
+  --set KEY=VALUE           Override a value of the scenario.
   --protocol NAME           Use another protocol.
   -o, --out PATH            Save the results.
   --json    -v, --verbose    -q, --quiet    --jobs N
 
-Exit codes: 0 passed, 1 failed, 2 wrong input, 3 inconclusive, 4 not finished,
-70 our bug, 130 interrupted. See also --version and --completion SHELL.
+Exit codes: 0 passed, 1 failed, 2 invalid input, 3 inconclusive, 4 not finished,
+70 internal error, 130 interrupted. See also --version and --completion SHELL.
 
 Start here:  leadersim run leader-crash"""
 
 
 class _Commands(click.Group):
-    """The commands of the table above."""
+    """A click group that loads the commands in `COMMANDS` lazily."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        return list(_MODULES)
+        return list(_NAMES)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        if cmd_name not in _MODULES:
+        if cmd_name not in _NAMES:
             return None
-        command: click.Command = getattr(import_module(f"{__name__}.commands.{_MODULES[cmd_name]}"), cmd_name)
+        command: click.Command = getattr(import_module(f"{__name__}.commands.{cmd_name}"), cmd_name)
         return command
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """Find the command; say what else may be meant by a word that is none."""
+        """Find the command, treat `help [COMMAND]` as --help, and suggest a command for an unknown word."""
+        if args[0] == "help" and not ctx.resilient_parsing:
+            if len(args) == 1 or args[1] == "help" or args[1].startswith("-"):
+                click.echo(ctx.get_help())
+                ctx.exit()
+            args = [args[1], "--help"]
         word = args[0]
         if word == "hunt":
             raise click.UsageError("the command 'hunt' was renamed to 'fuzz', and --worlds to --cases", ctx)
-        if word not in _MODULES and not word.startswith("-"):
-            from difflib import get_close_matches
-
-            near = get_close_matches(word, _MODULES, 1, 0.5)
-            hint = f"did you mean {near[0]!r}?" if near else f"to run a scenario: leadersim run {word}"
-            raise click.UsageError(f"there is no command {word!r}; {hint}", ctx)
+        if word not in _NAMES and not word.startswith("-"):
+            raise click.UsageError(f"there is no command {word!r}; {command_hint(word, _NAMES)}", ctx)
         return super().resolve_command(ctx, args)
 
     def get_help(self, ctx: click.Context) -> str:
         groups = (
-            "\n".join([title, *(f"  {name:<9} {told}" for name, (_, told) in group.items()), ""])
+            "\n".join([title, *(f"  {name:<9} {summary}" for name, summary in group.items()), ""])
             for title, group in COMMANDS.items()
         )
         return HELP.format(commands="\n".join(groups))
@@ -104,9 +106,9 @@ def _print_completion(context: click.Context, _: click.Parameter, shell: str | N
         return
     from click.shell_completion import get_completion_class
 
-    kind = get_completion_class(shell)
-    assert kind is not None  # click has checked the choice
-    click.echo(kind(cli, {}, "leadersim", "_LEADERSIM_COMPLETE").source())
+    completion_class = get_completion_class(shell)
+    assert completion_class is not None  # click has checked the choice
+    click.echo(completion_class(cli, {}, "leadersim", "_LEADERSIM_COMPLETE").source())
     context.exit()
 
 
@@ -116,13 +118,14 @@ def _print_version(context: click.Context, _: click.Parameter, wanted: bool) -> 
     import platform
     from importlib.metadata import PackageNotFoundError, version
 
-    def of(distribution: str) -> str:
+    def version_of(distribution: str) -> str:
         try:
             return f"{distribution} {version(distribution)}"
         except PackageNotFoundError:
             return f"{distribution} (not installed)"
 
-    click.echo(f"{of('leadersim')}, Python {platform.python_version()}, {of('simpy')}, {of('numpy')}")
+    python = f"Python {platform.python_version()}"
+    click.echo(", ".join((version_of("leadersim"), python, version_of("simpy"), version_of("numpy"))))
     context.exit()
 
 
@@ -138,40 +141,40 @@ def _print_version(context: click.Context, _: click.Parameter, wanted: bool) -> 
 )  # fmt: skip
 @click.option(
     "--completion", type=click.Choice(["bash", "zsh", "fish"]), is_eager=True, expose_value=False,
-    callback=_print_completion, help="Print what makes this shell complete commands.",
+    callback=_print_completion, help="Print the completion script for this shell.",
 )  # fmt: skip
 @color_option
 @click.pass_context
 def cli(context: click.Context) -> None:
-    """Simulate leader election under failure; `HELP` is what people see."""
+    """Simulate leader election under faults. The help text is `HELP`, not this docstring."""
     if context.invoked_subcommand is None:
         click.echo(context.get_help(), err=True)
         context.exit(2)
 
 
-# Running it -----------------------------------------------------------------------------------------
+# Entry point-----------------------------------------------------------------------------------------
 
 
 def main(arguments: Sequence[str] | None = None) -> NoReturn:
-    """Run the command line and leave the process with its exit code."""
-    gc.set_threshold(200_000, 50, 100)  # imports create many objects and no garbage
+    """Run the command line and exit the process with its exit code."""
+    gc.set_threshold(200_000, 50, 100)  # imports allocate many objects but leave no garbage
     for stream in (sys.stdout, sys.stderr):
         guard(stream)
-    # Nobody here does linear algebra, or watches pydantic: no threads for one, no search for the other.
+    # Start faster: leadersim needs neither BLAS threads nor pydantic plugins.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "__all__")
-    # CI systems and batch schedulers cancel a job with SIGTERM. It keeps its results, as after Ctrl-C.
+    # CI systems and batch schedulers cancel a job with SIGTERM. Treat it as Ctrl-C, which keeps results.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     code = status(sys.argv[1:] if arguments is None else arguments)
-    gc.freeze()  # Python would look through all objects once more before it ends
+    gc.freeze()  # skip the final garbage collection
     sys.exit(code)
 
 
 def status(arguments: Sequence[str], command: click.Command = cli) -> int:
-    """Run the command line, or another command in its ways; return its exit code."""
+    """Run the command line, or another click command with the same error handling; return the exit code."""
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
-            stream.reconfigure(errors="replace")  # a question mark for what the terminal cannot show
+            stream.reconfigure(errors="replace")  # print "?" for characters that the terminal lacks
     try:
         code = _invoke(list(arguments), command)
         sys.stdout.flush()
@@ -182,7 +185,7 @@ def status(arguments: Sequence[str], command: click.Command = cli) -> int:
         warn("interrupted")
         code = Exit.INTERRUPTED
     except Exception as error:
-        if isinstance(error, OSError) and error.errno in _NO_ROOM:
+        if isinstance(error, OSError) and error.errno in _DISK_ERRORS:
             discard(sys.stdout)
             warn(f"cannot write the output: {error.strerror}")
             code = Exit.BAD_INPUT
@@ -192,10 +195,11 @@ def status(arguments: Sequence[str], command: click.Command = cli) -> int:
 
 
 def report_exception(replay: str = "") -> Exit:
-    """Print the current exception on stderr, say whose mistake it is, and what reproduces it.
+    """Print the current exception on stderr, with the command that reproduces it, and return the exit code.
 
-    It is the user's if it came through code of theirs, such as a protocol in `mine.py`. Then the run has
-    failed, and the traceback begins there. A busy loop fails the run too, in one line.
+    An exception that passed through user code, such as a protocol in `mine.py`, fails the run, and its
+    traceback starts at that code. A busy loop also fails the run. Running out of memory counts as invalid
+    input. Anything else is reported as a bug in leadersim.
     """
     import traceback
 
@@ -203,16 +207,16 @@ def report_exception(replay: str = "") -> Exit:
     from leadersim.runner.user_traceback import user_traceback
 
     error = sys.exception()
-    theirs = user_traceback(error)
+    user_frames = user_traceback(error)
     code = Exit.FAIL
     if isinstance(error, BusyLoop):
         warn(str(error))
     elif isinstance(error, MemoryError):
         warn(OUT_OF_MEMORY)
         return Exit.BAD_INPUT
-    elif theirs:
-        say(theirs.text)
-        warn(f"the exception comes from your code, {shortest(theirs.file)}")
+    elif user_frames:
+        say(user_frames.text)
+        warn(f"the exception comes from your code, {shortest(user_frames.file)}")
     else:
         code = Exit.OUR_BUG
         traceback.print_exc()
@@ -225,22 +229,25 @@ def report_exception(replay: str = "") -> Exit:
 
 
 def _invoke(arguments: list[str], command: click.Command) -> int:
-    """Run click without its own exit codes: it returns 1 for an interruption and for a crash."""
+    """Invoke a command, bypassing click's `main`, which exits with 1 on an interruption and on a crash."""
     if "_LEADERSIM_COMPLETE" in os.environ:
-        cli.main(arguments, prog_name="leadersim")  # answers the shell and exits
+        cli.main(arguments, prog_name="leadersim")  # prints the completions and exits
     try:
         with printing_notices(), command.make_context(command.name, arguments) as context:
             return int(command.invoke(context) or Exit.PASS)
-    except click.exceptions.Exit as left:
-        return left.exit_code
+    except click.exceptions.Exit as exit_request:
+        return exit_request.exit_code
     except click.Abort:
         raise KeyboardInterrupt from None
     except click.ClickException as error:
-        # On one line, with the help page to turn to.
-        asked = getattr(error, "ctx", None)
-        hint = "" if asked is None else f" (see {asked.command_path} --help)"
-        warn(" ".join(error.format_message().split()) + hint)
+        # One line instead of click's usage block.
+        message = (
+            unknown_option_message(error) if isinstance(error, click.NoSuchOption) else error.format_message()
+        )
+        error_context = getattr(error, "ctx", None)
+        hint = "" if error_context is None else f" (see {error_context.command_path} --help)"
+        warn(" ".join(message.split()) + hint)
     except UserError as error:
-        # A scenario's problems begin with file:line:column, as editors and CI expect them.
+        # Scenario errors get no prefix, because editors and CI expect file:line:column first.
         (say if hasattr(error, "problems") else warn)(str(error))
     return Exit.BAD_INPUT

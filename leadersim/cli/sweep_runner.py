@@ -58,14 +58,19 @@ class SweepOutcome:
 
     def verdict(self) -> str:
         """Return the line with the overall verdict, followed by the notes."""
-        status, word = VERDICT_LABELS.get(self.sweep.code, ("pass", "NOT FINISHED"))
-        count, runs = (
-            sum(summary.verdicts[status] for summary in self.summaries),
-            sum(summary.runs for summary in self.summaries),
+        plan, verdicts = (
+            self.sweep.plan,
+            sum((summary.verdicts for summary in self.summaries), Counter[str]()),
         )
+        runs = sum(summary.runs for summary in self.summaries)
+        if self.sweep.code in VERDICT_LABELS:
+            status, label = VERDICT_LABELS[self.sweep.code]
+            text = f"{label}  {verdicts[status]} of {runs} runs"
+            text += f", {plan.planned} planned" if runs < plan.planned else ""
+        else:
+            text = f"NOT FINISHED  {runs} of {plan.planned} planned runs, {verdicts['pass']} passed"
         protocols = ", ".join(dict.fromkeys(summary.configuration.protocol for summary in self.summaries))
-        text = f"{word}  {count} of {runs} runs ({protocols}, seeds {self.sweep.plan.arguments['seeds']})\n"
-        return text + self.notes()
+        return f"{text} ({protocols}, seeds {plan.arguments['seeds']})\n{self.notes()}"
 
     def notes(self) -> str:
         """Return caveats: stale writes were not measured, or faults have no random timing."""

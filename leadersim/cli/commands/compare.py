@@ -14,6 +14,7 @@ from leadersim.cli.options import Request, need_paths, request_options
 from leadersim.cli.output.console import Exit, json_of
 from leadersim.cli.output.sweep_summary import (
     comparison_table,
+    interval,
     is_slower,
     mean_goal,
     why_not_comparable,
@@ -47,8 +48,12 @@ def compare(**flags: Any) -> Exit:
         answer = "".join(f"{wrapped(line)}\n" for line in _conclusions(outcome.summaries))
         kept = outcome.sweep.code is Exit.PASS
         verdict = f"Each protocol kept its guarantees.\n{outcome.notes()}" if kept else outcome.verdict()
-        sys.stdout.write(f"{answer}\n{comparison_table(outcome.summaries)}\n{verdict}")
-        sys.stdout.write("Same faults and seeds for each; in brackets the 95 % interval of the mean.\n")
+        table = comparison_table(outcome.summaries)
+        # Few runs give no interval, and a narrow terminal may drop the column that has it.
+        intervals = (interval(mean) for summary in outcome.summaries if (mean := summary.mean()))
+        has_brackets = any(limits and limits in table for limits in intervals)
+        legend = "; in brackets: 95 % confidence interval of the mean" if has_brackets else ""
+        sys.stdout.write(f"{answer}\n{table}\n{verdict}Same faults and seeds{legend}.\n")
     return outcome.close()
 
 

@@ -26,9 +26,8 @@ def configuration_summary(summary: Summary) -> str:
     failovers, handovers = summary.failovers(), summary.failovers(planned=True)
     if failovers:
         times = f"{_median(failovers)}, at worst in {_longest(failovers)}"
-        answer.append(
-            f"After {after(failovers.cause, summary.configuration.load().faults)} the cluster is back in {times}."
-        )
+        cause = after(failovers.cause, summary.configuration.load().faults)
+        answer.append(f"After {cause} the cluster is back in {times}.")
     if handovers:
         answer.append(f"A planned handover takes {_median(handovers)}, at worst {_longest(handovers)}.")
     if not failovers and not handovers:

@@ -5,8 +5,9 @@ from __future__ import annotations
 import json
 import shlex
 import textwrap
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import BrokenExecutor
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -17,6 +18,7 @@ from leadersim import fuzzing
 from leadersim.annual import Year
 from leadersim.diagnosis import ablation
 from leadersim.fuzzing import search
+from leadersim.sweeps import SweepPlan, run_sweep
 from protocols import registry
 from sim.errors import UserError
 from tests.leadersim.fuzzing.test_fuzzing import NOT_FINISHED
@@ -126,3 +128,19 @@ def test_an_interrupted_year_shows_its_figures_so_far(
 
     assert (done.returncode, done.stdout) == (130, first_round.stdout)
     assert "incidents so far" in done.stderr
+
+
+def test_an_interrupted_sweep_counts_its_runs_against_the_plan(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Nine of 400 runs finish."""
+
+    def nine_runs(plan: SweepPlan, *arguments: Any) -> Iterator[Any]:
+        yield from run_sweep(replace(plan, seeds=range(9)), *arguments)
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("leadersim.cli.sweep_runner.run_sweep", nine_runs)
+    done = leadersim("run", "toy.yaml", "--seeds", "400", "--jobs", "1", folder=tmp_path)
+
+    assert done.returncode == 130
+    assert "NOT FINISHED  9 of 400 planned runs, 9 passed" in done.stdout

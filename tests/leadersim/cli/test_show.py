@@ -1,4 +1,4 @@
-"""What there is can be listed, for people and for programs."""
+"""`leadersim show` as text and as JSON, and `run --dry-run`."""
 
 from __future__ import annotations
 
@@ -7,11 +7,15 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
+from pydantic import Field
 
 from analysis.measures.metrics import METRICS
 from leadersim.cli import status
+from protocols import registry
 from protocols.api import MS, Preset, ProtocolSpec, Setting, parameter
 from sim.errors import Problem, ScenarioError
+from sim.faults import FAULTS, Fault
+from sim.schema.selectors import Targets
 from tests.support.cli_fakes import FakeScenario, install, passing, words
 
 Capture = pytest.CaptureFixture[str]
@@ -21,9 +25,11 @@ Capture = pytest.CaptureFixture[str]
 class ToyParameters:
     """One parameter of each kind that is written otherwise than it is stored."""
 
-    timeout: tuple[int, int] = parameter((150 * MS, 300 * MS), "duration_range", "How long.", minimum=MS)
+    timeout: tuple[int, int] = parameter(
+        (150 * MS, 300 * MS), "duration_range", "How long.", minimum=MS, kind="election_timeout"
+    )
     gap: int = parameter(10 * MS, "rate", "How often.")
-    quorum: int = parameter(3, "count", "How many.", minimum=1)
+    nodes: int = parameter(3, "count", "How many.", minimum=1)
     eager: bool = parameter(True, "flag", "At once.")
 
 
@@ -49,11 +55,20 @@ def test_protocols_are_listed_as_objects(capsys: Capture) -> None:
             "parameters": [
                 {
                     "name": "timeout", "unit": "duration_range", "default": ["150ms", "300ms"],
-                    "doc": "How long.", "minimum": "1ms",
+                    "doc": "How long.", "minimum": "1ms", "kind": "election_timeout", "requires": None,
                 },
-                {"name": "gap", "unit": "rate", "default": "100/s", "doc": "How often.", "minimum": None},
-                {"name": "quorum", "unit": "count", "default": 3, "doc": "How many.", "minimum": 1},
-                {"name": "eager", "unit": "flag", "default": True, "doc": "At once.", "minimum": None},
+                {
+                    "name": "gap", "unit": "rate", "default": "100/s",
+                    "doc": "How often.", "minimum": None, "kind": None, "requires": None,
+                },
+                {
+                    "name": "nodes", "unit": "count", "default": 3,
+                    "doc": "How many.", "minimum": 1, "kind": None, "requires": None,
+                },
+                {
+                    "name": "eager", "unit": "flag", "default": True,
+                    "doc": "At once.", "minimum": None, "kind": None, "requires": None,
+                },
             ],
             "presets": [
                 {
@@ -65,19 +80,81 @@ def test_protocols_are_listed_as_objects(capsys: Capture) -> None:
     ]  # fmt: skip
 
 
+def shown(arguments: str, capsys: Capture) -> list[str]:
+    """Return the lines that `show` prints, without empty ones and without alignment."""
+    assert status(["show", *arguments.split()]) == 0
+    return [" ".join(line.split()) for line in capsys.readouterr().out.splitlines() if line]
+
+
+def test_the_list_of_protocols_has_one_line_for_each(capsys: Capture) -> None:
+    """A last line points to the details."""
+    *lines, footer = shown("protocols", capsys)
+
+    assert [line.split()[0] for line in lines] == registry.names()
+    assert "leadersim show raft" in footer
+
+
 @pytest.mark.usefixtures("toy")
-def test_protocols_are_listed_for_people(capsys: Capture) -> None:
-    """A parameter and its default as in a file, its meaning beside it."""
-    status(words("show protocols"))
-    assert capsys.readouterr().out.splitlines() == [
-        "toy                                 A toy protocol",
-        "  timeout: [150ms, 300ms]           How long.",
-        "  gap: 100/s                        How often.",
-        "  quorum: 3                         How many.",
-        "  eager: true                       At once.",
-        "  preset: slow-toy                  A toy for a slow network.",
-        "    timeout: [1ms, 2ms]             its manual",
+def test_a_protocol_starts_with_its_node_count_and_the_parameters_that_have_a_kind(capsys: Capture) -> None:
+    """The other parameters share a line, and a preset is only named."""
+    lines = shown("toy", capsys)
+    start = lines.index("Main settings, with their defaults")
+
+    assert lines[start + 1 : start + 7] == [
+        "nodes: 3 How many.",
+        "timeout: [150ms, 300ms] How long.",
+        "Other settings",
+        "gap: 100/s, eager: true",
+        "Presets (--set protocol.preset=NAME)",
+        "slow-toy A toy for a slow network.",
     ]
+    assert "its manual" not in " ".join(lines)
+
+
+@pytest.mark.usefixtures("toy")
+def test_verbose_describes_every_parameter_and_the_sources_of_presets(capsys: Capture) -> None:
+    """Nothing that the compact form leaves out is lost."""
+    assert {"gap: 100/s How often.", "timeout: [1ms, 2ms] its manual"} <= set(shown("toy -v", capsys))
+
+
+def test_a_new_fault_is_listed_and_described(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
+    """Its class is all that `show` needs."""
+
+    class Flood(Fault):
+        """Flood the rack.
+
+        The details follow.
+        """
+
+        flood: Targets = Field(description="the wet nodes")
+        depth: int = Field(2, description="in metres")
+
+    monkeypatch.setitem(FAULTS, "flood", Flood)
+
+    assert "flood Flood the rack." in shown("faults", capsys)
+    assert {
+        "- {at: 10s, flood: ...}",
+        "flood the wet nodes (required)",
+        "depth in metres (default 2)",
+    } <= set(shown("flood", capsys))
+
+
+def test_a_fault_is_shown_with_its_example_and_nested_keys(capsys: Capture) -> None:
+    """`for` is listed only for a fault that accepts it."""
+    disk, crash = shown("disk", capsys), shown("crash", capsys)
+
+    assert f"- {FAULTS['disk'].example}" in disk
+    assert {"of", "stall", "for"} <= {line.split()[0] for line in disk}
+    assert not any(line.startswith("for ") for line in crash)
+
+
+def test_a_topic_selects_among_things_of_the_same_name(capsys: Capture) -> None:
+    """`ring` is a protocol and a fault."""
+    assert status(["show", "ring"]) == 0
+    out, err = capsys.readouterr()
+
+    assert ("Chang-Roberts" in out, "leadersim show faults ring" in err) == (True, True)
+    assert f"- {FAULTS['ring'].example}" in shown("fault ring", capsys)
 
 
 @pytest.fixture
@@ -108,11 +185,11 @@ def test_example_is_shown_as_it_is(example: Path, capsys: Capture) -> None:
 def test_any_other_word_searches(capsys: Capture) -> None:
     """In names and texts, and for the word that leadersim has for it; what is not there is an error."""
     assert status(["show", "freeze"]) == 0
-    assert "scenarios\n  basics/toy                        A leader is paused.\n" in capsys.readouterr().out
+    assert "scenarios\n  basics/toy  A leader is paused.\n" in capsys.readouterr().out
     assert status(["show", "how", "often"]) == 0
-    assert "settings\n  toy: gap " in capsys.readouterr().out
+    assert "settings\n  gap  How often. (toy)\n" in capsys.readouterr().out
     assert status(["show", "xyzzy"]) == 2
-    assert "nothing is called 'xyzzy'" in capsys.readouterr().err
+    assert "nothing matches 'xyzzy'" in capsys.readouterr().err
 
 
 def test_show_alone_says_what_there_is(capsys: Capture) -> None:
@@ -162,3 +239,12 @@ def test_dry_run_names_good_and_bad_files(monkeypatch: pytest.MonkeyPatch, capsy
             ],
         },
     ]  # fmt: skip
+
+
+def test_main_settings_start_with_the_lease_and_omit_what_has_no_effect(capsys: Capture) -> None:
+    """etcd's client inherits Raft's parameters. In Raft, `election_ticks` needs `tick`, which is off."""
+    etcd = [line.partition(":")[0] for line in shown("etcd-election", capsys)]
+    main, _, others = " ".join(shown("raft", capsys)).partition("Other settings")
+
+    assert etcd.index("ttl") < etcd.index("election_timeout")
+    assert ("election_ticks:" in main, "election_ticks:" in others) == (False, True)
