@@ -1,7 +1,7 @@
-"""The installed package: one folder `leadersim`, with `sim`, `protocols`, `analysis` and `scenarios` inside.
+"""Build the wheel as one package, `leadersim`, with `sim`, `protocols`, `analysis` and `scenarios` inside.
 
-In a checkout these stand beside `leadersim`. Installed so, they would collide with a user's own `sim.py` or
-`analysis/`. So the wheel has `leadersim.sim`, and its modules import it under that name.
+In a checkout these are beside `leadersim`. Installed that way, they would collide with a user's own `sim.py`
+or `analysis/`. The wheel therefore has `leadersim.sim`, and its import statements are rewritten to match.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ class OneName(BuildHookInterface[Any]):
 
 
 def moved_inside(source: bytes) -> bytes:
-    """Return a module with `leadersim.` before each part that it imports; nothing else in it changes."""
+    """Return a module's source with `leadersim.` inserted before each imported part, and no other change."""
     lines = source.splitlines(keepends=True)
     insertions: list[tuple[int, int, str]] = []
     for node in ast.walk(ast.parse(source)):
@@ -49,12 +49,12 @@ def moved_inside(source: bytes) -> bytes:
             name = lines[node.lineno - 1].index(str(node.module).encode(), node.col_offset + len("from "))
             insertions.append((node.lineno, name, "leadersim."))
         elif isinstance(node, ast.Import):
-            for each in filter(lambda alias: _is_part(alias.name), node.names):
-                insertions.append((each.lineno, each.col_offset, "leadersim."))
-                if each.asname is None:  # `import sim.rng.streams` binds the name `sim`
-                    part = each.name.partition(".")[0]
+            for alias in filter(lambda alias: _is_part(alias.name), node.names):
+                insertions.append((alias.lineno, alias.col_offset, "leadersim."))
+                if alias.asname is None:  # `import sim.rng.streams` binds the name `sim`
+                    part = alias.name.partition(".")[0]
                     insertions.append(
-                        (each.lineno, each.end_col_offset or 0, f", leadersim.{part} as {part}")
+                        (alias.lineno, alias.end_col_offset or 0, f", leadersim.{part} as {part}")
                     )
     for line, column, text in sorted(insertions, reverse=True):
         old = lines[line - 1]

@@ -1,10 +1,10 @@
 """Scenario files as tests (`pytest scenarios/ --leadersim-seeds 20`), and the fixture `simulate`.
 
-Each scenario file gives a test per seed (`seed0`, `seed1` ...), which passes if the run does.
+Each scenario file becomes one test per seed (`seed0`, `seed1` ...), which passes if the run's verdict does.
 
-pytest loads this module wherever leadersim is installed, so it must not change an unrelated test suite. It
-collects only files that are recognisably scenarios, takes no option name from anybody, and imports nothing of
-the engine until there is a scenario or a test asks for `simulate`.
+pytest loads this module wherever leadersim is installed, so it must not affect an unrelated test suite. It
+collects only files that are recognisably scenarios, claims no option name that another plugin might use, and
+imports the engine only when there is a scenario or a test requests `simulate`.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ import leadersim
 from leadersim.runner import replay_command
 
 SNIFFED = 1 << 20
-"""How many characters of a file are searched for the keys of a scenario: the most that one may have."""
+"""The number of characters that are searched for scenario keys. No valid scenario is longer."""
 SCENARIO_KEYS = frozenset((
     "schema", "name", "description", "duration", "seed", "protocol", "workload", "network", "clocks", "disk",
     "initial", "nodes", "liveness", "faults", "stop_when", "client_timeout", "tie_break", "must_tolerate",
@@ -45,11 +45,11 @@ _GROUP = ("leadersim", "leader election scenarios")
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add `--leadersim-seeds` and the ini values `leadersim_seeds` and `leadersim_scenarios`."""
-    told = "seeds of scenarios, and of tests marked with seeds: how many, or from A to B"
-    parser.getgroup(*_GROUP).addoption("--leadersim-seeds", help=told, **_OPTION)
+    text = "seeds for scenario files and for tests with the seeds marker: a count, or a range A..B"
+    parser.getgroup(*_GROUP).addoption("--leadersim-seeds", help=text, **_OPTION)
     parser.addini("leadersim_seeds", "seeds of every scenario, like --seeds (default: the scenario's own)")
-    told = "scenario files, folders or glob patterns, from the rootdir (default: recognise them by content)"
-    parser.addini("leadersim_scenarios", told, type="args")
+    text = "scenario files, folders or glob patterns, from the rootdir (default: recognise them by content)"
+    parser.addini("leadersim_scenarios", text, type="args")
 
 
 @pytest.hookimpl(hookwrapper=True)  # not `wrapper=True`, which would stop a suite that has an older pluggy
@@ -65,10 +65,10 @@ def pytest_load_initial_conftests(parser: pytest.Parser, args: list[str]) -> Ite
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Register the marker; refuse seeds that are none before anything is collected."""
-    told = "run a test that uses `simulate` under each seed of '0..9'"
-    config.addinivalue_line("markers", f"seeds(spec): {told}")
-    seeds, listed = _asked(config), _listed_files(config)
+    """Register the marker, and reject invalid seeds before collection starts."""
+    text = "run a test that uses `simulate` once for each seed of a range such as '0..9'"
+    config.addinivalue_line("markers", f"seeds(spec): {text}")
+    seeds, listed = _requested_seeds(config), _listed_files(config)
     if hasattr(pytest, "version_tuple"):  # since pytest 7; an older one would refuse the collector's hooks
         config.pluginmanager.register(_Collector(listed), "leadersim-scenarios")
     elif seeds or listed:
@@ -83,13 +83,13 @@ def _listed_files(config: pytest.Config) -> set[Path]:
         files = (file for match in matches for file in (match.rglob("*") if match.is_dir() else [match]))
         scenarios = {file.resolve() for file in files if file.suffix in _SUFFIXES}
         if not scenarios:
-            told = f"leadersim_scenarios: {pattern!r} matches no YAML file in {config.rootpath}"
-            raise pytest.UsageError(told)
+            message = f"leadersim_scenarios: {pattern!r} matches no YAML file in {config.rootpath}"
+            raise pytest.UsageError(message)
         listed |= scenarios
     return listed
 
 
-def _asked(config: pytest.Config) -> range | None:
+def _requested_seeds(config: pytest.Config) -> range | None:
     spec = config.getoption("leadersim_seeds") or config.getini("leadersim_seeds")
     return _seeds(str(spec)) if spec else None
 
@@ -154,7 +154,7 @@ class _Collector:
 
     def pytest_report_collectionfinish(self, config: pytest.Config) -> list[str]:
         """Name the files that may be misspelt scenarios, but only in a suite that uses leadersim."""
-        if not (self._found_any or _asked(config)):
+        if not (self._found_any or _requested_seeds(config)):
             return []
         hint = "not recognised as a scenario; if it is one, `leadersim run --dry-run` says what is wrong"
         return [
@@ -179,7 +179,7 @@ def _names_protocol(text: str) -> bool:
 
 
 class ScenarioFile(pytest.File):
-    """One scenario file; a mistake in it is an error of collection, with file, line and column."""
+    """One scenario file. A mistake in it is a collection error that gives the file, line and column."""
 
     def collect(self) -> Iterator[ScenarioItem]:
         """Yield an item for each seed."""
@@ -189,12 +189,12 @@ class ScenarioFile(pytest.File):
             scenario = leadersim.load(replay_command.shortest(self.path))
         except UserError as error:
             raise self.CollectError(str(error)) from None
-        for seed in _asked(self.config) or (scenario.seed,):
+        for seed in _requested_seeds(self.config) or (scenario.seed,):
             yield ScenarioItem.from_parent(self, name=f"seed{seed}", scenario=scenario, seed=seed)
 
 
 class ScenarioItem(pytest.Item):
-    """One scenario under one seed."""
+    """A test that runs one scenario with one seed."""
 
     def __init__(self, *, scenario: leadersim.Scenario, seed: int, **rest: Any) -> None:
         super().__init__(**rest)
@@ -205,27 +205,27 @@ class ScenarioItem(pytest.Item):
         )
 
     def runtest(self) -> None:
-        """Run it; anything but `pass` is a failure, with the report of `leadersim run`."""
+        """Run the scenario. Any verdict but `pass` fails the test, with the output of `leadersim run`."""
         result = leadersim.run(self._scenario, seed=self._seed)
-        told = {
+        properties = {
             "verdict": result.verdict.status,
             "protocol": result.protocol,
             "seed": result.seed,
             "digest": result.digest,
             **{name: value for name, value in result.metrics.items() if value is not None},
         }
-        self.user_properties += told.items()
+        self.user_properties += properties.items()
         if result.verdict.status != "pass":
             pytest.fail(_report(result, self._replay), pytrace=False)
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
-        """Return the report; what is no verdict is a bug, and keeps its traceback."""
+        """Return the report of a failed run, or the traceback of an unexpected exception."""
         if isinstance(excinfo.value, pytest.fail.Exception):
             return str(excinfo.value)
         return f"{super().repr_failure(excinfo)}\nreplay: {self._replay}"
 
     def reportinfo(self) -> tuple[Path, int, str]:
-        """Return where it stands and what it is called."""
+        """Return the location and the name of the test."""
         return self.path, 0, f"{self._scenario.name} seed {self._seed}"
 
 
@@ -241,19 +241,19 @@ def _report(result: leadersim.Result, command: str) -> str:
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """Run a test that is marked with seeds, and uses `simulate`, once under each."""
+    """Parametrize a test that uses `simulate` with the seeds of its `seeds` marker."""
     marker = metafunc.definition.get_closest_marker("seeds")
     if marker is None or "leadersim_seed" not in metafunc.fixturenames:
         return
     if len(marker.args) != 1:
         raise pytest.UsageError(f"{metafunc.definition.nodeid}: expected one argument, such as seeds('0..9')")
-    seeds = _asked(metafunc.config) or _seeds(str(marker.args[0]))
+    seeds = _requested_seeds(metafunc.config) or _seeds(str(marker.args[0]))
     metafunc.parametrize("leadersim_seed", seeds, ids=[f"seed{seed}" for seed in seeds])
 
 
 @pytest.fixture
 def leadersim_seed() -> int | None:
-    """Return the seed of this test, None without the marker `seeds`."""
+    """Return the seed of this test, or None if it has no `seeds` marker."""
     return None
 
 
@@ -262,11 +262,12 @@ def simulate(leadersim_seed: int | None, request: pytest.FixtureRequest) -> Call
     """Return `simulate(scenario, seed=..., protocol=..., trace=..., check=True, **overrides) -> Result`.
 
     The test fails unless the verdict of the run is "pass". With `check=False` the result is returned whatever
-    its verdict, for tests that expect a violation. `trace="off"` checks no invariants, so it needs that too.
+    its verdict, for tests that expect a violation. `trace="off"` checks no invariants, so it requires
+    `check=False`.
 
-    `scenario` is a file beside the test, or what `leadersim.run` takes. `seed` is that of the marker `seeds`,
-    else the scenario's own. Overrides are paths with `__` for the dot: `protocol__nodes=5`. A failing test
-    shows the command that replays each run.
+    `scenario` is a file in the test's directory, or anything that `leadersim.run` accepts. `seed` defaults to
+    that of the `seeds` marker, or else to the scenario's own. Overrides are keyword arguments with `__` in
+    place of the dot: `protocol__nodes=5`. A failing test shows the command that replays each run.
     """
 
     def simulate(
@@ -281,18 +282,18 @@ def simulate(leadersim_seed: int | None, request: pytest.FixtureRequest) -> Call
         __tracebackhide__ = True
         if check and trace == "off":
             pytest.fail('simulate(trace="off") checks no invariants; say check=False if that is intended')
-        beside = request.path.parent / scenario if isinstance(scenario, str | Path) else None
-        source = beside if beside is not None and beside.is_file() else scenario
+        local_file = request.path.parent / scenario if isinstance(scenario, str | Path) else None
+        source = local_file if local_file is not None and local_file.is_file() else scenario
         settings = [
-            # As --set takes it: JSON is YAML.
+            # Overrides are YAML text, and JSON is valid YAML.
             f"{path.replace('__', '.')}={value if isinstance(value, str) else json.dumps(value)}"
             for path, value in overrides.items()
         ]
         result = leadersim.run(source, seed=seed, protocol=protocol, trace=trace, overrides=settings)
-        told = f"{result.name} {result.protocol}, seed {result.seed}: {result.verdict.status}"
-        request.node.add_report_section("call", "leadersim", f"{told}\nreplay: {result.replay}\n")
+        outcome = f"{result.name} {result.protocol}, seed {result.seed}: {result.verdict.status}"
+        request.node.add_report_section("call", "leadersim", f"{outcome}\nreplay: {result.replay}\n")
         if check and result.verdict.status != "pass":
-            pytest.fail(f"{told} (if that is expected: check=False)\n{_report(result, result.replay)}")
+            pytest.fail(f"{outcome} (if that is expected: check=False)\n{_report(result, result.replay)}")
         return result
 
     return simulate
