@@ -1,0 +1,1 @@
+"""Leader election protocols, written against the interface in `protocols.api`."""

@@ -69,7 +69,7 @@ class Commit:
 
 @message
 class Recovery:
-    """From a replica that has restarted: which view is it? (§4.3, step 1)"""
+    """Sent by a restarted replica to learn the current view (§4.3, step 1)."""
 
     nonce: int
 

@@ -55,13 +55,11 @@ class Choice:
     @property
     def spec(self) -> Any:
         """The component's `ProtocolSpec` or `WorkloadSpec`."""
-
         return specification(self.kind, self.name)
 
 
 def specification(kind: str, name: str, trust: Trust | None = None) -> Any:
     """Return the spec of a protocol or workload; raise ValueError if it is unknown or not trusted."""
-
     if trust is not None and ":" in name:
         trust.check_module(name)
 
@@ -84,7 +82,6 @@ def specification(kind: str, name: str, trust: Trust | None = None) -> Any:
 
 def known_keys(spec: Any) -> tuple[str, ...]:
     """Return the keys that are valid in the block of a protocol or workload."""
-
     preset = ("preset",) if getattr(spec, "presets", ()) else ()
 
     return ("name", "unsafe", *preset, *(field.name for field in fields(spec.parameters)))
@@ -213,7 +210,6 @@ def _choice(kind: str, written: Any, context: Context) -> Choice:
 
 def _check_intervals(parameters: Any, duration_ns: int | None) -> None:
     """Reject intervals so short, relative to the duration of the run, that it would never finish."""
-
     with together() as at:
         for field in fields(parameters):
             value = getattr(parameters, field.name)
@@ -234,7 +230,6 @@ def _check_intervals(parameters: Any, duration_ns: int | None) -> None:
 
 def _preset(spec: Any, name: Any) -> dict[str, Any]:
     """Return the parameters that a preset sets."""
-
     presets = {preset.name: preset for preset in spec.presets}
 
     if not isinstance(name, str):
@@ -303,7 +298,6 @@ def _workload(written: Any, context: Context) -> Choice:
 
 def _schema(kind: str) -> dict[str, Any]:
     """Return the JSON Schema of a block: an alternative per installed name, and one for any other name."""
-
     names = sorted(_REGISTRIES[kind].names())
 
     other = {

@@ -58,7 +58,6 @@ def _value(written: Any, unit: str) -> float:
 
 def _comparisons(written: Any, unit: str) -> list[tuple[str, float, str]]:
     """Return the operator, value and text of each comparison given for a metric. A range gives two."""
-
     if isinstance(written, str):
         match = _OPERATOR.fullmatch(written)
 
@@ -92,7 +91,6 @@ def _conditions(
     metric: str, written: Any, line: int, metrics: Mapping[str, MetricInfo]
 ) -> Iterator[Condition]:
     """Yield the conditions on one metric. `detail.violations.` may be followed by any invariant's name."""
-
     if metric in metrics:
         unit: str = metrics[metric].unit
 
@@ -122,7 +120,6 @@ def conditions(text: Any, metrics: Mapping[str, MetricInfo], line: int = 0) -> t
     Raises:
         ValueError: The line is not a condition, or its metric or value is invalid.
     """
-
     match = _LINE.fullmatch(text) if isinstance(text, str) else None
 
     if match is None:
@@ -179,7 +176,6 @@ def _expect(written: Any, context: Context) -> tuple[Condition, ...]:
 
 def expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
     """Return the JSON Schema of `expect:`."""
-
     scalar = {"type": ["string", "integer"]}
 
     condition = {"anyOf": [scalar, {"type": "array", "items": scalar, "minItems": 1}]}

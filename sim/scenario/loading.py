@@ -29,7 +29,6 @@ from sim.workloads import registry as workloads
 
 def read_document(path: str | FilePath, trust: Trust) -> Document:
     """Read and parse a scenario file, or raise ScenarioError."""
-
     name = str(path)
 
     if not name.isprintable():  # the name appears in every error message
@@ -57,7 +56,6 @@ def build(
 
     `metrics` are the metrics that `expect:` and `preconditions:` may name.
     """
-
     upgraded = upgrade(document)
 
     if "name" not in document.values:
@@ -100,7 +98,6 @@ def build(
 
 def _default_name(source: str) -> str:
     """Return a valid scenario name for a file: `Leader_Crash.yaml` gives `leader-crash`."""
-
     stem = "" if source.startswith("<") else FilePath(source).stem
 
     return re.sub("[^a-z0-9]+", "-", stem.lower()).lstrip("-")[:NAME_MAX].rstrip("-") or DEFAULT_NAME
@@ -108,7 +105,6 @@ def _default_name(source: str) -> str:
 
 def _expand_shorthand(document: Document) -> None:
     """Expand the shorthand `protocol: raft` to `protocol: {name: raft}`, and likewise for the workload."""
-
     for block in ("protocol", "workload"):
         if isinstance(name := document.values.get(block), str):
             document.values[block] = {"name": name}
@@ -121,7 +117,6 @@ _ABOUT_THE_KEY = ("unknown key", "unknown metric", "unknown distribution", "foun
 
 def _problems(error: ValidationError, document: Document) -> list[Problem]:
     """Return the parser's problems, and the validation errors for values that it did not already reject."""
-
     problems = dict.fromkeys(document.problems)
 
     for detail in error.errors(include_url=False, include_input=False):
@@ -152,7 +147,6 @@ def _problems(error: ValidationError, document: Document) -> list[Problem]:
 
 def _nested_key(key: str, values: Mapping[str, Any]) -> str:
     """Return the path that a misplaced top-level key probably means, such as `network.loss`; "" if none."""
-
     blocks: dict[str, Collection[str]] = {}
 
     registries: dict[str, Any] = {"protocol": protocols, "workload": workloads}
@@ -176,7 +170,6 @@ def _in_document(location: Sequence[str | int], value: Any) -> tuple[Path, Path]
 
     pydantic adds the tags of union members to `location`. They are in angle brackets, and are skipped.
     """
-
     existing: Path = ()
 
     for step in location:
@@ -200,7 +193,6 @@ def _in_document(location: Sequence[str | int], value: Any) -> tuple[Path, Path]
 
 def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, ...]:
     """Replace the protocol by `name`. Drop the parameters that it does not have, and return their names."""
-
     argument = f"--protocol {name}"
 
     try:
@@ -235,7 +227,6 @@ def _override(document: Document, argument: str) -> None:
     Raises:
         ScenarioError: The argument has no `=`, the value is not YAML, or the path cannot exist.
     """
-
     dotted, equals, written = argument.partition("=")
 
     shown, column = f"--set {argument}", len("--set ") + len(dotted) + 2
@@ -289,7 +280,6 @@ def _path(dotted: str) -> Path:
 
 def _replaced(container: Any, path: Path, value: Any) -> Any:
     """Return a copy of `container` that has `value` at `path`."""
-
     if not path:
         return value
 
@@ -322,19 +312,16 @@ def _replaced(container: Any, path: Path, value: Any) -> Any:
 
 def folder() -> FilePath:
     """Return the folder of the shipped scenarios. It is next to this package, also in a wheel."""
-
     return FilePath(__file__).resolve().parents[2] / "scenarios"
 
 
 def library() -> list[FilePath]:
     """Return the shipped scenario files, sorted by their path."""
-
     return _yaml_files(folder())
 
 
 def names() -> dict[str, FilePath]:
     """Return the shipped scenario files by their names, such as `basics/leader-crash`."""
-
     root = folder()
 
     return {path.relative_to(root).with_suffix("").as_posix(): path for path in library()}
@@ -358,7 +345,6 @@ def find(paths: Sequence[str | FilePath]) -> list[FilePath]:
         >>> [path.name for path in leadersim.find(["leader-crash"])]
         ['leader-crash.yaml']
     """
-
     files: dict[FilePath, None] = {}
 
     problems: list[Problem] = []
@@ -412,7 +398,6 @@ def _find(path: FilePath) -> list[FilePath]:
 
 def _yaml_files(root: FilePath) -> list[FilePath]:
     """Return the YAML files below `root`, sorted, without hidden files and folders."""
-
     files = [path for path in root.rglob("*") if path.suffix in (".yaml", ".yml") and path.is_file()]
 
     return sorted(path for path in files if not any(part[0] == "." for part in path.relative_to(root).parts))

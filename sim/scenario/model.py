@@ -323,31 +323,26 @@ class Scenario(Model):
     @property
     def dropped(self) -> tuple[str, ...]:
         """The parameters in the file that were ignored because the substituted protocol lacks them."""
-
         return self._dropped
 
     @property
     def written(self) -> dict[str, Any]:
         """The scenario as a mapping in the file format, with overrides applied. Lists are tuples."""
-
         return self._written
 
     @property
     def source(self) -> str:
         """The path of the file as it was given, or a placeholder such as `<mapping>`."""
-
         return self._source
 
     @property
     def upgraded(self) -> bool:
         """Whether the source declared `schema: 1` and was converted to the current format on loading."""
-
         return self._upgraded
 
     @property
     def needs_trust(self) -> bool:
         """Whether it imports a module or reads a file outside its folder, which requires `--trust`."""
-
         return self._needs_trust
 
 
@@ -360,7 +355,6 @@ def json_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
     It is less strict than the loader, because it cannot express checks that depend on the rest of the file,
     such as node names and overlapping faults. It includes the parameters of all installed protocols.
     """
-
     shared: dict[str, Any] = {}
 
     schema = _simplified(Scenario.model_json_schema(schema_generator=_WithoutNull), shared)
@@ -385,7 +379,6 @@ def _simplified(schema: Any, shared: dict[str, Any]) -> Any:
 
     Parts that are marked `SHARED` are moved to `shared` and replaced by a reference.
     """
-
     if isinstance(schema, list):
         return [_simplified(item, shared) for item in schema]
 

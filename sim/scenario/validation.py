@@ -33,7 +33,6 @@ def check_class_names(named: dict[Any, str], protocol: ProtocolSpec) -> None:
     Raises:
         ValidationError: With the path of each unknown name.
     """
-
     if protocol.runner is not None:  # its classes are loaded in another process
         return
 
@@ -88,7 +87,6 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: Choice, context: C
     Raises:
         ValidationError: With the path of each such command.
     """
-
     commands = {index: fault for index, fault in enumerate(faults) if fault.command is not None}
 
     if not commands or context.names is None:
@@ -117,7 +115,6 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: Choice, context: C
 
 def _possible_targets(selector: Selector, context: Context) -> tuple[str, ...]:
     """Return the nodes that a selector may resolve to, or () if their role is not known before the run."""
-
     assert context.names is not None
 
     if isinstance(selector, Several):

@@ -63,7 +63,6 @@ class Names(NamedTuple):
     @property
     def nodes(self) -> tuple[str, ...]:
         """All nodes without duplicates, in the order of the roles."""
-
         return tuple(dict.fromkeys(node for role in self.roles.values() for node in role))
 
 
@@ -101,7 +100,6 @@ _WORDED = "scenario"  # the pydantic error type of messages that are already wor
 
 def mistakes(errors: Iterable[tuple[Sequence[str | int], str]]) -> ValidationError:
     """Return one ValidationError for several (path, message) pairs, relative to the validated value."""
-
     return ValidationError.from_exception_data(
         _WORDED,
         [
@@ -195,7 +193,6 @@ _SYNONYMS = {
 
 def synonyms(word: str) -> list[str]:
     """Return the names of the format that `word` is a common guess for, the likeliest first."""
-
     return [name for name, guesses in _SYNONYMS.items() if word in guesses]
 
 
@@ -207,7 +204,6 @@ def nearest(name: str, known: Iterable[str]) -> str:
     >>> nearest("kill", ["crash", "pause"]), nearest("puase", ["crash", "pause"])
     ("; did you mean 'crash'?", "; did you mean 'pause'?")
     """
-
     names = list(known)
 
     matches = [synonym for synonym in synonyms(name) if synonym in names]
@@ -256,7 +252,6 @@ class Model(BaseModel):
 
 def keys_of(model: type[Model]) -> dict[str, FieldInfo]:
     """Return the fields of a model by the keys that they have in a scenario file."""
-
     return {info.alias or name: info for name, info in model.model_fields.items()}
 
 
@@ -338,7 +333,6 @@ class Read:
 
     def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
         """Return the schema of `shape`, followed by the conversion."""
-
         convert = self._convert
 
         return core_schema.with_info_after_validator_function(
@@ -348,7 +342,6 @@ class Read:
 
 def either(plain: Any, mapping: Any) -> Any:
     """Return a union type that validates a mapping as `mapping` and any other value as `plain`."""
-
     return Annotated[
         Annotated[plain, Tag("<plain>")] | Annotated[mapping, Tag("<mapping>")],
         Discriminator(lambda value: "<mapping>" if isinstance(value, Mapping) else "<plain>"),
@@ -371,7 +364,6 @@ def read_fields(
         given: Values for fields that `written` lacks. They take precedence over the dataclass's defaults.
         others: More keys to consider when suggesting a correction for an unknown one.
     """
-
     declared = {declaration.name: declaration for declaration in fields(cls)}
 
     values = dict(given)
@@ -395,7 +387,6 @@ def read_fields(
 @cache
 def needed(cls: type) -> list[str]:
     """Return the names of the fields of a dataclass that have no default."""
-
     return [
         declared.name for declared in fields(cls) if declared.default is declared.default_factory is MISSING
     ]

@@ -86,7 +86,6 @@ def column(path: Path, units: Mapping[str, int], name: str | None, unit: str | N
     The column is the one called `name`. Without `name` it is the first numeric column if `unit` is given, and
     otherwise the only one whose header ends in a unit (`latency_ms`). A file without a header needs `unit`.
     """
-
     table = rows(path)
 
     header = [] if _numeric(table[0][1][0]) else [cell.lower() for cell in table.pop(0)[1]]
@@ -160,7 +159,6 @@ def round_trips(path: Path) -> RoundTrips:
     that header contains `latency`, `one_way`, `owd` or `delay` but not `rtt`, the values are one-way times
     and are doubled.
     """
-
     table = rows(path)
 
     header = [cell.lower() for cell in table[0][1]]

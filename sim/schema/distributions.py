@@ -115,7 +115,6 @@ def _empirical(content: Any, unit: Quantity[int], context: Context) -> Distribut
 
 def _lasting(value: Any, context: Context) -> int | Distribution:
     """Parse the duration of a fault: a constant, or a distribution to sample for each occurrence."""
-
     distribution = read(value, quantities.positive_duration, context)
 
     return distribution.value if isinstance(distribution, Constant) else distribution
@@ -134,7 +133,6 @@ OffsetDistribution = Annotated[Distribution, _of(quantities.signed_duration, "of
 
 def schema(unit: Quantity[int]) -> dict[str, Any]:
     """Return the JSON Schema of a distribution whose values are quantities of the kind `unit`."""
-
     value = {"type": "string", "pattern": unit.pattern}
 
     number = {"type": "number", "exclusiveMinimum": 0}

@@ -83,7 +83,6 @@ class LinkChanges(Model):
 
     def changes(self) -> dict[str, Any]:
         """Return the `LinkSpec` fields that this block sets, by name."""
-
         values = {name: getattr(self, name) for name in LinkChanges.model_fields}
 
         values = {name: value for name, value in values.items() if value is not None}

@@ -94,7 +94,6 @@ def mapping(
     properties: Mapping[str, Any], required: Iterable[str], description: str | None = ""
 ) -> dict[str, Any]:
     """Return the JSON Schema of a mapping that allows only the given keys."""
-
     closed = {"required": list(required), "additionalProperties": False}
 
     return {

@@ -174,7 +174,6 @@ def resolve(selector: Selector, context: SelectorContext) -> Nodes:
 
 def resolve_all(selectors: tuple[Selector, ...], context: SelectorContext) -> tuple[Nodes, ...]:
     """Resolve all selectors of one fault. `others` and `another follower` are resolved after the rest."""
-
     first = {
         i: resolve(selector, context)
         for i, selector in enumerate(selectors)
@@ -272,7 +271,6 @@ def per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any],
 
     A node's name takes precedence over a role or region, and these over `all`. Otherwise the later key wins.
     """
-
     chosen: dict[str, tuple[int, T]] = {}
 
     with together() as at:
@@ -314,7 +312,6 @@ FixedTargets = Annotated[Selector, Who(("all",))]
 
 def _schema(words: tuple[str, ...]) -> dict[str, Any]:
     """Return the JSON Schema of a selector or a list of selectors."""
-
     single = [
         {"enum": [*words, *ROLES]},
         {"type": "string", "pattern": f"^(?:{_NODE.pattern}|region .+)$"},

@@ -26,7 +26,6 @@ def words(arguments: Iterable[str]) -> frozenset[str]:
     >>> sorted(words(["faults.0.name=mine:Flood", "disk.fsync={empirical: /tmp/a.csv}"]))
     ['/tmp/a.csv', 'disk.fsync', 'empirical:', 'faults.0.name', 'mine:Flood']
     """
-
     return frozenset(word for argument in arguments for word in _BETWEEN_WORDS.split(argument) if word)
 
 
@@ -36,7 +35,6 @@ def modules(named: Iterable[str]) -> frozenset[str]:
     >>> modules(["mine:SPEC", r"C:\data\fsync.csv", "https://example.org"])
     frozenset({'mine'})
     """
-
     return frozenset(match[1] for match in map(_TARGET.fullmatch, named) if match)
 
 
@@ -64,7 +62,6 @@ class Trust:
 
     def check_module(self, target: str) -> None:
         """Raise ValueError unless the module of `module:Attribute` may be imported."""
-
         name = target.partition(":")[0].strip()
 
         if name not in modules(self._listed):
@@ -74,7 +71,6 @@ class Trust:
 
     def file(self, name: str) -> Path:
         """Return the path of a file that the scenario names; raise ValueError if it may not be read."""
-
         path = (self.folder or Path()) / name
 
         if name not in self._listed and not self._is_inside(path):

@@ -98,7 +98,6 @@ def parse_value(text: str, document: Document, path: Path = ()) -> Any:
 
     Positions and problems are recorded in `document`, under `path`.
     """
-
     dotted = ".".join(map(str, path))
 
     if len(text) > SIZE_MAX:
@@ -145,7 +144,6 @@ def of_mapping(values: Mapping[str, Any], name: str) -> Document:
 
 def _frozen(value: Any, path: Path, document: Document) -> Any:
     """Return a deep copy with string keys and with tuples for lists, and report unprintable text."""
-
     if len(path) > DEPTH_MAX:
         raise ScenarioError([Problem(document.name, 1, 1, ".".join(map(str, path)), _TOO_DEEP)])
 
