@@ -192,13 +192,13 @@ def draw(violation: Violation, before: int = SHOWN_BEFORE) -> str:
     culprit, key = violation.operation, "" if violation.key is None else f"key {_value(violation.key)}: "
     end = "never" if culprit.end is None else culprit.end
     description = f"process {culprit.process}, {_label(culprit, 0)} ({culprit.call} to {end})"
-    lines = [f"{key}no order explains: {description}", *_lanes(shown, violation)]
-    lines.append(f"before it the object may hold: {_states(violation.states)}")
+    lines = [f"{key}cannot be linearized: {description}", *_lanes(shown, violation)]
+    lines.append(f"possible states before it: {_states(violation.states)}")
     if violation.prefix:
         tail = violation.prefix[max(len(violation.prefix) - before, 0) :]
         skipped = len(violation.prefix) - len(tail)
         order = [f"{skipped} before", *map(_label, tail)] if skipped else [*map(_label, tail)]
-        lines.append(f"last of the longest order: {', '.join(order)}")
+        lines.append(f"end of the longest linearizable prefix: {', '.join(order)}")
     return "\n".join(lines) + "\n"
 
 

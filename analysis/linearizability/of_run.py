@@ -34,7 +34,7 @@ def find_violation(run: Run, budget: Budget = DEFAULT_BUDGET) -> Violated | None
     op = result.violation.operation
     at_ns = run.records[-1].at_ns if op.end is None else op.end
     description = f"{op.process}: {op.f}({op.argument or ''}) of key {op.key} = {op.result}"
-    evidence = f"{description}, from {op.call / 1e9:.3f} s to {at_ns / 1e9:.3f} s, fits no order"
+    evidence = f"{description}, from {op.call / 1e9:.3f} s to {at_ns / 1e9:.3f} s, cannot be linearized"
     return Violated(at_ns, PROPERTY, (str(op.process),), evidence, "")
 
 

@@ -78,7 +78,7 @@ class MajorityVote(Invariant):
         if not on_disk and (term, node) not in self._reported_votes:
             return
         if self._ever_voters and node not in self._ever_voters:
-            self.violated((node, term), (node,), f"{node} leads in term {term}, though it never was a voter")
+            self.violated((node, term), (node,), f"{node} leads in term {term}, but was never a voter")
         for voters in self.history.voters.get(node, (self.view.servers,)):
             granted = [voter for voter in voters if self._has_voted(voter, term, node)]
             if 2 * len(granted) <= len(voters):
@@ -123,7 +123,9 @@ class TermOrigin(Invariant):
             nodes = tuple(server for server, seen in self._terms.items() if seen == term)
             if len(nodes) > 1:
                 self.violated(
-                    term, nodes, f"{nodes[0]} and {nodes[1]} are in term {term}, which no campaign began"
+                    term,
+                    nodes,
+                    f"{nodes[0]} and {nodes[1]} are in term {term}, in which no server campaigned",
                 )
 
 
@@ -183,7 +185,7 @@ class ExclusiveLeadership(Invariant):
         """Check that no other node considers itself leader."""
         for other, led in self._leading.items():
             if other != node:
-                evidence = f"{other} thinks that it leads in term {led}, {node} that it leads in term {term}"
+                evidence = f"{other} (term {led}) and {node} (term {term}) both consider themselves leader"
                 self.violated((other, led, node, term), (other, node), evidence)
         self._leading[node] = term
 
@@ -213,7 +215,7 @@ class TokenOrder(Invariant):
         """Check the token against the highest one so far."""
         highest, holder = self._newest
         if term < highest:
-            evidence = f"{node} leads under {term} after {holder} led under {highest}"
+            evidence = f"{node} leads with token {term} after {holder} led with token {highest}"
             self.violated((node, term, highest), (node, holder), evidence)
         else:
             self._newest = term, node
@@ -231,7 +233,7 @@ class AnswerOrder(Invariant):
     def answered_client(self, node: str, term: int, newest: int) -> None:
         """Check the term against the highest one that had replied when the request was made."""
         if term < newest:
-            evidence = f"{node} answered in term {term} what was asked after an answer from term {newest}"
+            evidence = f"{node} replied in term {term} to a request made after a reply from term {newest}"
             self.violated((node, term), (node,), evidence)
 
 
@@ -255,7 +257,7 @@ class AnswerOrigin(Invariant):
     def answered_client(self, node: str, term: int, newest: int) -> None:
         """Check that the node has led this term."""
         if (node, term) not in self._led:
-            self.violated((node, term), (node,), f"{node} answered in term {term}, which it never led")
+            self.violated((node, term), (node,), f"{node} replied in term {term}, which it never led")
 
 
 class ReadLease(Invariant):
@@ -284,7 +286,7 @@ class ReadLease(Invariant):
             return
         for other, led in self.history.leading.items():
             if led < term and self.view.reads_alone(other):
-                evidence = f"{node} can lead in term {term} within the read lease of {other}, of term {led}"
+                evidence = f"{node} can lead in term {term} during the read lease of {other} (term {led})"
                 self.violated((other, led, node, term), (other, node), evidence)
 
     service_led = led
@@ -310,7 +312,10 @@ class StaleWrite(Invariant):
             return
         highest, holder = self._highest.get(resource, (term, node))
         if term < highest:
-            evidence = f"{resource} accepted term {term} of {node} after term {highest} of {holder}"
+            evidence = (
+                f"{resource} accepted a write from {node} (term {term}) "
+                f"after serving {holder} (term {highest})"
+            )
             self.violated((resource, node, term), (resource, node, holder), evidence)
         else:
             self._highest[resource] = (term, node)
@@ -340,7 +345,7 @@ class Fencing(Invariant):
             return
         highest = self._highest.get(resource, term)
         if term < highest:
-            evidence = f"{resource} is fenced at term {highest} and accepted term {term} of {node}"
+            evidence = f"{resource} is fenced at token {highest} but accepted token {term} from {node}"
             self.violated((resource, node, term), (resource, node), evidence)
         else:
             self._highest[resource] = term

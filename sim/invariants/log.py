@@ -230,7 +230,7 @@ class NeedlessTruncation(Invariant):
             return
         index = saved.last_index
         if (term := saved.entry(index).term) == self._terms.get(node):
-            evidence = f"{node} removed index {index}, which it had from its present leader, of term {term}"
+            evidence = f"{node} removed index {index}, which its current leader created in term {term}"
             self.violated((node, index), (node,), evidence)
 
 
@@ -279,7 +279,7 @@ class CommitOnQuorum(Invariant):
     def _report_no_quorum(self, node: str, index: int, entry: Entry, servers: tuple[str, ...]) -> None:
         holders = tuple(s for s in servers if _holds(self.view.durable_log(s), index, entry))
         term = self._leading.get(node)
-        committer = f"{node}, which does not lead," if term is None else f"{node}, leader of term {term},"
+        committer = f"{node}, which is not a leader," if term is None else f"{node}, leader of term {term},"
         evidence = (
             f"{committer} committed index {index} ({show(entry)}), "
             f"durable on {len(holders)} of {len(servers)}: {', '.join(holders) or 'none'}"
@@ -309,7 +309,7 @@ class DurableTerm(Invariant):
             return
         last = log.entry(log.last_index).term
         if last > vote[0]:
-            evidence = f"the disk of {node} has an entry of term {last}, but knows only of term {vote[0]}"
+            evidence = f"the disk of {node} has an entry of term {last}, but its saved term is {vote[0]}"
             self.violated((node, last), (node,), evidence)
 
 
@@ -330,7 +330,7 @@ class SameMembers(Invariant):
         for server, end in self.history.ends.items():
             other = first.setdefault(end, server)
             if end[1] > 0 and voters.get(server) != voters.get(other):
-                voter_sets = " against ".join(
+                voter_sets = " versus ".join(
                     " + ".join(map(", ".join, voters.get(n, ()))) for n in (other, server)
                 )
                 evidence = (

@@ -30,7 +30,7 @@ class PrimaryOrder(Invariant):
         for entry in entries:
             zxid: int = entry.command.zxid
             if zxid >> COUNTER_BITS != entry.term:
-                self.violated((node, zxid), (node,), f"{show(entry)} is not of its epoch")
+                self.violated((node, zxid), (node,), f"{show(entry)} has a zxid of another epoch")
             if last is not None:
                 self._compare(node, last, zxid)
             last = zxid
@@ -75,7 +75,7 @@ class EphemeralLifetime(Invariant):
         """Check that the znode's session is open."""
         self._owners.setdefault(node, {})[path] = session
         if session not in self._open.get(node, ()) and node not in self._from_snapshot:
-            evidence = f"{node} created {path} for session {session}, which is over"
+            evidence = f"{node} created {path} for session {session}, which is closed"
             self.violated((node, path), (node,), evidence)
 
     def znode_removed(self, node: str, path: str, by: int, deleted: bool) -> None:
@@ -90,7 +90,7 @@ class EphemeralLifetime(Invariant):
         self._open.get(node, set()).discard(session)
         for path, owner in self._owners.get(node, {}).items():
             if owner == session:
-                evidence = f"{node} keeps {path} of session {session}, which is over"
+                evidence = f"{node} still has {path} of session {session}, which is closed"
                 self.violated((node, path), (node,), evidence)
 
     def restored(self, node: str, index: int, epoch: int) -> None:
@@ -137,7 +137,7 @@ class SessionLifetime(Invariant):
         deadlines = self._deadlines[node]
         deadline, now = deadlines.get(session), self.view.clock(node)
         if deadline is not None and now < deadline:
-            evidence = f"{node} ended session {session} {(deadline - now) / 1e9:.3g} s before its time"
+            evidence = f"{node} expired session {session} {(deadline - now) / 1e9:.3g} s early"
             self.violated((node, session), (node,), evidence)
         deadlines[session] = None
         forget_oldest(deadlines)

@@ -110,9 +110,9 @@ def test_explanation_is_drawn_on_stderr(file: Path) -> None:
 
     assert len(done.stdout.splitlines()) == 1
     assert done.stderr.splitlines() == [
-        "bad: no order explains: process 1, read -> 3 (0 to 1)",
+        "bad: cannot be linearized: process 1, read -> 3 (0 to 1)",
         "process 1  |# read -> 3 #|",
-        "before it the object may hold: 4",
+        "possible states before it: 4",
         "",
     ]
 

@@ -74,12 +74,12 @@ def test_overwritten_operation_has_its_place_in_the_order() -> None:
 
 
 PICTURE = """\
-no order explains: process 2, read -> 0 (3 to 4)
+cannot be linearized: process 2, read -> 0 (3 to 4)
 process 0  |========== write 200 ===========|
 process 1   |- read -> 200 -|
 process 2                    |# read -> 0 #|
-before it the object may hold: 200
-last of the longest order: write 200, read -> 200
+possible states before it: 200
+end of the longest linearizable prefix: write 200, read -> 200
 """
 
 
@@ -95,11 +95,11 @@ def test_picture_shows_intervals_and_marks_what_is_stuck() -> None:
 
 
 OPEN_PICTURE = """\
-key "k": no order explains: process 1, get -> "z" (1 to 4)
+key "k": cannot be linearized: process 1, get -> "z" (1 to 4)
 process 0  |== append "a" -> ? ==>
 process 1   |# get -> "z" #|
              |= get -> "" ==|
-before it the object may hold: ""
+possible states before it: ""
 """
 
 

@@ -236,7 +236,7 @@ def test_linearizability_is_checked_if_a_scenario_expects_it() -> None:
     safe = leadersim.run(file, overrides=[f"expect={{{expected}: 0}}", "protocol.reads=log"])
 
     assert (stale.verdict.status, safe.verdict.status) == ("fail", "pass")
-    assert "fits no order" in stale.verdict.reasons[0]
+    assert "cannot be linearized" in stale.verdict.reasons[0]
     assert leadersim.run(file).violations == []
 
 

@@ -72,7 +72,7 @@ BROKEN: dict[str, tuple[type[Invariant], list[Event], tuple[str, ...], str]] = {
         TermOrigin,
         [("term_seen", node, term) for term in (1, 2) for node in ("n1", "n2")],
         ("n1", "n2"),
-        "n1 and n2 are in term 2, which no campaign began",
+        "n1 and n2 are in term 2, in which no server campaigned",
     ),
     "a deposed leader answers in the term of the next; its earlier answer was only late": (
         AnswerOrigin,
@@ -83,7 +83,7 @@ BROKEN: dict[str, tuple[type[Invariant], list[Event], tuple[str, ...], str]] = {
             ("answered_client", "n1", 2, 0),
         ],
         ("n1",),
-        "n1 answered in term 2, which it never led",
+        "n1 replied in term 2, which it never led",
     ),
     "a learner is elected": (
         MajorityVote,
@@ -94,7 +94,7 @@ BROKEN: dict[str, tuple[type[Invariant], list[Event], tuple[str, ...], str]] = {
             ("led", "n1", 3),
         ],
         ("n1",),
-        "n1 leads in term 3, though it never was a voter",
+        "n1 leads in term 3, but was never a voter",
     ),
     "half of the votes are no majority": (
         MajorityVote,
@@ -134,25 +134,25 @@ BROKEN: dict[str, tuple[type[Invariant], list[Event], tuple[str, ...], str]] = {
         ExclusiveLeadership,
         [("led", "n1", 1), ("led", "n2", 2), ("followed", "n1", "expired")],
         ("n1", "n2"),
-        "n1 thinks that it leads in term 1, n2 that it leads in term 2",
+        "n1 (term 1) and n2 (term 2) both consider themselves leader",
     ),
     "a new holder gets a lower token than the one before (Chubby)": (
         TokenOrder,
         [("led", "n1", 7), ("followed", "n1", "expired"), ("led", "n2", 3)],
         ("n2", "n1"),
-        "n2 leads under 3 after n1 led under 7",
+        "n2 leads with token 3 after n1 led with token 7",
     ),
     "a deposed leader still reads: n2 had answered in term 2 before n1 was asked (Raft §8)": (
         AnswerOrder,
         [("answered_client", "n2", 2, 1), ("answered_client", "n1", 1, 2)],
         ("n1",),
-        "n1 answered in term 1 what was asked after an answer from term 2",
+        "n1 replied in term 1 to a request made after a reply from term 2",
     ),
     "n2 is elected while n1 may still read without asking anybody (Ongaro 2014, §6.4.1)": (
         ReadLease,
         [("led", "n1", 1), ("lease", "n1", True), ("led", "n1", 1), ("led", "n2", 2)],
         ("n1", "n2"),
-        "n2 can lead in term 2 within the read lease of n1, of term 1",
+        "n2 can lead in term 2 during the read lease of n1 (term 1)",
     ),
     "n2 has a majority of the votes while n1 may still read: it may hear of them at once": (
         ReadLease,
@@ -161,31 +161,31 @@ BROKEN: dict[str, tuple[type[Invariant], list[Event], tuple[str, ...], str]] = {
             *(("vote", "n2", 2, "n2"), ("vote_granted", "n3", "n2", 2)),
         ],
         ("n1", "n2"),
-        "n2 can lead in term 2 within the read lease of n1, of term 1",
+        "n2 can lead in term 2 during the read lease of n1 (term 1)",
     ),
     "an old leader still writes (Kleppmann); its further writes are the same incident": (
         StaleWrite,
         STALE + STALE[1:] * 5,
         ("r1", "n2", "n1"),
-        "r1 accepted term 1 of n2 after term 2 of n1",
+        "r1 accepted a write from n2 (term 1) after serving n1 (term 2)",
     ),
     "it does so in spite of a fence": (
         StaleWrite,
         FENCED,
         ("r1", "n2", "n1"),
-        "r1 accepted term 1 of n2 after term 2 of n1",
+        "r1 accepted a write from n2 (term 1) after serving n1 (term 2)",
     ),
     "a fence lets a lower token through (Kleppmann)": (
         Fencing,
         FENCED,
         ("r1", "n2"),
-        "r1 is fenced at term 2 and accepted term 1 of n2",
+        "r1 is fenced at token 2 but accepted token 1 from n2",
     ),
     "a fenced resource forgot its term in a restart": (
         Fencing,
         [FENCED[0], ("crashed", "r1"), ("started", "r1", 1), FENCED[1]],
         ("r1", "n2"),
-        "r1 is fenced at term 2 and accepted term 1 of n2",
+        "r1 is fenced at token 2 but accepted token 1 from n2",
     ),
 }
 

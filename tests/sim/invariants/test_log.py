@@ -48,7 +48,7 @@ BROKEN: dict[str, Broken] = {
         NeedlessTruncation,
         [*SAVED, ("truncated", "n2", 2)],
         ("n2",),
-        "n2 removed index 2, which it had from its present leader, of term 1",
+        "n2 removed index 2, which its current leader created in term 1",
     ),
     "two servers read other voters from one log; a third one has a longer log": (
         SameMembers,
@@ -60,7 +60,7 @@ BROKEN: dict[str, Broken] = {
             ("campaigned", "n1", 2),
         ],
         ("n1", "n2"),
-        "n1 and n2 have the same log up to index 1, but voters n1 against n2",
+        "n1 and n2 have the same log up to index 1, but voters n1 versus n2",
     ),
     # Leader Append-Only: a leader never overwrites or deletes entries in its log (Raft §5.3).
     "a leader truncates": (
@@ -295,14 +295,14 @@ BROKEN: dict[str, Broken] = {
         CommitOnQuorum,
         [*COMMITTED, ("appended", "n2", 2, 1, (C1,)), ("committed", "n2", 3, 1)],
         ("n2",),
-        "n2, which does not lead, committed index 3 (Entry(term=1, command='c')), durable on 1 of 3: n2",
+        "n2, which is not a leader, committed index 3 (Entry(term=1, command='c')), durable on 1 of 3: n2",
     ),
     # currentTerm is on stable storage before a server answers (Figure 2).
     "a term that a crash forgets, with an entry that it keeps": (
         DurableTerm,
         [("appended", "n2", 0, 0, (A1, D2)), ("vote", "n2", 1, "n1"), ("crashed", "n2")],
         ("n2",),
-        "the disk of n2 has an entry of term 2, but knows only of term 1",
+        "the disk of n2 has an entry of term 2, but its saved term is 1",
     ),
     # The commit index increases monotonically, to min(leaderCommit, index of last new entry) (Figure 2).
     "a commit index that goes back": (

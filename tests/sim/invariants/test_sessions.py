@@ -109,7 +109,7 @@ RENEWED, EXPIRED = ("session_renewed", "s1", 7, 50), ("session_expired", "s1", 7
 @pytest.mark.parametrize(
     ("events", "evidence"),
     [
-        ([("clock", "s1", 149), EXPIRED], ["s1 ended session 7 1e-09 s before its time"]),
+        ([("clock", "s1", 149), EXPIRED], ["s1 expired session 7 1e-09 s early"]),
         ([("clock", "s1", 150), EXPIRED, RENEWED], ["s1 renewed session 7, which had expired"]),
         ([("clock", "s1", 150), EXPIRED, EXPIRED], []),  # it tries again to close it
         ([("clock", "s1", 150), EXPIRED, ("service_led", "s1", 2), RENEWED], []),
