@@ -1,4 +1,4 @@
-"""Each model and each convention, on histories small enough to be judged by eye."""
+"""Each model and each convention, on histories small enough to verify by hand."""
 
 from __future__ import annotations
 
@@ -139,14 +139,14 @@ NOT: dict[str, History] = {
 
 
 @pytest.mark.parametrize("case", LINEARIZABLE.values(), ids=LINEARIZABLE)
-def test_linearizable_history_is_found_so(case: History) -> None:
-    """The checker stays quiet where there is an order."""
+def test_linearizable_history_is_accepted(case: History) -> None:
+    """Each of these histories has a linearization."""
     assert check(case).verdict == "linearizable"
 
 
 @pytest.mark.parametrize("case", NOT.values(), ids=NOT)
-def test_impossible_history_is_found_so(case: History) -> None:
-    """The checker fires where there is none."""
+def test_non_linearizable_history_is_rejected(case: History) -> None:
+    """None of these histories has a linearization."""
     assert check(case).verdict == "not"
 
 
@@ -183,7 +183,7 @@ NO_EFFECT = history("register", op("write", 1, None, 0, 1, "unknown"), op("read"
     ],
 )
 def test_convention_decides(case: History, conventions: Conventions, expected: str) -> None:
-    """Each convention turns the verdict on a history that only it explains."""
+    """Each convention changes the verdict of a history that depends on it."""
     assert check(case, conventions).verdict == expected
 
 
@@ -211,8 +211,8 @@ def test_convention_decides(case: History, conventions: Conventions, expected: s
         ),
     ],
 )
-def test_operation_that_the_model_has_not_is_refused(model: str, operation: Operation, message: str) -> None:
-    """A history that makes no sense gets no verdict, but the reason."""
+def test_invalid_operation_is_refused(model: str, operation: Operation, message: str) -> None:
+    """An invalid history raises an error with the reason, instead of getting a verdict."""
     with pytest.raises(HistoryError) as refused:
         check(history(model, operation))
 
@@ -227,16 +227,14 @@ def test_operation_that_the_model_has_not_is_refused(model: str, operation: Oper
         ("set", 1, op("add", 1, None, 0, 1)),
     ],
 )
-def test_initial_value_that_the_model_has_not_is_refused(
-    model: str, initial: Any, operation: Operation
-) -> None:
+def test_invalid_initial_value_is_refused(model: str, initial: Any, operation: Operation) -> None:
     """An initial value is checked even if there is no operation to see it."""
     with pytest.raises(HistoryError, match="init: found"):
         check(history(model, operation, initial=initial))
 
 
 def test_history_without_operations_is_linearizable() -> None:
-    """Nothing happened, and nothing of it is wrong."""
+    """The empty history is trivially linearizable."""
     assert check(history("register")).verdict == "linearizable"
 
 
@@ -261,15 +259,15 @@ def test_verdict_is_unknown_when_memory_runs_out() -> None:
 
 
 def test_verdict_is_unknown_when_time_runs_out() -> None:
-    """The clock is asked when the search begins and from time to time; here it jumps."""
+    """The search reads the clock at its start and periodically. Here the clock jumps past the deadline."""
     ticks = iter(range(0, 1000, 10))
     found = check(HARD, budget=Budget(seconds=5, clock=lambda: float(next(ticks))))
 
     assert (found.verdict, found.reason, found.violation) == ("unknown", "time", None)
 
 
-def test_verdict_that_is_certain_survives_a_budget_that_ran_out() -> None:
-    """One object that fails decides, though another one could not be searched."""
+def test_violation_is_reported_despite_an_exhausted_budget() -> None:
+    """A violation in one object settles the verdict, even if another could not be searched."""
     hard = [
         Operation(o.process, o.f, o.argument, o.result, o.status, o.call, o.end, "hard")
         for o in HARD.operations

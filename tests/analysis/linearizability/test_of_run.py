@@ -1,4 +1,4 @@
-"""What the clients of a simulated run saw, as a history."""
+"""Converting the client operations of a simulated run to a history, and checking it."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def record(
 
 
 def test_commands_become_operations_of_registers() -> None:
-    """`fail` did nothing, `info` and what is open at the end may have done it; the others do not count."""
+    """`fail` had no effect, `info` and pending operations are indeterminate, and others are skipped."""
     records = [
         record(("put", "k", 1), None),
         record(("get", "k"), 1),
@@ -62,7 +62,7 @@ def test_other_commands_are_refused() -> None:
 
 
 def test_run_without_operations_is_refused() -> None:
-    """A history of nothing is linearizable, and says nothing of the run."""
+    """An empty history is trivially linearizable, which would be a misleading verdict."""
     with pytest.raises(HistoryError, match="trace level summary or full"):
         check_run(nothing_happened())
 

@@ -1,4 +1,4 @@
-"""Files of histories and conventions as text: what is read, and what is refused."""
+"""Parsing history files and conventions."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ LINE: dict[str, Any] = {"id": "h", "model": "register", "init": 0, "linearizable
 
 
 def test_line_is_read_as_it_stands() -> None:
-    """Empty lines are skipped but counted, and what is not known is left alone."""
+    """Empty lines are skipped but counted, and unknown keys are ignored."""
     text = json.dumps(LINE | {"notes": "more", "ops": [OP | {"key": "k"}]})
     (line,) = read_histories(["\n", text], "f.jsonl")
 
@@ -34,14 +34,14 @@ def test_line_is_read_as_it_stands() -> None:
 
 
 def test_line_without_id_and_verdict_is_named_by_its_number() -> None:
-    """Nobody has to know the verdict, and a history need not have a name."""
+    """Both `id` and `linearizable` are optional."""
     (line,) = read_histories([json.dumps({"model": "set", "ops": []})], "f.jsonl")
 
     assert line.history == History("line 1", "set", (), None, None)
 
 
 def test_model_can_be_replaced() -> None:
-    """A register's history is one of a register with compare-and-set too."""
+    """A register history is also a valid history of a compare-and-set register."""
     (line,) = read_histories([json.dumps(LINE)], "f.jsonl", model="cas-register")
 
     assert line.history.model == "cas-register"
@@ -102,7 +102,7 @@ def test_bad_line_is_refused_with_its_place(text: str, message: str) -> None:
     ],
 )
 def test_conventions_are_read(text: str, expected: Conventions) -> None:
-    """Presets and choices, the later over the earlier."""
+    """Later presets and choices override earlier ones."""
     assert conventions_from(text) == expected
 
 

@@ -1,4 +1,4 @@
-"""What is found without a search is right, and what is hard for one search is not for another."""
+"""The check for impossible reads that precedes the search, and the restarts of the search."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def found(*operations: Operation, initial: object = 0, model: str = "cas-registe
     return first_impossible_read(windows_of(operations, model_named(model), initial, PORCUPINE))
 
 
-def test_a_value_that_nobody_wrote_cannot_be_read() -> None:
+def test_a_value_that_was_never_written_cannot_be_read() -> None:
     assert found(op("read", None, 7, 0, 1)) == 0
     assert found(op("write", 7, None, 0, 1), op("read", None, 7, 2, 3)) is None
 
@@ -38,7 +38,7 @@ def test_a_value_is_not_read_after_it_was_overwritten() -> None:
     assert found(new, op("read", None, 0, 4, 5)) == 1
 
 
-def test_a_swap_does_not_explain_what_it_found() -> None:
+def test_a_swap_is_not_the_source_of_its_own_read() -> None:
     assert found(op("cas", [7, 7], True, 0, 1)) == 0
 
 
@@ -47,7 +47,7 @@ def test_other_models_are_left_to_the_search() -> None:
 
 
 def test_an_earlier_contradiction_is_named_before_an_obvious_one() -> None:
-    """The swap at 4 needs what another one took; the read at 9 saw what was never written."""
+    """The swap at 4 needs a value that another swap replaced. The read at 9 saw an unwritten value."""
     swaps = [op("write", 1, None, 0, 8), op("cas", [1, 2], True, 1, 3), op("cas", [1, 3], True, 2, 4)]
     late = op("read", None, 99, 9, 10)
     result = check(history("cas-register", *swaps, late, initial=0))
@@ -85,14 +85,14 @@ def overlapping(seed: int, clients: int = 30, each: int = 20, values: int = 10) 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 def test_thirty_clients_that_always_overlap_are_decided(seed: int) -> None:
-    """One wrong turn near the beginning would cost everything; the search begins anew and finds an order."""
+    """One early wrong choice would exhaust the budget, so this succeeds only with restarts."""
     result = check(overlapping(seed), budget=Budget(seconds=30, clock=time.monotonic))
 
     assert result.verdict == "linearizable"
 
 
 def test_the_same_history_is_searched_the_same_way() -> None:
-    """Also where the search begins anew."""
+    """The search is deterministic, including its restarts."""
     counts = {check(overlapping(1, clients=20)).configurations for _ in range(2)}
 
     assert len(counts) == 1

@@ -1,4 +1,4 @@
-"""What cannot be put in order is named, and drawn."""
+"""Locating and drawing the operation that cannot be linearized."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ WRITE, SEEN, STALE = op("write", 200, None, 0, 5), op("read", None, 200, 1, 2), 
 
 
 def violation(found: Check) -> Violation:
-    """Return where the history is stuck; it has to be."""
+    """Return the violation of a history that must not be linearizable."""
     assert found.violation is not None
     return found.violation
 
@@ -26,14 +26,14 @@ def test_stale_read_is_named_with_what_is_concurrent_to_it() -> None:
 
 
 def test_first_return_without_an_order_is_named() -> None:
-    """What comes after the point is not looked at, however wrong it is."""
+    """Later violations are ignored."""
     later = op("read", None, 99, 6, 7)
     found = violation(check(history("register", WRITE, SEEN, STALE, later, initial=0)))
 
     assert found.operation == STALE
 
 
-def test_doubtful_operations_count_as_concurrent_once_they_are_called() -> None:
+def test_indeterminate_operations_are_concurrent_once_called() -> None:
     """Those that were called later could not have helped."""
     early = op("write", 3, None, 0, None, "pending")
     read = op("read", None, 7, 1, 2)
@@ -64,7 +64,7 @@ def test_search_that_looks_ahead_still_names_the_first_return() -> None:
 
 
 def test_overwritten_operation_has_its_place_in_the_order() -> None:
-    """The first write is seen by nobody, but it completed: it stands before the one that overwrote it."""
+    """The first write is unobserved but completed, so it is placed before the write that overwrote it."""
     first, second = op("write", 1, None, 0, 4), op("write", 2, None, 1, 5)
     read, wrong = op("read", None, 2, 2, 3), op("read", None, 5, 6, 7)
     found = violation(check(history("register", first, second, read, wrong, initial=0)))
@@ -83,8 +83,8 @@ end of the longest linearizable prefix: write 200, read -> 200
 """
 
 
-def test_picture_shows_intervals_and_marks_what_is_stuck() -> None:
-    """One line per process; `#` cannot be put in order, `=` is concurrent to it, `-` could be."""
+def test_drawing_marks_the_violation() -> None:
+    """Each process has a lane. `#` is the violation, `=` is concurrent, and `-` is linearized."""
     operations = (
         op("write", 200, None, 0, 5, process=0),
         op("read", None, 200, 1, 2, process=1),
@@ -103,7 +103,7 @@ possible states before it: ""
 """
 
 
-def test_picture_of_what_never_returned_and_of_a_process_that_overlaps_itself() -> None:
+def test_drawing_of_pending_and_overlapping_operations() -> None:
     """An open interval ends in an arrow; overlapping operations of one process get a line each."""
     operations = (
         op("append", "a", None, 0, None, "pending", process=0, key="k"),
@@ -115,8 +115,8 @@ def test_picture_of_what_never_returned_and_of_a_process_that_overlaps_itself() 
 
 
 @pytest.mark.parametrize("before", [0, 1, 2])
-def test_picture_shows_so_much_of_the_past(before: int) -> None:
-    """The end of the order is drawn, the rest counted."""
+def test_drawing_limits_the_prefix(before: int) -> None:
+    """The last operations of the prefix are drawn, and the others are counted."""
     found = violation(check(history("register", WRITE, SEEN, STALE, initial=0)))
     text = draw(found, before)
 

@@ -1,4 +1,4 @@
-"""A service that asks the machine. What it is told is printed, and decides when it leads."""
+"""A service that makes host-dependent calls. It prints their results, which also decide when it leads."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ from leadersim import leading, servers, service
 
 
 async def coroutine(lease: float = 5.0, pause: float = 1.5) -> None:
-    """Whoever holds the lock leads, and renews it in time."""
+    """Lead while holding the lock, and renew it periodically."""
     lock, mine = AsyncRedis(host="redis").lock("leader", timeout=lease, blocking=False), False
     leading(lambda: mine)
     while True:
@@ -27,7 +27,7 @@ async def coroutine(lease: float = 5.0, pause: float = 1.5) -> None:
 
 
 def thread(lease: float = 5.0, checked: bool = False) -> None:
-    """Do the same with the synchronous client; `checked`: lead only until the lease ends by the own clock."""
+    """Use the synchronous client. With `checked`, lead only until the lease ends on the local clock."""
     lock = Redis(host="redis").lock("leader", timeout=lease, blocking=False)
     until: list[Any] = [False]
     leading(lambda: until[0])
@@ -42,17 +42,17 @@ def thread(lease: float = 5.0, checked: bool = False) -> None:
 
 
 def leaking() -> None:
-    """Write what no simulator can answer: when the real process was started."""
+    """Write a value that is not simulated: the start time of the real process."""
     Redis("redis").set("started", os.stat("/proc/self").st_mtime_ns)
     time.sleep(3600)
 
 
 def pay() -> None:
-    """Do what only a leader may do."""
+    """Represent an action that only a leader may perform."""
 
 
 def paying() -> None:
-    """Pay ten times a second between two looks at the lock."""
+    """Pay ten times a second, checking the lock only between batches."""
     lock, mine = Redis("redis").lock("leader", timeout=5, blocking=False), False
     leading(lambda: mine)
     while True:
@@ -64,7 +64,7 @@ def paying() -> None:
 
 
 def failing() -> None:
-    """End at once."""
+    """Raise immediately."""
     raise RuntimeError("no configuration")
 
 

@@ -16,7 +16,7 @@ LOCKS = ("COROUTINE", "THREAD")
 
 
 def scenario(lock: str, faults: list[dict[str, Any]], **settings: Any) -> dict[str, Any]:
-    """Return a minute with that lock."""
+    """Return a one-minute scenario for the service of that name in `lock.py`."""
     return {
         "schema": 2,
         "name": "lock",
@@ -44,21 +44,21 @@ def test_a_run_is_the_same_alone_in_a_sequence_and_in_another_process(lock: str)
 
 
 @pytest.mark.parametrize("lock", LOCKS)
-def test_a_cut_lets_the_next_one_lead_when_the_lease_is_over(lock: str) -> None:
-    """The lease of 5 s was renewed up to 1.5 s before the cut; others ask every 1.5 s."""
+def test_failover_follows_the_expiry_of_an_isolated_leaders_lease(lock: str) -> None:
+    """The 5 s lease was renewed at most 1.5 s before the partition, and the others poll every 1.5 s."""
     result = leadersim.run(scenario(lock, CUT))
-    (loss,) = result.metrics.facts.failovers
+    (failover,) = result.metrics.facts.failovers
     successor = next(r.at_ns for r in result.records if type(r) is Led and r.at_ns > 20e9)
 
     assert 5 - 1.5 - 0.01 <= successor / 1e9 - 20 <= 5 + 1.5 + 0.01
-    assert loss.new_leader != loss.old_leader
+    assert failover.new_leader != failover.old_leader
 
 
 @pytest.mark.parametrize("lock", LOCKS)
 def test_a_pause_of_the_holder_costs_it_the_lock(lock: str) -> None:
-    """One that is shorter than what is left of the lease does not."""
-    for length, changes in (("3s", 0), ("12s", 1)):
-        result = leadersim.run(scenario(lock, [{"at": "20s", "pause": "leader", "for": length}]))
+    """Unless the pause is shorter than the remaining lease."""
+    for duration, changes in (("3s", 0), ("12s", 1)):
+        result = leadersim.run(scenario(lock, [{"at": "20s", "pause": "leader", "for": duration}]))
         assert result.metrics["leader_changes"] == changes
 
 
@@ -70,8 +70,8 @@ def test_a_slow_clock_stretches_the_timers_of_real_code(lock: str) -> None:
         assert result.metrics["leader_changes"] == changes
 
 
-def test_checking_the_lease_by_the_own_clock_prevents_stale_writes() -> None:
-    """The same service without that check does them: it thinks it leads until its client gives up."""
+def test_checking_the_lease_on_the_local_clock_prevents_stale_writes() -> None:
+    """Without the check, the service considers itself leader until its Redis client gives up."""
     seeds = range(3)
     unchecked = [leadersim.run(scenario("THREAD", CUT), seed=seed) for seed in seeds]
     checked = [leadersim.run(scenario("THREAD", CUT, checked=True), seed=seed) for seed in seeds]
@@ -82,7 +82,7 @@ def test_checking_the_lease_by_the_own_clock_prevents_stale_writes() -> None:
 
 
 def test_a_lease_ends_at_the_time_that_the_service_names() -> None:
-    """Not when its loop turns next: that is held up by a server that does not answer."""
+    """It ends at the deadline even though the service's loop is blocked on an unreachable server."""
     result = leadersim.run(scenario("THREAD", CUT, checked=True))
     ended = next(r.at_ns for r in result.records if type(r) is Followed)
 
@@ -99,9 +99,9 @@ def test_arguments_of_main_are_settings() -> None:
 
 def test_a_leak_is_named_with_the_line_that_made_the_first_difference() -> None:
     """The line of the library, and that of the service."""
-    found = leadersim.verify_determinism(scenario("LEAKING", []))
+    divergence = leadersim.verify_determinism(scenario("LEAKING", []))
 
-    assert found is not None
-    assert found.first is not None
-    assert "redis/connection.py" in found.first["fields"]["line"]
-    assert "for tests/sim/hosted/lock.py" in found.first["fields"]["line"]
+    assert divergence is not None
+    assert divergence.first is not None
+    assert "redis/connection.py" in divergence.first["fields"]["line"]
+    assert "for tests/sim/hosted/lock.py" in divergence.first["fields"]["line"]

@@ -1,4 +1,4 @@
-"""What the servers answer beside the recipes of the usual libraries: others ask for it first."""
+"""Requests that client libraries send to the servers in addition to those of their election recipes."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ SPEC = service(
 
 
 def test_servers_answer_what_libraries_ask_first() -> None:
-    """A wrong answer ends the service, and the run says where."""
+    """A wrong response makes the service raise, and the run reports the line."""
     asked = scenario("", []) | {"protocol": {"name": f"{__name__}:SPEC", "nodes": 1}, "duration": "10s"}
 
     assert any(type(record) is Led for record in leadersim.run(asked).records)
@@ -78,7 +78,7 @@ def test_servers_answer_what_libraries_ask_first() -> None:
 def test_library_whose_sockets_are_in_c_is_refused_by_name(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Else it would reach the real network, or wait for it for ever."""
+    """Otherwise it would reach the real network, or block on it forever."""
     monkeypatch.setattr(sys, "path", [str(tmp_path), *sys.path])
     (tmp_path / "psycopg2").mkdir()
     (tmp_path / "psycopg2" / "__init__.py").write_text("import psycopg2._psycopg\n")

@@ -1,4 +1,4 @@
-"""What a user's file can say, and what it is told where it is wrong."""
+"""The options of `service`, and the errors that a misconfigured service gets."""
 
 from __future__ import annotations
 
@@ -16,17 +16,19 @@ from tests.sim.hosted.test_locks import CUT, scenario
 
 
 def test_stale_writes_of_a_service_are_counted_with_their_line() -> None:
-    """Each call of `pay` is a write. A leader that stands still for 20 s pays on when it wakes up."""
+    """Each call of `pay` is a write. A leader that is paused for 20 s keeps paying when it resumes."""
     result = leadersim.run(scenario("PAYING", [{"at": "20s", "pause": "leader", "for": "20s"}]))
     stale = [record for record in result.records if type(record) is Damaged]
 
     assert stale
     assert len(stale) == result.metrics["stale_writes"]
-    assert all("tests/sim/hosted/lock.py:" in each.detail and " in paying" in each.detail for each in stale)
+    assert all(
+        "tests/sim/hosted/lock.py:" in record.detail and " in paying" in record.detail for record in stale
+    )
 
 
 def test_a_program_that_ends_is_started_again() -> None:
-    """As by a supervisor: cut off, `reacquire` raises in the end, and the leader leaves."""
+    """When the leader is isolated, `reacquire` eventually raises and the process exits."""
     result = leadersim.run(scenario("PAYING", CUT))
     ended = [record.cause for record in result.records if type(record) is Crashed]
 
@@ -36,7 +38,7 @@ def test_a_program_that_ends_is_started_again() -> None:
 
 
 def test_a_service_that_never_runs_shows_its_traceback() -> None:
-    """Else the run would only say that nobody led."""
+    """Otherwise the run would only report that there was no leader."""
     with pytest.raises(
         UserError, match=r"(?s)no node ever became leader.*lock.py.*RuntimeError: no configuration"
     ):
@@ -44,7 +46,7 @@ def test_a_service_that_never_runs_shows_its_traceback() -> None:
 
 
 def test_a_store_cannot_refuse_leaders_without_tokens() -> None:
-    """redis-py's lock has none, so a fence would be an invention."""
+    """redis-py's lock has no fencing tokens, and the simulator must not invent them."""
     fenced = scenario("THREAD", CUT) | {"workload": {"name": "external-store", "fenced": True}}
 
     with pytest.raises(UserError, match="fencing tokens"):
@@ -52,10 +54,10 @@ def test_a_store_cannot_refuse_leaders_without_tokens() -> None:
 
 
 def test_a_function_within_a_function_is_refused() -> None:
-    """Each node imports the service anew, by its name."""
+    """Each node imports the service by its name."""
 
     def inner() -> None:
-        """Be out of reach."""
+        """Do nothing. A nested function cannot be imported."""
 
     with pytest.raises(UserError, match="top-level function"):
         leadersim.service(inner)
@@ -71,10 +73,10 @@ def test_without_greenlet_it_says_what_to_install(monkeypatch: pytest.MonkeyPatc
 
 
 def test_an_excerpt_is_a_part_of_the_same_run() -> None:
-    """`play` and reports magnify a moment of a service by it."""
+    """`play` and reports rely on this to show a trace excerpt of a service."""
     ready = from_dict(scenario("THREAD", CUT))
     whole = simulate(ready, 1, "full").details
     part = excerpt(ready, 1, 20 * 10**9, 21 * 10**9)
 
     assert part
-    assert part == [each for each in whole if 20 * 10**9 <= each.at_ns <= 21 * 10**9]
+    assert part == [record for record in whole if 20 * 10**9 <= record.at_ns <= 21 * 10**9]

@@ -1,4 +1,4 @@
-"""`fuzz` and `explain` try services where these run, and count that work."""
+"""`fuzz` and `explain` run services in the fork server, and count that work against their budgets."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ from tests.sim.hosted.test_locks import CUT, scenario
 TWO = FailureSignature("exclusive_leadership")
 
 
-def test_the_cut_explains_two_leaders() -> None:
-    """An unchecked lock has two when its holder is cut off for long; a short pause does nothing."""
+def test_the_partition_explains_the_split_brain() -> None:
+    """A long isolation of the holder of an unchecked lock causes split brain. A short pause does not."""
     case = scenario("THREAD", [{"at": "5s", "pause": "leader", "for": "1s"}, *CUT]) | {"seed": 3}
     begun = work_s()
     found = explain(case, TWO, budget_s=0.5)

@@ -25,7 +25,7 @@ def run(fault: dict[str, Any]) -> leadersim.Result:
     return leadersim.run(scenario("", [{"at": "20s", **fault}]) | kazoo)
 
 
-def test_a_cut_ends_the_session_and_the_leader_knows_before() -> None:
+def test_an_isolated_leader_steps_down_before_its_session_expires() -> None:
     """The session ends after its timeout since the last ping; the leader misses the next answer."""
     result = run(CUT[0])
     lost = next(r.at_ns / 1e9 - 20 for r in result.records if type(r) is Followed)

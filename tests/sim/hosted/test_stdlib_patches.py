@@ -1,4 +1,4 @@
-"""What a service asks the machine is answered alike in each run, or refused."""
+"""Each call that depends on the host machine is either simulated deterministically or refused."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.sim.hosted.asking import ANSWERED, REFUSED
 
 
 def asking(**settings: str) -> dict[str, Any]:
-    """Return a scenario with the service that asks."""
+    """Return a scenario with the service that makes these calls."""
     return {
         "schema": 2,
         "name": "questions",
@@ -26,21 +26,21 @@ def asking(**settings: str) -> dict[str, Any]:
 
 
 def run_afresh(seed: int) -> leadersim.Result:
-    """Run in a new process, whose prints go where this test looks for them."""
+    """Run in a new fork server, so that this test captures its output."""
     for server in fork_server._servers.values():
         server.close()
     return leadersim.run(asking(), seed=seed, trace="full")
 
 
-def test_there_are_forty_kinds_of_questions() -> None:
-    """The issue asks for so many."""
+def test_at_least_forty_kinds_of_calls_are_covered() -> None:
+    """Guard against the list of calls shrinking."""
     assert len(ANSWERED) + len(REFUSED) >= 40
 
 
 def test_answers_are_the_same_in_another_process(
     capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Time of day, hash seed, memory, environment and the number of folders with modules decide nothing."""
+    """Real time, hash seed, memory layout, environment and the length of `sys.path` have no effect."""
     outputs, digests = [], []
     for number in range(2):
         monkeypatch.setenv("SOMETHING", "x" * 5000 * number)
@@ -67,7 +67,7 @@ def test_answers_depend_on_the_seed_and_on_the_node(capfd: pytest.CaptureFixture
 
 @pytest.mark.parametrize("question", REFUSED)
 def test_refusal_names_call_file_and_line_and_a_way_out(question: str) -> None:
-    """Also where the service swallows the exception: that run proves nothing."""
+    """The run is aborted even if the service catches the exception."""
     with pytest.raises(UserError, match="is not simulated") as refused:
         leadersim.run(asking(refused=question))
 
@@ -77,7 +77,7 @@ def test_refusal_names_call_file_and_line_and_a_way_out(question: str) -> None:
 
 
 def test_refusal_does_not_name_an_installed_leadersim(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It then lies beside the libraries that a service uses."""
+    """An installed leadersim is in site-packages, like the libraries that a service uses."""
     monkeypatch.setattr(stdlib_patches, "_PACKAGES", (str(Path(stdlib_patches.__file__).parents[2]),))
     monkeypatch.setattr(stdlib_patches, "refusals", [])
 
@@ -88,7 +88,7 @@ def test_refusal_does_not_name_an_installed_leadersim(monkeypatch: pytest.Monkey
 
 
 def test_there_is_no_proc_while_packages_are_imported(monkeypatch: pytest.MonkeyPatch) -> None:
-    """psutil reads it then, and does without."""
+    """psutil reads /proc on import, and copes if it is missing."""
     monkeypatch.setattr(stdlib_patches, "current", stdlib_patches.ImportContext())
 
     with pytest.raises(FileNotFoundError):

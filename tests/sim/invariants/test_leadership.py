@@ -1,4 +1,4 @@
-"""Each property of leaders fires on histories that break it, and stays quiet on those that only seem to."""
+"""Each leadership invariant fires on histories that violate it, and not on legal ones that look similar."""
 
 from __future__ import annotations
 
@@ -192,7 +192,7 @@ BROKEN: dict[str, tuple[type[Invariant], list[Event], tuple[str, ...], str]] = {
 
 @pytest.mark.parametrize("history", BROKEN)
 def test_property_fires_on(history: str) -> None:
-    """Once, with the nodes involved and the evidence."""
+    """The violation is reported once, with the nodes involved and the evidence."""
     cls, events, nodes, evidence = BROKEN[history]
 
     assert replay((cls,), events) == [(cls.name, nodes, evidence)]

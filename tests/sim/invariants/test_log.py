@@ -1,4 +1,4 @@
-"""Each property of logs fires on histories that break it, and stays quiet on those that only seem to."""
+"""Each log invariant fires on histories that violate it, and not on legal ones that look similar."""
 
 from __future__ import annotations
 
@@ -328,7 +328,7 @@ BROKEN: dict[str, Broken] = {
 
 @pytest.mark.parametrize("history", BROKEN)
 def test_property_fires_on(history: str) -> None:
-    """Once, with the nodes involved and the evidence."""
+    """The violation is reported once, with the nodes involved and the evidence."""
     cls, events, nodes, evidence = BROKEN[history]
 
     assert replay((cls,), events) == [(cls.name, nodes, evidence)]

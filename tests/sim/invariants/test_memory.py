@@ -99,7 +99,7 @@ def test_a_window_forgets_what_lies_below_the_slowest_and_below_the_newest() -> 
 
 
 def test_a_window_never_takes_back_what_it_forgot() -> None:
-    """A server that was away for long would otherwise be compared with itself."""
+    """Otherwise a server that was down for a long time would be compared with itself."""
     window: Window[str] = Window()
     window.put(5_000, "x")
     window.prune(slowest=5_000)

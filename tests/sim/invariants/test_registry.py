@@ -1,4 +1,4 @@
-"""What the world gets from `sim.invariants`: which properties apply, and how they are attached."""
+"""Which invariants apply to a protocol, and how they are attached to a run."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ class NoParameters:
 SPEC = ProtocolSpec("toy", "A toy.", NoParameters, (), lambda parameters: ())
 
 
-def test_some_properties_apply_only_to_protocols_that_promise_them() -> None:
-    """Two believers at once are legal in Raft, and a bug of a lease; others have no sessions."""
+def test_opt_in_invariants_apply_only_to_protocols_that_guarantee_them() -> None:
+    """Overlapping leaders are legal in Raft but a bug in a lease, and not all protocols have sessions."""
     assert applicable(SPEC, NoParameters()) == GENERIC
     leases = replace(SPEC, exclusive_leadership=True)
     assert applicable(leases, NoParameters()) == (*GENERIC, ExclusiveLeadership, TokenOrder)
@@ -33,8 +33,8 @@ def test_some_properties_apply_only_to_protocols_that_promise_them() -> None:
         assert applicable(replace(SPEC, guarantees=(cls.name,)), NoParameters()) == (*GENERIC, cls)
 
 
-def test_a_promise_that_nobody_judges_is_refused() -> None:
-    """A misspelt name must not pass for a promise that is kept."""
+def test_an_unknown_guarantee_is_refused() -> None:
+    """Otherwise a misspelt guarantee would silently go unchecked."""
     misspelt = replace(SPEC, conditions=lambda _: {"exclusive_leader": None})
 
     with pytest.raises(ValueError, match=r"toy guarantees unknown properties: exclusive_leader$"):
@@ -63,7 +63,7 @@ def test_attach_subscribes_every_property_that_applies() -> None:
 
 @pytest.mark.parametrize("cls", [*GENERIC, *OPT_IN])
 def test_every_property_says_what_it_is_and_handles_only_kinds_that_exist(cls: type[Invariant]) -> None:
-    """A sentence with a source; a method for a kind that nobody emits would never be called."""
+    """The docstring cites a source. A handler for an unknown kind of event would never be called."""
     public = {name for name in vars(cls) if not name.startswith("_")} - {"name"}
 
     assert cls.name == "".join(f"_{c.lower()}" if c.isupper() else c for c in cls.__name__)[1:]
@@ -77,7 +77,7 @@ def test_names_are_unique() -> None:
 
 
 def test_one_property_is_reported_ten_times_and_then_no_more() -> None:
-    """A broken protocol does not fill the memory with what everybody knows by then."""
+    """A broken protocol must not fill the memory with repeated reports."""
     violations = replay((ElectionSafety,), [("led", n, term) for term in range(50) for n in ("n1", "n2")])
 
     assert len(violations) == REPORTS_MAX
@@ -85,7 +85,7 @@ def test_one_property_is_reported_ten_times_and_then_no_more() -> None:
 
 
 def test_evidence_shows_long_commands_shortened() -> None:
-    """A megabyte of payload is no evidence."""
+    """A large payload would make the evidence unreadable."""
     assert show(Entry(1, "a")) == "Entry(term=1, command='a')"
     assert len(show(Entry(1, "x" * 1000))) == 80
     assert show(Entry(1, "x" * 1000)).endswith("xxx...")

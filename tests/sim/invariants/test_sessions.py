@@ -1,4 +1,4 @@
-"""The properties of Zab and of sessions: quiet on good histories, firing on bad ones."""
+"""The invariants about Zab and sessions fire on invalid histories, and not on valid ones."""
 
 from __future__ import annotations
 
