@@ -196,6 +196,7 @@ class Datetime(_datetime, metaclass=_StandIn):
     """Replaces `datetime.datetime`, whose `now` is written in C and reads the real clock."""
 
     def __new__(cls, *args: Any, **kwargs: Any) -> Any:
+        """Create a real `datetime`, unless a subclass is being instantiated."""
         return _datetime.__new__(_datetime if cls is Datetime else cls, *args, **kwargs)
 
     @classmethod
@@ -220,6 +221,7 @@ class Date(_date, metaclass=_StandIn):
     """Replaces `datetime.date`, whose `today` is written in C."""
 
     def __new__(cls, *args: Any, **kwargs: Any) -> Any:
+        """Create a real `date`, unless a subclass is being instantiated."""
         return _date.__new__(_date if cls is Date else cls, *args, **kwargs)
 
     @classmethod
