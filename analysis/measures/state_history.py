@@ -72,8 +72,8 @@ def instants(records: Sequence[Record]) -> Iterator[tuple[int, list[Record]]]:
 STATES = (
     "crashed",
     "paused",
-    "leader, cut off",
-    "cut off",
+    "leader, partitioned",
+    "partitioned",
     "candidate",
     "leader",
     "service leader",
@@ -100,7 +100,7 @@ class Stay:
 def stays(records: Sequence[Record]) -> list[Stay]:
     """Return the states of every contender and server, node by node, covering the whole run.
 
-    The state "cut off" means that the node is partitioned from a majority of the servers.
+    The state "partitioned" means that the node cannot reach a majority of the servers.
     """
     to_ns = end_ns(records)
     nodes = _Nodes(nodes_of(records), State.of(started(records)))
@@ -162,7 +162,7 @@ class _Nodes:
             return "paused"
         leads = node in world.beliefs or node in world.service_leaders
         if world.ailment(node) == "partition":
-            return "leader, cut off" if leads else "cut off"
+            return "leader, partitioned" if leads else "partitioned"
         if leads:
             return "leader" if node in world.beliefs else "service leader"
         return "candidate" if node in self._candidates else "follower"

@@ -56,7 +56,7 @@ from sim.trace.records import Violated
 
 # Which node led when -----------------------------------------------------------------------------
 
-CONDITIONS: dict[str, str] = {"cut off": "////", "paused": "||||", "crashed": "xxx"}
+CONDITIONS: dict[str, str] = {"partitioned": "////", "paused": "||||", "crashed": "xxx"}
 """The hatching of each condition of a node."""
 
 

@@ -224,7 +224,7 @@
         const fill = role === "campaigns" ? "var(--ink)" : reign < 0 ? "var(--quiet)" : `var(--hue${reign % 6})`;
         const told = `${this.data.nodes[node]} ${role === "none" ? "" : role} ${condition}, ${seconds(from)} to ${seconds(to)}`;
         this.rect(into, from, to, y - thick / 2, thick, { fill, class: role === "leads" ? "stay" : "" }, told);
-        if (condition === "cut off" || condition === "paused") this.rect(into, from, to, y - thick / 2, thick, { fill: `url(#${condition.replace(" ", "-")})` }, told);
+        if (condition === "partitioned" || condition === "paused") this.rect(into, from, to, y - thick / 2, thick, { fill: `url(#${condition.replace(" ", "-")})` }, told);
       }
     }
 

@@ -48,7 +48,7 @@ export function Lanes({ drawing, fenced, open, onLook, over, onGround }: Props) 
 
 export const Patterns = () => (
   <defs>
-    <pattern id="cut-off" width="8" height="8" patternUnits="userSpaceOnUse" patternTransform="rotate(45)"><rect width="3.4" height="8" /></pattern>
+    <pattern id="partitioned" width="8" height="8" patternUnits="userSpaceOnUse" patternTransform="rotate(45)"><rect width="3.4" height="8" /></pattern>
     <pattern id="paused" width="7" height="8" patternUnits="userSpaceOnUse"><rect width="3" height="8" /></pattern>
   </defs>
 );
@@ -115,7 +115,7 @@ export function Stretch({ x, to, y, part, thick }: { x: number; to: number; y: n
   return (
     <g class={role}>
       <rect {...box} fill={hue(reign)} />
-      {condition && <rect {...box} class="ails" fill={`url(#${condition.replace(' ', '-')})`} />}
+      {condition && <rect {...box} class="ails" fill={`url(#${condition})`} />}
     </g>
   );
 }

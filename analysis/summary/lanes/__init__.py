@@ -27,7 +27,7 @@ from sim.trace.records import (
 )
 
 Role = Literal["leads", "follows", "campaigns", "serves", "none"]
-Condition = Literal["", "cut off", "paused", "crashed", "not started"]
+Condition = Literal["", "partitioned", "paused", "crashed", "not started"]
 NOBODY = -1
 
 
@@ -89,8 +89,8 @@ _ROLES: dict[str, tuple[Role, Condition]] = {
     "crashed": ("none", "crashed"),
     "not started": ("none", "not started"),
     "paused": ("follows", "paused"),
-    "cut off": ("follows", "cut off"),
-    "leader, cut off": ("leads", "cut off"),
+    "partitioned": ("follows", "partitioned"),
+    "leader, partitioned": ("leads", "partitioned"),
     "leader": ("leads", ""),
     "service leader": ("serves", ""),
     "candidate": ("campaigns", ""),

@@ -23,7 +23,7 @@ def test_a_lane_has_the_colour_of_the_leader_that_a_node_knows() -> None:
         ("follows", "", -1, 0),
         ("campaigns", "", -1, 100),
         ("leads", "", 0, 150),
-        ("leads", "cut off", 0, 5000),
+        ("leads", "partitioned", 0, 5000),
         ("leads", "", 0, 8000),
         ("follows", "", 1, 8010),
     ]
