@@ -106,20 +106,18 @@ def service(
             by name, or an argument of `main` has no supported default.
 
     Example:
-        In a module `my_service.py`::
+        In a module `my_service.py`:
 
-            import time
-            from redis import Redis
-            from leadersim import leading, servers, service
-
-            def main(lease: float = 10.0):
-                lock, held = Redis("redis").lock("leader", timeout=lease), False
-                leading(lambda: held)
-                while True:
-                    held = lock.reacquire() if held else lock.acquire()
-                    time.sleep(3)
-
-            SPEC = service(main, {"redis": servers.redis})
+        >>> import time
+        >>> from leadersim import leading, servers, service
+        >>> def main(lease: float = 10.0):
+        ...     from redis import Redis
+        ...     lock, held = Redis("redis").lock("leader", timeout=lease), False
+        ...     leading(lambda: held)
+        ...     while True:
+        ...         held = lock.reacquire() if held else lock.acquire()
+        ...         time.sleep(3)
+        >>> SPEC = service(main, {"redis": servers.redis})  # doctest: +SKIP
 
         Then run `leadersim run killed-and-cut-off --protocol my_service:SPEC`.
     """
@@ -219,20 +217,19 @@ def leading(is_leader: Callable[[], Any]) -> None:
         UserError: The caller is not a service in a simulation.
 
     Example:
-        Lead only until the lease expires on the local clock::
+        Lead only until the lease expires on the local clock:
 
-            import time
-            from redis import Redis
-            from leadersim import leading
-
-            def main():
-                lock, deadline = Redis("redis").lock("leader", timeout=10, blocking=False), None
-                leading(lambda: deadline)
-                while True:
-                    sent_at = time.monotonic()
-                    held = lock.reacquire() if deadline else lock.acquire()
-                    deadline = sent_at + 10 if held else None
-                    time.sleep(3)
+        >>> import time
+        >>> from leadersim import leading
+        >>> def main():
+        ...     from redis import Redis
+        ...     lock, deadline = Redis("redis").lock("leader", timeout=10, blocking=False), None
+        ...     leading(lambda: deadline)
+        ...     while True:
+        ...         sent_at = time.monotonic()
+        ...         held = lock.reacquire() if deadline else lock.acquire()
+        ...         deadline = sent_at + 10 if held else None
+        ...         time.sleep(3)
     """
     _program().service.is_leader = is_leader
 
@@ -247,12 +244,11 @@ def node() -> str:
         UserError: The caller is not a service in a simulation.
 
     Example:
-        Give each copy a stable identity::
+        Give each copy a stable identity:
 
-            from leadersim import node
-
-            def main():
-                identity = f"worker-{node()}"
+        >>> from leadersim import node
+        >>> def main():
+        ...     identity = f"worker-{node()}"
     """
     name: str = _program().id
     return name
