@@ -1,1 +1,1 @@
-"""What the leader is for: one use case, one file."""
+"""Workloads: the applications that run on the elected leader. Each use case has one module."""

@@ -1,8 +1,9 @@
-"""What a leader was elected for: its application, which all workloads share.
+"""The base of the application that a leader runs, shared by all workloads.
 
-An application runs in the process of a contender, beside the protocol. It pauses, crashes and waits for the
-disk with it. It begins when the node thinks that it leads, and asks `leads()` again before each effect.
-Between that check and the effect lie work and a network, in which the leadership may end.
+An application runs in the process of a contender, next to the protocol, so it pauses, crashes and waits for
+the disk together with the protocol. It starts when the node believes that it is the leader, and checks
+`leads()` again before each write. The node can still lose leadership between that check and the write, during
+the work or while the request is in the network.
 """
 
 from __future__ import annotations
@@ -23,51 +24,51 @@ if TYPE_CHECKING:
     from sim.engine.world import World
 
 T = TypeVar("T")
-Then = Callable[[EffectReply], None]
-NUMBERS = 1_000_000_000
-"""Each incarnation of a process has so many numbers for its requests."""
+OnReply = Callable[[EffectReply], None]
+REQUEST_IDS_PER_INCARNATION = 1_000_000_000
+"""The size of the range of request numbers that is reserved for each incarnation of a process."""
 
 
-class Alarms(Generic[T]):
-    """Calls `callback(item)` at a time of its own for each item, with a single timer for all.
+class TimerQueue(Generic[T]):
+    """Calls `callback(item)` at each item's own deadline, using a single timer for all items.
 
-    Items that are no longer `wanted` are passed over, and no timer runs for them: of many requests that are
-    answered in time, none costs an event.
+    Items for which `is_needed` returns false are skipped, and the timer is not set for them. Requests that
+    are answered in time therefore do not each cost a timer event.
     """
 
-    __slots__ = ("_added", "_callback", "_due", "_host", "_timer", "_wanted")
+    __slots__ = ("_callback", "_due", "_host", "_is_needed", "_sequence", "_timer")
 
     def __init__(
         self,
         host: Host,
         name: str,
         callback: Callable[[T], None],
-        wanted: Callable[[T], bool] = lambda item: True,
+        is_needed: Callable[[T], bool] = lambda item: True,
     ) -> None:
         self._host = host
         self._callback = callback
-        self._wanted = wanted
-        self._due: list[tuple[int, int, T]] = []  # a heap: the local time, then the order of adding
-        self._added = 0
-        self._timer = host.timer(name, self._ring)
+        self._is_needed = is_needed
+        self._due: list[tuple[int, int, T]] = []  # a heap, ordered by local time and then by insertion
+        self._sequence = 0
+        self._timer = host.timer(name, self._fire)
 
     def add(self, after_ns: int, item: T) -> None:
-        """Start the alarm for `item`: it rings after that time on the local clock."""
-        self._added += 1
-        heappush(self._due, (self._host.now() + after_ns, self._added, item))
-        if self._due[0][1] == self._added:
+        """Schedule the callback for `item` after `after_ns` on the local clock."""
+        self._sequence += 1
+        heappush(self._due, (self._host.now() + after_ns, self._sequence, item))
+        if self._due[0][1] == self._sequence:
             self._timer.set(after_ns)
 
-    def drop(self) -> None:
-        """Stop all alarms."""
+    def cancel_all(self) -> None:
+        """Cancel all scheduled callbacks."""
         self._due.clear()
         self._timer.cancel()
 
-    def _ring(self) -> None:
+    def _fire(self) -> None:
         due, now = self._due, self._host.now()
         while due:
             at, _, item = due[0]
-            if not self._wanted(item):
+            if not self._is_needed(item):
                 heappop(due)
             elif at > now:
                 self._timer.set(at - now)
@@ -78,73 +79,75 @@ class Alarms(Generic[T]):
 
 
 class Calls:
-    """Requests to the resource. Each is repeated until it is answered, or its term is over."""
+    """Sends requests to the resource, and retries each one until it is answered or its term has ended."""
 
     def __init__(self, node: Node, retry_ns: int, claim: Claim | None = None) -> None:
         assert node.host is not None
         self._node = node
         self._host = node.host
         self._claim = claim
-        self._number = node.incarnation * NUMBERS
-        self._open: dict[int, tuple[Effect | Inquiry, Then]] = {}
+        self._number = node.incarnation * REQUEST_IDS_PER_INCARNATION
+        self._pending: dict[int, tuple[Effect | Inquiry, OnReply]] = {}
         self._retry_ns = retry_ns
-        self._retries: Alarms[int] = Alarms(node.host, "call retry", self._retry)
+        self._retries: TimerQueue[int] = TimerQueue(node.host, "call retry", self._retry)
 
-    def effect(self, term: int, action: Action, then: Then = lambda reply: None) -> None:
-        """Have something done under `term`; `then(reply)` once the resource has answered."""
+    def write(self, term: int, action: Action, then: OnReply = lambda reply: None) -> None:
+        """Send a write in `term`, and call `then(reply)` when the resource answers."""
         self._number += 1
-        self._send(Effect(term, self._number, action, self._expected(term)), then)
+        self._send(Effect(term, self._number, action, self._expected_owner(term)), then)
 
-    def inquire(self, term: int, question: Action, then: Then) -> None:
-        """Ask something under `term`; `then(reply)` once the resource has answered."""
+    def read(self, term: int, query: Action, then: OnReply) -> None:
+        """Send a read in `term`, and call `then(reply)` when the resource answers."""
         self._number += 1
-        self._send(Inquiry(term, self._number, question, self._expected(term)), then)
+        self._send(Inquiry(term, self._number, query, self._expected_owner(term)), then)
 
-    def tell(self, term: int, action: Action, to: NodeId = RESOURCE, claim: int | None = None) -> None:
-        """Have something done under `term`, once, without waiting for the answer.
+    def write_once(self, term: int, action: Action, to: NodeId = RESOURCE, claim: int | None = None) -> None:
+        """Send a write in `term` without retrying it or waiting for the reply.
 
-        `claim` is for resources that expect a generation in place of an owner.
+        `claim` replaces the expected owner, for resources that use a generation as their fencing token.
         """
         self._number += 1
-        expected = self._expected(term) if claim is None else claim
+        expected = self._expected_owner(term) if claim is None else claim
         self._host.send(to, Effect(term, self._number, action, expected))
 
-    def _expected(self, term: int) -> int | None:
+    def _expected_owner(self, term: int) -> int | None:
         return None if self._claim is None else self._claim.expected(term)
 
-    def _send(self, request: Effect | Inquiry, then: Then) -> None:
-        self._open[request.number] = request, then
+    def _send(self, request: Effect | Inquiry, then: OnReply) -> None:
+        self._pending[request.number] = request, then
         self._retries.add(self._retry_ns, request.number)
         self._host.send(RESOURCE, request)
 
     def on_reply(self, source: NodeId, reply: EffectReply) -> None:
-        """Go on with what waited for this; an answer may come twice, and the second is ignored."""
+        """Pass a reply to the callback of its request. Duplicate replies are ignored."""
         if self._claim is not None and reply.standing is not None:
             self._claim.answered(reply.standing.term, reply.accepted, reply.standing.admitted)
-        found = self._open.pop(reply.number, None)
-        if found is not None:
-            found[1](reply)
+        pending = self._pending.pop(reply.number, None)
+        if pending is not None:
+            _, then = pending
+            then(reply)
 
-    def drop(self) -> None:
-        """Wait for nothing any more; what was sent may still take effect."""
-        self._open.clear()
+    def cancel_all(self) -> None:
+        """Stop waiting for replies. Requests that were already sent may still be executed."""
+        self._pending.clear()
 
     def _retry(self, number: int) -> None:
-        if number not in self._open:
+        if number not in self._pending:
             return
-        request, _ = self._open[number]
+        request, _ = self._pending[number]
         if self._node.leads() == request.term:
             self._retries.add(self._retry_ns, number)
             self._host.send(RESOURCE, request)
         else:
-            del self._open[number]
+            del self._pending[number]
 
 
 class Application:
-    """The program of a leader, in one process of a contender. Subclasses say what it does from `start` on.
+    """The leader's program in one process of a contender. Subclasses override `start` and `stop`.
 
-    `calls` are its requests to the resource, repeated after `retry_ns`. `work` is the time between a check
-    and its effect. `handlers` are the messages that are for it and not for the protocol.
+    `calls` sends its requests to the resource and retries them after `retry_ns`. `work` is the distribution
+    of the time between a leadership check and the write. `handlers` receives the messages that are meant for
+    the application instead of the protocol.
     """
 
     def __init__(
@@ -165,34 +168,34 @@ class Application:
             EffectReply: self.calls.on_reply,
             **({} if self.claim is None else self.claim.handlers),
         }
-        lengths = Draws(Sampler(work, world.seed.key(f"{node.name} work")))
-        self._lengths = None if work == Constant(0) else lengths
-        self._work: Alarms[Callable[[], None]] = Alarms(self.host, "work", lambda then: then())
+        durations = Draws(Sampler(work, world.seed.key(f"{node.name} work")))
+        self._work_durations = None if work == Constant(0) else durations
+        self._work: TimerQueue[Callable[[], None]] = TimerQueue(self.host, "work", lambda then: then())
 
     def start(self, term: int) -> None:
-        """The node thinks from here on that it leads; `term` is as its protocol has it."""
+        """Called when the node starts to believe that it leads. `term` is the protocol's own token."""
 
     def stop(self) -> None:
-        """The node has learned that it no longer leads: finish nothing of what was begun."""
-        self.calls.drop()
-        self._work.drop()
+        """Called when the node learns that it no longer leads. Abandons all unfinished work."""
+        self.calls.cancel_all()
+        self._work.cancel_all()
 
     def work(self, then: Callable[[], None]) -> None:
-        """Work for a while on the local clock, and call `then`."""
-        length_ns = 0 if self._lengths is None else self._lengths.draw()
-        if length_ns:
-            self._work.add(length_ns, then)
+        """Call `then` after the duration of one piece of work, on the local clock."""
+        duration_ns = 0 if self._work_durations is None else self._work_durations.draw()
+        if duration_ns:
+            self._work.add(duration_ns, then)
         else:
             then()
 
     def answer(self, request: Request, outcome: Any, value: Any = None, term: int = -1) -> None:
-        """Answer a client; without an `term` nothing was done for it."""
+        """Reply to a client. Omit `term` if the node did not serve the request."""
         number = self.node.term_of(term)
         self.host.send(request.client, Reply(request.client, request.serial, outcome, value, None, number))
 
 
 class Applications:
-    """Gives each process of a contender its application, and tells that when it leads."""
+    """Creates an application for each process of a contender, and starts and stops it with leadership."""
 
     def __init__(self, world: World, create: Callable[[Node], Application]) -> None:
         self._world = world
@@ -224,7 +227,7 @@ class Applications:
         application.start(token)
 
     def _followed(self, name: str, reason: str) -> None:
-        if reason != "crashed":  # the dead do nothing any more
+        if reason != "crashed":  # a crashed process runs no more code
             self._running[name].stop()
 
     def _crashed(self, name: str) -> None:

@@ -16,8 +16,8 @@ from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential
 from sim.rng.sampling import Draws, Sampler
 from sim.trace.records import Operation
-from sim.workloads.application import Alarms
-from sim.workloads.registry import Added, WorkloadSpec, keeps_log
+from sim.workloads.application import TimerQueue
+from sim.workloads.registry import ExtraNode, WorkloadSpec, keeps_log
 
 if TYPE_CHECKING:
     from sim.engine.world import World
@@ -62,10 +62,10 @@ def clients(
     parameters: ClientParameters,
     draw: Draw,
     told: Told | None = None,
-) -> dict[str, Added]:
+) -> dict[str, ExtraNode]:
     """Return the clients; `told` is called with each command that a client was told is done."""
     return {
-        name: Added(lambda host, image: OpenLoopClient(host, world, parameters, draw, told))
+        name: ExtraNode(lambda host, image: OpenLoopClient(host, world, parameters, draw, told))
         for name in client_names(parameters)
     }
 
@@ -108,8 +108,8 @@ class Caller:
         self._open: dict[int, _Command] = {}  # by serial, the oldest first
         # A client that starts again must not reuse numbers: its new commands would pass for old ones.
         self._serial = world.nodes[host.id].incarnation * SERIALS
-        self._timeouts = Alarms(host, "attempt timeout", self._on_timeout, self._is_unanswered)
-        self._retries = Alarms(host, "retry", self._on_retry)
+        self._timeouts = TimerQueue(host, "attempt timeout", self._on_timeout, self._is_unanswered)
+        self._retries = TimerQueue(host, "retry", self._on_retry)
         self.handlers: Mapping[type, Handler] = {Reply: self.on_reply, Refused: self.on_refused}
         # Of each incarnation: a crash of the client leaves commands open as well.
         world.finalizers.append(self._record_what_is_open)
@@ -354,7 +354,7 @@ def workload(does: Does, parameters: type) -> WorkloadSpec:
         'writer'
     """
 
-    def attach(values: Any, world: World) -> dict[str, Added]:
+    def attach(values: Any, world: World) -> dict[str, ExtraNode]:
         name = world.protocol.name
         if not keeps_log(world.protocol):
             raise UserError(f"{does.__name__}: the nodes of {name} keep no log for clients to write to")
@@ -362,7 +362,7 @@ def workload(does: Does, parameters: type) -> WorkloadSpec:
         def client(host: Host, image: Storage) -> Client:
             return Client(host, world, does, values)
 
-        return {name: Added(client) for name in world.group.clients}
+        return {name: ExtraNode(client) for name in world.group.clients}
 
     return WorkloadSpec(
         name=does.__name__,

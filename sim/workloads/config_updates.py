@@ -1,11 +1,12 @@
 """Configuration updates: the leader publishes numbered configurations to subscribers.
 
-The registry, a resource, gives out each number once. The leader pushes what the registry has committed to the
-subscribers, which are the clients ("c1", ...). A new leader asks the registry for the newest configuration
-and pushes it again, since the old leader may not have got so far.
+The leader commits each configuration to the registry, which is the resource. Each number should be used only
+once. The leader then pushes the configuration to the subscribers, which are the client nodes ("c1", ...). A
+new leader reads the newest configuration from the registry and pushes it again, because the old leader may
+have failed before pushing it.
 
-A fenced subscriber rejects what an old leader pushes, and what is older than what it has. Where terms have
-no order, a fenced registry gives them one: it counts its owners.
+A fenced subscriber rejects pushes from an old leader, and configurations older than its own. If terms are
+unordered, the subscribers use the fenced registry's count of its owners as the fencing token.
 """
 
 from __future__ import annotations
@@ -17,8 +18,8 @@ from typing import TYPE_CHECKING, Any
 from protocols.api import MS, Host, NodeId, parameter, record
 from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
-from sim.workloads.registry import BUILT_IN, RESOURCE, Added, WorkloadSpec
-from sim.workloads.resource import Action, Effect, EffectReply, Resource, ResourceImage, Truth
+from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
+from sim.workloads.resource import Action, AnomalyChecker, Effect, EffectReply, Resource, ResourceImage
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -27,19 +28,31 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Parameters:
-    """How often there is a new configuration, and how many subscribers get it."""
+    """The parameters of the config-updates workload."""
 
-    interval: int = parameter(500 * MS, "duration", "time from one configuration to the next", 1)
-    subscribers: int = parameter(3, "count", "number of subscribers", 1)
-    work: int = parameter(0, "duration", "from the check of the belief to the publication", 0)
-    retry: int = parameter(300 * MS, "duration", "a request unanswered for so long is repeated", 1)
-    fenced: bool = parameter(False, "flag", "registry and subscribers reject requests of old leaders")
+    interval: int = parameter(500 * MS, "duration", "Time between two configurations.", 1)
+    subscribers: int = parameter(3, "count", "Number of subscribers that receive each configuration.", 1)
+    work: int = parameter(
+        0,
+        "duration",
+        "Time from the leadership check to committing the configuration. Must be shorter than interval.",
+        0,
+    )
+    retry: int = parameter(
+        300 * MS,
+        "duration",
+        "Timeout after which a request to the registry is retried. Set it above the round-trip time.",
+        1,
+    )
+    fenced: bool = parameter(
+        False, "flag", "The registry and the subscribers check fencing tokens and reject old leaders."
+    )
 
 
 def check(parameters: Parameters) -> Iterable[str]:
-    """Return the rules that the parameters break."""
+    """Yield a message for each invalid setting."""
     if parameters.work >= parameters.interval:
-        yield "work takes as long as the interval between two configurations, or longer"
+        yield "work must be shorter than interval"
 
 
 def subscribers(parameters: Parameters) -> tuple[str, ...]:
@@ -48,7 +61,7 @@ def subscribers(parameters: Parameters) -> tuple[str, ...]:
 
 
 class Publisher(Application):
-    """The leader: commits a configuration now and then, and pushes it."""
+    """Periodically commits a new configuration and pushes it to the subscribers."""
 
     def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
         super().__init__(node, world, parameters.fenced, parameters.retry, Constant(parameters.work))
@@ -58,25 +71,25 @@ class Publisher(Application):
         self._committing = False
 
     def start(self, term: int) -> None:
-        """Ask what is in force."""
-        self.calls.inquire(term, ("newest",), lambda reply: self._told(term, reply))
+        """Read the current configuration from the registry."""
+        self.calls.read(term, ("newest",), lambda reply: self._on_newest(term, reply))
 
     def stop(self) -> None:
-        """Publish no more."""
+        """Stop publishing."""
         self._next.cancel()
         super().stop()
 
-    def _told(self, term: int, reply: EffectReply) -> None:
+    def _on_newest(self, term: int, reply: EffectReply) -> None:
         if reply.accepted:
             self._newest, self._committing = reply.result[0], False
-            if self._newest:  # a new one right after it might overtake it
+            if self._newest:  # wait one interval, or the next configuration could overtake this one
                 self._push(term, reply.result, reply)
                 self._next.set(self._parameters.interval)
             else:
                 self._check()
 
     def _check(self) -> None:
-        """Check the belief, then act on it: now, or when the work is done."""
+        """Check leadership, then commit the next configuration when the work is done."""
         term = self.node.leads()
         if term is None:
             return
@@ -92,18 +105,18 @@ class Publisher(Application):
             if reply.accepted:
                 self._push(term, configuration, reply)
 
-        self.calls.effect(term, configuration[:1], committed)
+        self.calls.write(term, configuration[:1], committed)
 
     def _push(self, term: int, configuration: Action, reply: EffectReply) -> None:
-        """Push what the registry said in `reply`, which also gives an order to leaders that have none."""
+        """Push a configuration. If terms are unordered, the generation in `reply` is the fencing token."""
         generation = None if reply.standing is None else reply.standing.admitted.generation
         for subscriber in subscribers(self._parameters):
-            self.calls.tell(term, configuration, subscriber, generation)
+            self.calls.write_once(term, configuration, subscriber, generation)
 
 
 @record
 class Configured:
-    """What registry and subscribers must not forget: their newest configuration, and who made it."""
+    """The durable record of a configuration: its number, and the leader that published it."""
 
     number: int
     node: NodeId
@@ -117,65 +130,65 @@ class ConfigurationImage(ResourceImage):
         super().__init__()
         self.newest = Configured(0, "", -1)
 
-    def keep(self, record: Configured) -> None:
-        """Fold one record."""
+    def apply_own(self, record: Configured) -> None:
+        """Replace the current configuration."""
         self.newest = record
 
 
 class Registry(Resource):
-    """Commits configurations under their numbers; the newest commit is in force."""
+    """Stores the current configuration, which is the one that was committed last."""
 
     image: ConfigurationImage
 
-    def perform(self, source: NodeId, effect: Effect) -> None:
-        """Commit; a repetition changes nothing."""
-        wanted = Configured(effect.action[0], source, effect.term)
-        if wanted != self.image.newest:
-            self.write(wanted)
+    def handle_write(self, source: NodeId, write: Effect) -> None:
+        """Commit a configuration. A retry changes nothing."""
+        configuration = Configured(write.action[0], source, write.term)
+        if configuration != self.image.newest:
+            self.write(configuration)
 
-    def answer(self, question: Action) -> tuple[int, NodeId, int]:
-        """Return number and maker of the configuration in force."""
+    def handle_read(self, query: Action) -> tuple[int, NodeId, int]:
+        """Return the number, publisher and term of the current configuration."""
         newest = self.image.newest
         return newest.number, newest.node, newest.term
 
 
 class Subscriber(Resource):
-    """Uses the configuration that it was sent last; a fenced one, the newest that it was sent."""
+    """Applies each configuration that it receives. If fenced, it ignores those older than its own."""
 
     image: ConfigurationImage
-    ordered = True  # by the registry
+    ordered = True  # the registry's generations are ordered
 
-    def perform(self, source: NodeId, effect: Effect) -> int | None:
-        """Take a configuration; return the number of the one before, None if this one is not taken."""
-        wanted, before = Configured(*effect.action), self.image.newest
-        if wanted == before or (self.fence.fenced and wanted.number < before.number):
+    def handle_write(self, source: NodeId, write: Effect) -> int | None:
+        """Apply a configuration. Return the previous number, or None if the configuration is ignored."""
+        configuration, before = Configured(*write.action), self.image.newest
+        if configuration == before or (self.fence.fenced and configuration.number < before.number):
             return None
-        self.write(wanted)
+        self.write(configuration)
         return before.number
 
 
-class Configurations(Truth):
-    """The truth about the configurations: who made which number, and what subscribers have."""
+class ConfigurationChecker(AnomalyChecker):
+    """Detects duplicate numbers and configurations applied out of order, and measures staleness."""
 
     def __init__(self, world: World, parameters: Parameters) -> None:
         super().__init__(world, SPEC.anomalies)
-        self._makers: dict[int, tuple[NodeId, int]] = {}
-        self._newest_at = dict.fromkeys(subscribers(parameters), (0, 0))  # number and when it came
+        self._publishers: dict[int, tuple[NodeId, int]] = {}
+        self._newest_at = dict.fromkeys(subscribers(parameters), (0, 0))  # (number, arrival time)
 
-    def happened(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
-        """The registry has committed a configuration, or a subscriber has taken one in place of `result`."""
+    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
+        """Check a commit at the registry, or an update of a subscriber whose previous number was `result`."""
         if resource == RESOURCE:
             self._committed(node, term, action[0])
         elif result is not None:
-            self._taken(resource, node, term, action[0], result)
+            self._applied(resource, node, term, action[0], result)
 
     def _committed(self, node: NodeId, term: int, number: int) -> None:
-        maker = self._makers.setdefault(number, (node, term))
-        if maker != (node, term):
-            detail = f"number {number} was published by {maker[0]} in term {maker[1]}"
+        publisher = self._publishers.setdefault(number, (node, term))
+        if publisher != (node, term):
+            detail = f"number {number} was published by {publisher[0]} in term {publisher[1]}"
             self.count("duplicate_numbers", RESOURCE, node, term, detail)
 
-    def _taken(self, subscriber: NodeId, node: NodeId, term: int, number: int, before: int) -> None:
+    def _applied(self, subscriber: NodeId, node: NodeId, term: int, number: int, before: int) -> None:
         if number < before:
             detail = f"number {number} after number {before}"
             self.count("older_after_newer", subscriber, node, term, detail)
@@ -185,27 +198,30 @@ class Configurations(Truth):
             self._newest_at[subscriber] = number, self.world.now
 
     def close(self) -> None:
-        """Nothing newer has come to any subscriber until the end."""
+        """Measure each subscriber's staleness from its last update to the end of the run."""
         for _, since in self._newest_at.values():
             self.measure("staleness", self.world.now - since)
 
 
-def _attach(parameters: Parameters, world: World) -> dict[str, Added]:
-    truth = Configurations(world, parameters)
+def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
+    checker = ConfigurationChecker(world, parameters)
     Applications(world, lambda node: Publisher(node, world, parameters))
 
-    def added(resource: type[Resource]) -> Added:
+    def extra_node(resource: type[Resource]) -> ExtraNode:
         def create(host: Host, image: ResourceImage) -> Resource:
-            return resource(host, image, parameters.fenced, truth)
+            return resource(host, image, parameters.fenced, checker)
 
-        return Added(create, ConfigurationImage())
+        return ExtraNode(create, ConfigurationImage())
 
-    return {RESOURCE: added(Registry), **{name: added(Subscriber) for name in subscribers(parameters)}}
+    return {
+        RESOURCE: extra_node(Registry),
+        **{name: extra_node(Subscriber) for name in subscribers(parameters)},
+    }
 
 
 SPEC = WorkloadSpec(
     name="config-updates",
-    summary="the leader publishes numbered configurations; harm: one number twice, older after newer, stale",
+    summary="the leader publishes configurations; anomalies: duplicate numbers, reordering, staleness",
     parameters=Parameters,
     check=check,
     clients=subscribers,

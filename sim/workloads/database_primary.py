@@ -1,9 +1,9 @@
 """Database primary: clients read and write through the leader.
 
-The store is the replicated log of the contenders where they keep one, as in Raft. Otherwise, or with
-`external: true`, it is a resource outside the group. Then the leader reads the record that a command changes,
-works, and writes what it made of the record in its place. If another leader wrote in between, the store has
-lost that update. It is lost to a client if the client was told that it was done.
+If the contenders keep a replicated log, as in Raft, that log is the store. Otherwise, or with `external:
+true`, the store is a resource outside the cluster, and the leader updates it by read-modify-write: it reads
+the row, works, and writes the new value. If another leader wrote the row in between, that update is
+overwritten. An overwritten update counts as lost if it was acknowledged to its client.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from sim.rng.distributions import Constant
 from sim.trace.records import LOST_STATE, Violated
 from sim.workloads.application import Application, Applications
 from sim.workloads.client import ClientParameters, check_clients, client_names, clients
-from sim.workloads.registry import BUILT_IN, RESOURCE, UPDATES_LOST, Added, WorkloadSpec, keeps_log
-from sim.workloads.resource import Action, Effect, EffectReply, Resource, ResourceImage, Truth
+from sim.workloads.registry import BUILT_IN, RESOURCE, UPDATES_LOST, ExtraNode, WorkloadSpec, keeps_log
+from sim.workloads.resource import Action, AnomalyChecker, Effect, EffectReply, Resource, ResourceImage
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -29,24 +29,40 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Parameters(ClientParameters):
-    """What the clients ask for, and where the store is."""
+    """The parameters of the database-primary workload."""
 
-    reads: float = parameter(0.0, "ratio", "share of commands that read", 0)
-    keys: int = parameter(10, "count", "number of keys, each as likely as another", 1)
-    external: bool = parameter(False, "flag", "the store is outside of a group that could replicate it")
-    fenced: bool = parameter(False, "flag", "a store outside rejects requests of old leaders")
-    work: int = parameter(0, "duration", "with a store outside: from reading a record to writing it", 0)
+    reads: float = parameter(
+        0.0, "ratio", "Fraction of the commands that are reads, from 0 to 100%. The others are writes.", 0
+    )
+    keys: int = parameter(
+        10,
+        "count",
+        "Number of keys. Each command picks one uniformly, so fewer keys cause more conflicts.",
+        1,
+    )
+    external: bool = parameter(
+        False,
+        "flag",
+        "Use an external store even if the protocol has a replicated log. Protocols without a log always "
+        "use one.",
+    )
+    fenced: bool = parameter(
+        False, "flag", "The external store checks fencing tokens and rejects old leaders."
+    )
+    work: int = parameter(
+        0, "duration", "Time from reading a row to writing it. Applies only to an external store.", 0
+    )
 
 
 def check(parameters: Parameters) -> Iterable[str]:
-    """Return the rules that the parameters break."""
+    """Yield a message for each invalid setting."""
     yield from check_clients(parameters)
     if parameters.reads > 1:
-        yield "reads is a share of at most 100%"
+        yield "reads must be at most 100%"
 
 
 class Primary(Application):
-    """The leader of a store outside: does the commands on one key one after the other."""
+    """Executes the clients' commands on an external store, one at a time for each key."""
 
     def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
         work = Constant(parameters.work)
@@ -55,54 +71,54 @@ class Primary(Application):
         self.handlers[Request] = self.on_request
 
     def stop(self) -> None:
-        """Do nothing more; clients will ask elsewhere."""
+        """Drop the queued commands. Their clients will retry at another node."""
         super().stop()
         self._waiting.clear()
 
     def on_request(self, client: NodeId, request: Request) -> None:
-        """Take a command, unless another node leads."""
+        """Queue a command, or reject it if this node does not lead."""
         if self.node.leads() is None:
             self.answer(request, "not_leader")
             return
         queue = self._waiting[request.command[1]]
-        if all((waits.client, waits.serial) != (client, request.serial) for waits in queue):
+        if all((queued.client, queued.serial) != (client, request.serial) for queued in queue):
             queue.append(request)
             if len(queue) == 1:
                 self._read(request)
 
     def _read(self, request: Request) -> None:
-        """Check the belief, then act on it."""
+        """Check leadership, then read the row that the command uses."""
         term = self.node.leads()
         if term is None:
-            self._done(request, "not_leader")
+            self._finish(request, "not_leader")
         else:
-            question = request.command[1], (request.client, request.serial)
-            self.calls.inquire(term, question, lambda reply: self._found(request, term, reply))
+            query = request.command[1], (request.client, request.serial)
+            self.calls.read(term, query, lambda reply: self._on_read(request, term, reply))
 
-    def _found(self, request: Request, term: int, reply: EffectReply) -> None:
+    def _on_read(self, request: Request, term: int, reply: EffectReply) -> None:
         if not reply.accepted:
-            self._done(request, "not_leader")
+            self._finish(request, "not_leader")
             return
         version, value, is_done = reply.result
         if request.command[0] == "get":
-            self._done(request, "ok", value, term)
+            self._finish(request, "ok", value, term)
         elif is_done:
-            self._done(request, "ok", None, term)
+            self._finish(request, "ok", None, term)
         else:
             self.work(lambda: self._write(request, term, version))
 
     def _write(self, request: Request, term: int, version: int) -> None:
         def written(reply: EffectReply) -> None:
             if reply.accepted:
-                self._done(request, "ok", None, term)
-            else:  # of two attempts the first may have been taken
-                self._done(request, "unknown")
+                self._finish(request, "ok", None, term)
+            else:  # if this was a retry, an earlier attempt may have been accepted
+                self._finish(request, "unknown")
 
         _, key, value = request.command
-        self.calls.effect(term, (key, value, version, (request.client, request.serial)), written)
+        self.calls.write(term, (key, value, version, (request.client, request.serial)), written)
 
-    def _done(self, request: Request, outcome: Any, value: Any = None, term: int = -1) -> None:
-        """Answer, and go on with the next command on that key."""
+    def _finish(self, request: Request, outcome: Any, value: Any = None, term: int = -1) -> None:
+        """Reply to the client, and start the next command for the same key."""
         self.answer(request, outcome, value, term)
         queue = self._waiting[request.command[1]]
         queue.popleft()
@@ -111,12 +127,12 @@ class Primary(Application):
 
 
 Update = tuple[NodeId, int]
-"""A client's command: client and serial."""
+"""Identifies a client's command: (client, serial)."""
 
 
 @record
 class Put:
-    """What the store must not forget: a record's new value, the command that made it, and the request."""
+    """The store's durable record of a write: the new value, the client's command and the leader's request."""
 
     key: Any
     value: Any
@@ -125,7 +141,7 @@ class Put:
 
 
 class StoreImage(ResourceImage):
-    """The disk of the store: for each key, its version and value; the commands and requests done so far."""
+    """The store's disk: the version and value of each key, and the executed commands and requests."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -134,96 +150,96 @@ class StoreImage(ResourceImage):
         self.requests: dict[tuple[NodeId, int], None] = {}
 
     def row(self, key: Any) -> tuple[int, Any]:
-        """Return version and value of a key; version 0 is that of a key which was never written."""
+        """Return the version and value of a key. A key that was never written has version 0."""
         return self.rows.get(key, (0, None))
 
-    def keep(self, record: Put) -> None:
-        """Fold one record."""
+    def apply_own(self, record: Put) -> None:
+        """Apply a write, and increment the version of its key."""
         self.rows[record.key] = (self.row(record.key)[0] + 1, record.value)
         self.done[record.update] = None
         self.requests[record.request] = None
 
 
 class Store(Resource):
-    """Keeps records. A request that comes twice is one request."""
+    """A key-value store that deduplicates the leader's retries."""
 
     image: StoreImage
 
-    def perform(self, source: NodeId, effect: Effect) -> int | None:
-        """Replace a record; return the version that it had, None if it comes a second time."""
-        key, value, _, update = effect.action
-        request = source, effect.number
+    def handle_write(self, source: NodeId, write: Effect) -> int | None:
+        """Overwrite a row. Return its previous version, or None if the request is a retry."""
+        key, value, _, update = write.action
+        request = source, write.number
         if request in self.image.requests:
             return None
         version = self.image.row(key)[0]
         self.write(Put(key, value, update, request))
         return version
 
-    def answer(self, question: Action) -> tuple[int, Any, bool]:
-        """Return version and value of a record, and whether that command was done."""
-        key, update = question
+    def handle_read(self, query: Action) -> tuple[int, Any, bool]:
+        """Return the version and value of a row, and whether the queried command was already executed."""
+        key, update = query
         return *self.image.row(key), update in self.image.done
 
 
-class Updates(Truth):
-    """The truth about the updates: which made each version, and which the clients were told are done."""
+class UpdateChecker(AnomalyChecker):
+    """Detects stale writes, overwritten updates, and lost updates (overwritten and acknowledged)."""
 
     def __init__(self, world: World) -> None:
         super().__init__(world, SPEC.anomalies)
-        self._made: defaultdict[Any, list[Update]] = defaultdict(list)
-        self._gone: dict[Update, tuple[NodeId, int]] = {}  # overwritten, by which leader
-        self._told: dict[Update, None] = {}
+        self._history: defaultdict[Any, list[Update]] = defaultdict(list)
+        self._overwritten: dict[Update, tuple[NodeId, int]] = {}  # the (node, term) that overwrote each
+        self._acknowledged: dict[Update, None] = {}
 
-    def happened(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
-        """A record that had version `result` was replaced by what was made of the version that was read."""
+    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
+        """Check a write that replaced version `result`. It overwrites all updates since the version read."""
         if result is None:
             return
-        super().happened(resource, node, term, action, result)
-        key, _, read, update = action
-        self._made[key].append(update)
-        for lost in self._made[key][read:result]:
-            if lost not in self._gone:
-                self._gone[lost] = (node, term)
+        super().on_write(resource, node, term, action, result)
+        key, _, read_version, update = action
+        self._history[key].append(update)
+        for lost in self._history[key][read_version:result]:
+            if lost not in self._overwritten:
+                self._overwritten[lost] = (node, term)
                 detail = f"update {lost[1]} of {lost[0]} to {key}, by update {update[1]} of {update[0]}"
                 self.count("updates_overwritten", resource, node, term, detail)
-                self._lose(lost)
+                self._count_if_lost(lost)
 
-    def told(self, client: NodeId, serial: int) -> None:
-        """A client was told that its update is done."""
-        self._told[client, serial] = None
-        self._lose((client, serial))
+    def on_acknowledged(self, client: NodeId, serial: int) -> None:
+        """Record that an update was acknowledged to its client."""
+        self._acknowledged[client, serial] = None
+        self._count_if_lost((client, serial))
 
-    def _lose(self, update: Update) -> None:
-        if update in self._gone and update in self._told:
-            node, term = self._gone[update]
+    def _count_if_lost(self, update: Update) -> None:
+        if update in self._overwritten and update in self._acknowledged:
+            node, term = self._overwritten[update]
             detail = f"update {update[1]} of {update[0]} was acknowledged"
             self.count("updates_lost", RESOURCE, node, term, detail)
 
 
-class LostUpdates(Truth):
-    """Counts what a replicated log lost: each violation by which committed entries are gone, or differ."""
+class LogLossChecker(AnomalyChecker):
+    """Counts a lost update for each violation in which committed log entries disappeared or diverged."""
 
     def close(self) -> None:
-        """Look for these violations."""
-        for found in [*self.world.trace.milestones]:
-            if type(found) is Violated and found.property in LOST_STATE:
-                detail = f"{found.property}: {found.evidence}"
-                self.count("updates_lost", "log", found.nodes[0], -1, detail)
+        """Search the trace for those violations."""
+        for event in [*self.world.trace.milestones]:
+            if type(event) is Violated and event.property in LOST_STATE:
+                detail = f"{event.property}: {event.evidence}"
+                self.count("updates_lost", "log", event.nodes[0], -1, detail)
 
 
-def _attach(parameters: Parameters, world: World) -> dict[str, Added]:
+def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     def draw(choices: Stream, serial: int) -> Action:
         key = choices.randrange(0, parameters.keys)
         return ("get", key) if choices.chance(parameters.reads) else ("put", key, serial)
 
     if not _resources(parameters, world.protocol):
         if world.trace.level != "off":
-            LostUpdates(world, UPDATES_LOST)
+            LogLossChecker(world, UPDATES_LOST)
         return clients(world, parameters, draw)
-    updates = Updates(world)
+    updates = UpdateChecker(world)
     Applications(world, lambda node: Primary(node, world, parameters))
-    store = Added(lambda host, image: Store(host, image, parameters.fenced, updates), StoreImage())
-    return {RESOURCE: store, **clients(world, parameters, draw, updates.told)}
+    store = ExtraNode(lambda host, image: Store(host, image, parameters.fenced, updates), StoreImage())
+    return {RESOURCE: store, **clients(world, parameters, draw, updates.on_acknowledged)}
 
 
 def _resources(parameters: Parameters, protocol: ProtocolSpec) -> tuple[str, ...]:
@@ -232,7 +248,7 @@ def _resources(parameters: Parameters, protocol: ProtocolSpec) -> tuple[str, ...
 
 SPEC = WorkloadSpec(
     name="database-primary",
-    summary="clients read and write through the leader; harm: stale writes, updates overwritten and lost",
+    summary="clients read and write through the leader; anomalies: stale writes, lost updates",
     parameters=Parameters,
     check=check,
     clients=client_names,

@@ -1,10 +1,12 @@
-"""Distributed lock: the leader holds a lock, and only its holder may be in the critical section.
+"""Distributed lock: the leader holds a lock, and only the holder may be in the critical section.
 
-The holder enters the section at a resource, reads what it protects, holds on for a while, writes and leaves.
-Then it resigns, if its protocol can, so that a waiter is told. The write replaces what was read. If another
-node wrote in between, that update is lost (the set of Jepsen's etcd 3.4.3 lock tests).
+The holder enters the section at the resource, reads the protected value, waits, writes the value and leaves.
+This sequence is called a visit. The holder then resigns if its protocol supports that, so that a waiter is
+notified. If another node wrote between the read and the write, its update is lost (as in the set workload of
+Jepsen's etcd 3.4.3 lock tests).
 
-A holder that learns that it lost the lock leaves at once and writes nothing. A paused holder cannot learn it.
+A holder that learns that it has lost the lock leaves immediately without writing. A paused holder cannot
+learn that.
 """
 
 from __future__ import annotations
@@ -17,83 +19,104 @@ from protocols.api import MS, NodeId, parameter, record
 from sim.rng.distributions import Uniform
 from sim.workloads.application import Application, Applications
 from sim.workloads.fencing import resign
-from sim.workloads.registry import BUILT_IN, RESOURCE, Added, WorkloadSpec
-from sim.workloads.resource import Action, Effect, EffectReply, Resource, ResourceImage, Truth
+from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
+from sim.workloads.resource import Action, AnomalyChecker, Effect, EffectReply, Resource, ResourceImage
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
     from sim.engine.world import World
 
-VISITS = 1_000_000
-"""Each incarnation of a process has so many numbers for its visits."""
+VISITS_PER_INCARNATION = 1_000_000
+"""The size of the range of visit numbers that is reserved for each incarnation of a process."""
 
 
 @dataclass(frozen=True, slots=True)
 class Parameters:
-    """How long the lock is held, and how soon it is wanted again."""
+    """The parameters of the distributed-lock workload."""
 
     hold: tuple[int, int] = parameter(
-        (100 * MS, 100 * MS), "duration_range", "time in the critical section, uniform between two ends", 0
+        (100 * MS, 100 * MS),
+        "duration_range",
+        "Time spent in the critical section, drawn uniformly from this range.",
+        0,
     )
-    gap: int = parameter(100 * MS, "duration", "the next section of a holder that cannot resign", 1)
-    resign: bool = parameter(True, "flag", "give up the lock after each section, if the protocol can")
+    gap: int = parameter(
+        100 * MS,
+        "duration",
+        "Time before a node that still holds the lock enters the critical section again.",
+        1,
+    )
+    resign: bool = parameter(
+        True, "flag", "Release the lock after each critical section, if the protocol supports resigning."
+    )
     told_within: int = parameter(
-        10_000 * MS, "duration", "a lock that is free for so long has waiters that were never told", 1
+        10_000 * MS,
+        "duration",
+        "A lock that stays free for longer than this counts as a missed notification (waiters_never_told). "
+        "Must be longer than gap; set it above the failover time.",
+        1,
     )
-    retry: int = parameter(300 * MS, "duration", "a request unanswered for so long is repeated", 1)
-    fenced: bool = parameter(False, "flag", "the section rejects requests of old holders")
+    retry: int = parameter(
+        300 * MS,
+        "duration",
+        "Timeout after which a request to the resource is retried. Set it above the round-trip time.",
+        1,
+    )
+    fenced: bool = parameter(
+        False, "flag", "The protected resource checks fencing tokens and rejects old lock holders."
+    )
 
 
 def check(parameters: Parameters) -> Iterable[str]:
-    """Return the rules that the parameters break."""
+    """Yield a message for each invalid setting."""
     if parameters.told_within <= parameters.gap:
-        yield "told_within is not longer than gap"
+        yield "told_within must be longer than gap"
 
 
 class Holder(Application):
-    """The holder of the lock: enters, holds on, writes and leaves, and resigns."""
+    """Enters the critical section, waits, writes and leaves, and then resigns."""
 
-    def __init__(self, node: Node, world: World, parameters: Parameters, visits: Visits) -> None:
+    def __init__(self, node: Node, world: World, parameters: Parameters, checker: SectionChecker) -> None:
         super().__init__(node, world, parameters.fenced, parameters.retry, Uniform(*parameters.hold))
         self._parameters = parameters
-        self._visits = visits
+        self._checker = checker
         self._next = self.host.timer("next section", self._check)
-        self._visit = node.incarnation * VISITS
+        self._visit = node.incarnation * VISITS_PER_INCARNATION
 
     def start(self, term: int) -> None:
-        """Enter as soon as possible."""
+        """Schedule the first entry immediately."""
         self._next.set(0)
 
     def stop(self) -> None:
-        """Be out of the section, with nothing written."""
+        """Leave the critical section without writing."""
         self._next.cancel()
         super().stop()
-        self._visits.leave(self.host.id, self._visit)
+        self._checker.leave(self.host.id, self._visit)
 
     def _check(self) -> None:
         term = self.node.leads()
         if term is not None:
             self._visit += 1
             visit = self._visit
-            self.calls.effect(term, ("enter", visit), lambda reply: self._entered(term, visit, reply))
+            self.calls.write(term, ("enter", visit), lambda reply: self._entered(term, visit, reply))
 
     def _entered(self, term: int, visit: int, reply: EffectReply) -> None:
         if reply.accepted and reply.result is not None:
-            # When the section ends, it acts on what was checked before: a pause may lie in between.
+            # Leadership is not checked again before the write, although the node may be paused meanwhile.
             leave = "leave", visit, reply.result
-            self.work(lambda: self.calls.effect(term, leave, lambda reply: self._left()))
+            self.work(lambda: self.calls.write(term, leave, lambda reply: self._left()))
         else:
             self._next.set(self._parameters.gap)
 
     def _left(self) -> None:
-        self._next.set(self._parameters.gap)  # unless it leads no longer by then
+        self._next.set(self._parameters.gap)  # `stop` cancels it if leadership ends first
         if self._parameters.resign:
             resign(self.node)
 
 
 @record
 class Written:
-    """What the resource must not forget: how often it was written, and in which visit of a node."""
+    """The resource's durable record of a write: the new version, and the visit that wrote it."""
 
     version: int
     node: NodeId
@@ -108,20 +131,20 @@ class SectionImage(ResourceImage):
         self.version = 0
         self.left: dict[NodeId, int] = {}  # the last visit that each node ended
 
-    def keep(self, record: Written) -> None:
-        """Fold one record."""
+    def apply_own(self, record: Written) -> None:
+        """Apply a write, which also ends its visit."""
         self.version = record.version
         self.left[record.node] = record.visit
 
 
 class Section(Resource):
-    """The resource: is entered (and read), and left (and written)."""
+    """The protected resource. Entering the section reads its version, and leaving writes a new one."""
 
     image: SectionImage
 
-    def perform(self, source: NodeId, effect: Effect) -> int | None:
-        """Enter, or write and leave; return the version before, None if that visit is over already."""
-        kind, visit = effect.action[:2]
+    def handle_write(self, source: NodeId, write: Effect) -> int | None:
+        """Enter, or write and leave. Return the previous version, or None if the visit has already ended."""
+        kind, visit = write.action[:2]
         before = self.image.version
         if visit <= self.image.left.get(source, -1):
             return None
@@ -130,21 +153,21 @@ class Section(Resource):
         return before
 
 
-class Visits(Truth):
-    """The truth about the section: who is in it, what was overwritten, and how long nobody was."""
+class SectionChecker(AnomalyChecker):
+    """Detects violations of mutual exclusion and lost updates, and measures how long the lock is free."""
 
     def __init__(self, world: World, parameters: Parameters) -> None:
         super().__init__(world, SPEC.anomalies)
         self._parameters = parameters
-        self._inside: dict[NodeId, tuple[int, int]] = {}  # term and visit
-        self._over: dict[NodeId, int] = {}  # the last visit that each node ended
-        self._holder = ""  # who entered last
+        self._inside: dict[NodeId, tuple[int, int]] = {}  # (term, visit)
+        self._last_ended: dict[NodeId, int] = {}  # the last visit that each node ended
+        self._holder = ""  # the node that entered last
         self._free_since: int | None = None
         world.trace.listen("followed", self._followed)
         world.trace.listen("crashed", self._crashed)
 
-    def happened(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
-        """A node entered, or wrote over version `result` what it made of another version, and left."""
+    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
+        """Check an entry, or a write that replaced version `result` and ended a visit."""
         kind, visit, *read = action
         if result is None:
             return
@@ -157,26 +180,28 @@ class Visits(Truth):
             self.count("updates_lost", resource, node, term, detail, result - read[0])
 
     def _enter(self, node: NodeId, term: int, visit: int) -> None:
-        """A node is in the section from here on, unless it gave up waiting."""
-        if visit <= self._over.get(node, -1) or visit == self._inside.get(node, (0, -1))[1]:
+        """Record that a node entered, unless it has abandoned the visit or the request is a retry."""
+        if visit <= self._last_ended.get(node, -1) or visit == self._inside.get(node, (0, -1))[1]:
             return
         self._hand_over(node, term)
-        if self._parameters.fenced:  # those of lower terms can do nothing there any more
-            self._inside = {other: who for other, who in self._inside.items() if who[0] >= term}
-        for other, (others_term, _) in self._inside.items():
+        if self._parameters.fenced:  # holders with lower terms are fenced off and no longer count
+            self._inside = {
+                other: occupant for other, occupant in self._inside.items() if occupant[0] >= term
+            }
+        for other, (other_term, _) in self._inside.items():
             if other != node:
-                detail = f"{other} is in it, under term {others_term}"
+                detail = f"{other} is in it, under term {other_term}"
                 self.count("two_in_critical_section", RESOURCE, node, term, detail)
         self._inside[node] = (term, visit)
 
     def leave(self, node: NodeId, visit: int) -> None:
-        """That visit of a node is over, if it ever began."""
-        self._over[node] = visit
+        """Record that a visit has ended, even if its request to enter has not arrived yet."""
+        self._last_ended[node] = visit
         self._inside.pop(node, None)
 
     def _crashed(self, node: NodeId) -> None:
-        if node in self._over or node in self._inside:
-            self.leave(node, (self.world.nodes[node].incarnation + 1) * VISITS - 1)
+        if node in self._last_ended or node in self._inside:
+            self.leave(node, (self.world.nodes[node].incarnation + 1) * VISITS_PER_INCARNATION - 1)
 
     def _followed(self, node: NodeId, reason: str) -> None:
         if node == self._holder:
@@ -184,34 +209,36 @@ class Visits(Truth):
 
     def _hand_over(self, node: NodeId, term: int) -> None:
         if self._free_since is not None:
-            length = self.world.now - self._free_since
+            free_ns = self.world.now - self._free_since
             if node != self._holder:
-                self.measure("hand_over", length)
-            self._never_told(node, term, length)
+                self.measure("hand_over", free_ns)
+            self._check_free_time(node, term, free_ns)
         self._holder, self._free_since = node, None
 
-    def _never_told(self, node: NodeId, term: int, length_ns: int) -> None:
-        if length_ns > self._parameters.told_within:
-            detail = f"free for {length_ns / 1e9:g} s after {self._holder} held it"
+    def _check_free_time(self, node: NodeId, term: int, free_ns: int) -> None:
+        if free_ns > self._parameters.told_within:
+            detail = f"free for {free_ns / 1e9:g} s after {self._holder} held it"
             self.count("waiters_never_told", RESOURCE, node, term, detail)
 
     def close(self) -> None:
-        """A lock that is free at the end may have waiters that were never told."""
+        """Count a missed notification if the lock has been free for too long at the end of the run."""
         if self._free_since is not None:
-            self._never_told("", -1, self.world.now - self._free_since)
+            self._check_free_time("", -1, self.world.now - self._free_since)
 
 
-def _attach(parameters: Parameters, world: World) -> dict[str, Added]:
-    visits = Visits(world, parameters)
-    Applications(world, lambda node: Holder(node, world, parameters, visits))
+def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
+    checker = SectionChecker(world, parameters)
+    Applications(world, lambda node: Holder(node, world, parameters, checker))
     return {
-        RESOURCE: Added(lambda host, image: Section(host, image, parameters.fenced, visits), SectionImage())
+        RESOURCE: ExtraNode(
+            lambda host, image: Section(host, image, parameters.fenced, checker), SectionImage()
+        )
     }
 
 
 SPEC = WorkloadSpec(
     name="distributed-lock",
-    summary="the leader holds a lock; harm: two in the critical section, updates lost, waiters never told",
+    summary="the leader holds a lock; anomalies: overlapping holders, lost updates, missed notifications",
     parameters=Parameters,
     check=check,
     attach=_attach,

@@ -1,8 +1,9 @@
-"""External store: the leader writes to a store outside the group.
+"""External store: the leader writes to a store outside the cluster.
 
-This is what leader election is mostly used for, and where two leaders do their damage. The leader checks that
-it leads, works for a while (a pause may fall in between) and writes under its term. The harm is a write of
-an old leader that the store accepts. A fenced store rejects it.
+This is the most common use of leader election, and the one in which split brain corrupts data. The leader
+checks that it leads, works for a while (during which it may be paused), and then writes with its term. The
+anomaly is a stale write: the store accepts a write from an old leader. A store that checks fencing tokens
+rejects it.
 """
 
 from __future__ import annotations
@@ -14,8 +15,8 @@ from typing import TYPE_CHECKING
 from protocols.api import MS, parameter
 from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
-from sim.workloads.registry import BUILT_IN, RESOURCE, Added, WorkloadSpec
-from sim.workloads.resource import Resource, ResourceImage, Truth
+from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
+from sim.workloads.resource import AnomalyChecker, Resource, ResourceImage
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -24,21 +25,31 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Parameters:
-    """What the leader does."""
+    """The parameters of the external-store workload."""
 
-    rate: int = parameter(100 * MS, "rate", "writes per second of a node that thinks that it leads", 1)
-    work: int = parameter(0, "duration", "from the check of the belief to the sending of the write", 0)
-    fenced: bool = parameter(False, "flag", "the store rejects writes of old leaders")
+    rate: int = parameter(
+        100 * MS, "rate", "Writes per second from each node that believes it is the leader.", 1
+    )
+    work: int = parameter(
+        0,
+        "duration",
+        "Time from the leadership check to sending the write. A pause during it can cause a stale write. "
+        "Must be shorter than the interval between writes.",
+        0,
+    )
+    fenced: bool = parameter(
+        False, "flag", "The store checks fencing tokens and rejects writes from old leaders."
+    )
 
 
 def check(parameters: Parameters) -> Iterable[str]:
-    """Return the rules that the parameters break."""
+    """Yield a message for each invalid setting."""
     if parameters.work >= parameters.rate:
-        yield "work takes as long as the gap between two writes, or longer"
+        yield "work must be shorter than the interval between two writes (1 / rate)"
 
 
 class Writer(Application):
-    """The leader: writes at its rate while it thinks that it leads."""
+    """Writes at a fixed rate while the node believes that it leads."""
 
     def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
         super().__init__(node, world, parameters.fenced, work=Constant(parameters.work))
@@ -46,31 +57,33 @@ class Writer(Application):
         self._next = self.host.timer("next write", self._check)
 
     def start(self, term: int) -> None:
-        """Write as soon as possible."""
+        """Schedule the first write immediately."""
         self._next.set(0)
 
     def stop(self) -> None:
-        """Finish the write under way all the same: the check was passed."""
+        """Let a write in progress finish, because it has already passed the leadership check."""
 
     def _check(self) -> None:
-        """Check the belief, then act on it: now, or when the work is done."""
+        """Check leadership, then write when the work is done."""
         term = self.node.leads()
         if term is not None:
             self._next.set(self._rate)
-            self.work(lambda: self.calls.tell(term, ()))
+            self.work(lambda: self.calls.write_once(term, ()))
 
 
-def _attach(parameters: Parameters, world: World) -> dict[str, Added]:
-    truth = Truth(world, SPEC.anomalies)
+def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
+    checker = AnomalyChecker(world, SPEC.anomalies)
     Applications(world, lambda node: Writer(node, world, parameters))
     return {
-        RESOURCE: Added(lambda host, image: Resource(host, image, parameters.fenced, truth), ResourceImage())
+        RESOURCE: ExtraNode(
+            lambda host, image: Resource(host, image, parameters.fenced, checker), ResourceImage()
+        )
     }
 
 
 SPEC = WorkloadSpec(
     name="external-store",
-    summary="the leader writes to a store outside the group, fenced or not; harm: stale writes",
+    summary="the leader writes to a store outside the cluster, with optional fencing; anomaly: stale writes",
     parameters=Parameters,
     check=check,
     attach=_attach,

@@ -1,17 +1,19 @@
-"""Fences: how a resource tells the leader of today from an old one.
+"""Fencing: how a resource distinguishes the current leader from an old one. There are two methods.
 
-*By order*: tokens rise with every leadership. The resource rejects a request under a lower token than it
-has let in (Kleppmann, "How to do distributed locking", 2016; sequencers in Chubby, OSDI 2006, §2.4).
+*Ordered fencing tokens.* Tokens increase with every leadership. The resource rejects a request whose token is
+lower than the highest that it has admitted (Kleppmann, "How to do distributed locking", 2016; sequencers in
+Chubby, OSDI 2006, §2.4).
 
-*By compare-and-set*, where tokens only tell leaderships apart (Sanfilippo, "Is Redlock safe?", 2016; there
-the owner is set without a condition, so that a late leader can take it back). The resource has an owner.
-It lets in its owner. It also lets in a sender that names this owner as its predecessor, which makes the
-sender the owner. The name must be that of the owner *before the sender began to acquire the lock*.
+*Compare-and-set*, for tokens that are unique but unordered (Sanfilippo, "Is Redlock safe?", 2016; his version
+sets the owner unconditionally, so a delayed leader can take ownership back). The resource has an owner and
+admits that owner's requests. It also admits a sender that names the current owner as its predecessor, and the
+sender then becomes the owner. The sender must name the owner that it knew *before it started to acquire the
+lock*.
 
-Why that is safe: say that A becomes the owner after B. The owner that A had read was B, or came after B. So
-B led before A began to acquire. Leaders follow each other at the resource as they did in truth, whatever
-clocks, pauses and networks do. No two leaderships may have the same token, and the resource must be one
-machine that forgets nothing.
+This is safe for the following reason. Suppose that A succeeds B as the owner. Then A named B, so B had been
+the leader before A started to acquire the lock. Owners therefore follow each other in the true order of their
+leaderships, regardless of clocks, pauses and network delays. The argument requires that no two leaderships
+share a token, and that the resource is a single machine with durable state.
 """
 
 from __future__ import annotations
@@ -30,98 +32,99 @@ if TYPE_CHECKING:
 
 @record
 class Admitted:
-    """Which leader a resource let in last: what a fenced resource must not forget. -1: none yet.
+    """The last leader that a fenced resource admitted, which it stores durably. Token -1 means none yet.
 
-    `generation` counts the leaders that were let in. It is an order where tokens have none.
+    `generation` counts the admitted leaders, and so provides an order for unordered tokens.
     """
 
     token: int = -1
     generation: int = 0
 
 
-NOBODY = Admitted()
+NONE_ADMITTED = Admitted()
 
 
 class Fence:
-    """Decides what a resource lets in. This one lets in everything and remembers nothing.
+    """The rule by which a resource admits requests. This base class admits all of them: no fencing.
 
-    `claim` comes with a request; what it means depends on the fence.
+    `claim` is an optional field of the request. Each subclass defines its meaning.
     """
 
     fenced = False
-    meaning = "none"  # for users
-    teaches = False  # whether an answer names the leader that was let in last
+    meaning = "none"  # shown in the summary of a run
+    reports_owner = False  # whether replies name the last admitted leader
 
     def token(self, term: int, claim: int | None) -> int:
-        """Return what to remember of a leader that is let in."""
-        return NOBODY.token
+        """Return the fencing token to store when this request is admitted."""
+        return NONE_ADMITTED.token
 
     def passes(self, admitted: Admitted, term: int, claim: int | None) -> bool:
-        """Return whether to let in a request under `term`."""
+        """Return whether to admit a request that was sent in `term`."""
         return True
 
 
 class ByOrder(Fence):
-    """Keeps the highest token. A claim, if there is one, is a token with an order in place of the term."""
+    """Fencing with ordered tokens. The token is the request's claim if it has one, and otherwise its term."""
 
     fenced = True
     meaning = "by the order of tokens"
 
     def token(self, term: int, claim: int | None) -> int:
-        """Return what has an order."""
+        """Return the request's fencing token."""
         return term if claim is None else claim
 
     def passes(self, admitted: Admitted, term: int, claim: int | None) -> bool:
-        """Let in what is not lower than the highest so far."""
+        """Admit a request whose token is at least the highest admitted so far."""
         return self.token(term, claim) >= admitted.token
 
 
 class ByOwner(Fence):
-    """Compares and sets. A claim is the token of the owner that the sender expects to succeed."""
+    """Fencing by compare-and-set. The claim is the token of the owner that the sender expects to succeed."""
 
     fenced = True
     meaning = "by compare-and-set on the owner: tokens have no order"
-    teaches = True
+    reports_owner = True
 
     def token(self, term: int, claim: int | None) -> int:
-        """Return the new owner."""
+        """Return the sender's term, which identifies it as the owner."""
         return term
 
     def passes(self, admitted: Admitted, term: int, claim: int | None) -> bool:
-        """Let in the owner, and its successor."""
+        """Admit the owner, or a sender that names the owner as its predecessor."""
         return admitted.token in (term, claim)
 
 
 def fence_for(fenced: bool, ordered: bool) -> Fence:
-    """Return the fence of a resource, which depends on whether the tokens of leaders are `ordered`."""
+    """Return the fencing rule of a resource. `ordered` is whether the leaders' tokens are ordered."""
     if not fenced:
         return Fence()
     return ByOrder() if ordered else ByOwner()
 
 
-# The contender's side, where the fence compares and sets ---------------------------------------------
+# The contender's side of compare-and-set fencing ----------------------------------------------------
 
-ASK_EVERY = 100_000_000
-"""A contender that does not lead asks so often, in ns: leaders may follow each other within 200 ms."""
+OWNER_POLL_NS = 100_000_000
+"""How often a non-leader polls for the owner. It is short, since leaders can change within 200 ms."""
 
 
 @message
 class OwnerQuery:
-    """Which leader was let in last?"""
+    """Asks a resource for the last leader that it admitted."""
 
 
 @message
 class OwnerReply:
-    """That one."""
+    """The reply to an `OwnerQuery`."""
 
     admitted: Admitted
 
 
 class Claim:
-    """What one process of a contender knows of the owner of a resource.
+    """Tracks the owner of a compare-and-set resource for one process of a contender.
 
-    It asks from time to time. The owner that it knows when it begins to acquire the lock is the one that it
-    expects to succeed. What it hears later is for its next attempt. A leader that is refused resigns.
+    The contender polls the resource. When it starts to acquire the lock, it fixes the owner that it knows as
+    its expected predecessor. Anything that it learns later applies only to its next attempt. A leader resigns
+    if the resource rejects its request.
     """
 
     def __init__(self, node: Node, resource: NodeId) -> None:
@@ -130,40 +133,40 @@ class Claim:
         self._host = node.host
         self._resource = resource
         self._known: Admitted | None = None
-        self._attempt: tuple[int, int | None] | None = None  # its token, and the owner that it expects
-        self._ask = self._host.timer("ask for the owner", self._on_ask)
-        self._ask.set(0)
+        self._attempt: tuple[int, int | None] | None = None  # (token, expected predecessor)
+        self._poll_timer = self._host.timer("ask for the owner", self._on_poll)
+        self._poll_timer.set(0)
         self.handlers: Mapping[type, Handler] = {OwnerReply: self._on_reply}
 
     def begin(self, token: int) -> None:
-        """Begin an attempt: the protocol starts to acquire what `token` will stand for."""
+        """Fix the expected predecessor, because the protocol starts to acquire the lock under `token`."""
         self._attempt = token, None if self._known is None else self._known.token
 
     def check(self, protocol: str, token: int) -> None:
-        """Refuse a protocol that leads under `token` without having announced that attempt."""
+        """Raise `UserError` if the protocol leads under `token` without having announced the attempt."""
         if self._attempt is None or self._attempt[0] != token:
             raise UserError(
-                f"{protocol} has terms without an order and does not note `acquiring` before it acquires "
-                "one, so that nothing can be fenced"
+                f"{protocol} has unordered terms and does not note `acquiring` before it acquires one, "
+                "so its writes cannot be fenced"
             )
 
     def expected(self, token: int) -> int | None:
-        """Return the owner that the leadership of that token expects to succeed; None: it knows of none."""
+        """Return the expected predecessor of the leadership with this token, or None if it is unknown."""
         return self._attempt[1] if self._attempt is not None and self._attempt[0] == token else None
 
     def answered(self, term: int, accepted: bool, admitted: Admitted) -> None:
-        """Learn from an answer of the resource; resign if it refused the present leadership."""
+        """Learn the owner from a reply, and resign if the resource rejected the current leadership."""
         self._learn(admitted)
         if not accepted and self._node.leads() == term:
             resign(self._node)
 
     def _learn(self, admitted: Admitted) -> None:
-        # Answers may overtake each other.
+        # Replies can arrive out of order.
         if self._known is None or admitted.generation > self._known.generation:
             self._known = admitted
 
-    def _on_ask(self) -> None:
-        self._ask.set(ASK_EVERY)
+    def _on_poll(self) -> None:
+        self._poll_timer.set(OWNER_POLL_NS)
         if self._node.leads() is None:
             self._host.send(self._resource, OwnerQuery())
 
@@ -172,7 +175,7 @@ class Claim:
 
 
 def resign(node: Node) -> None:
-    """Let the process of a node give up its leadership, if its protocol can."""
-    give_up = getattr(node.process, "resign", None)
-    if give_up is not None:
-        give_up()
+    """Make a node give up its leadership, if its protocol supports resigning."""
+    resign_method = getattr(node.process, "resign", None)
+    if resign_method is not None:
+        resign_method()

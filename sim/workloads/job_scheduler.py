@@ -1,8 +1,8 @@
-"""Job scheduler: the leader starts jobs on a schedule, each of which shall run once.
+"""Job scheduler: the leader starts jobs on a schedule, and each job should run exactly once.
 
-Job k is due k intervals after the start of the run. The leader goes by its wall clock, as cron does, and has
-the executor, a resource, start the job. A new leader asks the executor which job ran last. It catches up
-with overdue jobs, unless they are overdue by more than `catch_up`.
+Job k is due k intervals after the start of the run. Like cron, the leader follows its own wall clock. It
+starts a job by sending a request to the executor, which is the resource. A new leader asks the executor which
+job ran last, and then starts the overdue jobs, except those that are overdue by more than `catch_up`.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from protocols.api import MS, NodeId, parameter, record
 from sim.engine.clock import WALL_EPOCH_NS
 from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
-from sim.workloads.registry import BUILT_IN, RESOURCE, Added, WorkloadSpec
-from sim.workloads.resource import Action, Effect, EffectReply, Resource, ResourceImage, Truth
+from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
+from sim.workloads.resource import Action, AnomalyChecker, Effect, EffectReply, Resource, ResourceImage
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -25,67 +25,82 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Parameters:
-    """When jobs are due, and what the leader does about it."""
+    """The parameters of the job-scheduler workload."""
 
-    interval: int = parameter(500 * MS, "duration", "time from one job to the next", 1)
-    work: int = parameter(0, "duration", "from the check of the belief to the start of the job", 0)
-    catch_up: int = parameter(60_000 * MS, "duration", "a job that is overdue by more is left out", 0)
-    late_after: int = parameter(100 * MS, "duration", "a job that starts so long after its time is late", 0)
-    retry: int = parameter(300 * MS, "duration", "a request unanswered for so long is repeated", 1)
-    fenced: bool = parameter(False, "flag", "the executor rejects requests of old leaders")
+    interval: int = parameter(500 * MS, "duration", "Time between two scheduled jobs.", 1)
+    work: int = parameter(
+        0, "duration", "Time from the leadership check to starting the job. Must be shorter than interval.", 0
+    )
+    catch_up: int = parameter(
+        60_000 * MS,
+        "duration",
+        "A new leader skips jobs that are overdue by more than this. Set it above the failover time to "
+        "miss no jobs.",
+        0,
+    )
+    late_after: int = parameter(
+        100 * MS, "duration", "A job counts as late if it starts more than this long after it was due.", 0
+    )
+    retry: int = parameter(
+        300 * MS,
+        "duration",
+        "Timeout after which a request to the executor is retried. Set it above the round-trip time.",
+        1,
+    )
+    fenced: bool = parameter(False, "flag", "The executor checks fencing tokens and rejects old leaders.")
 
 
 def check(parameters: Parameters) -> Iterable[str]:
-    """Return the rules that the parameters break."""
+    """Yield a message for each invalid setting."""
     if parameters.work >= parameters.interval:
-        yield "work takes as long as the interval between two jobs, or longer"
+        yield "work must be shorter than interval"
 
 
 class Scheduler(Application):
-    """The leader: has each job started when its wall clock says so."""
+    """Starts each job when it is due on the leader's wall clock."""
 
     def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
         super().__init__(node, world, parameters.fenced, parameters.retry, Constant(parameters.work))
         self._parameters = parameters
         self._tick = self.host.timer("next job", self._check)
-        self._next = 0
+        self._next_job = 0
 
     def start(self, term: int) -> None:
         """Ask which job ran last."""
-        self.calls.inquire(term, ("last job",), self._told)
+        self.calls.read(term, ("last job",), self._on_last_job)
 
     def stop(self) -> None:
         """Leave the schedule to the next leader."""
         self._tick.cancel()
         super().stop()
 
-    def _told(self, reply: EffectReply) -> None:
+    def _on_last_job(self, reply: EffectReply) -> None:
         if reply.accepted:
             overdue = (self._local_ns() - self._parameters.catch_up) // self._parameters.interval
-            self._next = max(reply.result + 1, overdue + 1, 1)
-            self._wait()
+            self._next_job = max(reply.result + 1, overdue + 1, 1)
+            self._schedule_next()
 
     def _local_ns(self) -> int:
         return self.host.wall() - WALL_EPOCH_NS
 
-    def _wait(self) -> None:
-        self._tick.set(max(0, self._next * self._parameters.interval - self._local_ns()))
+    def _schedule_next(self) -> None:
+        self._tick.set(max(0, self._next_job * self._parameters.interval - self._local_ns()))
 
     def _check(self) -> None:
-        """Check the belief, then act on it: now, or when the work is done."""
-        if self._next * self._parameters.interval > self._local_ns():
-            self._wait()  # the wall clock stepped back meanwhile
+        """Check leadership, then start the job when the work is done."""
+        if self._next_job * self._parameters.interval > self._local_ns():
+            self._schedule_next()  # the wall clock was set back while the timer was running
             return
-        term, job = self.node.leads(), self._next
+        term, job = self.node.leads(), self._next_job
         if term is not None:
-            self.work(lambda: self.calls.effect(term, (job,)))
-            self._next += 1
-            self._wait()
+            self.work(lambda: self.calls.write(term, (job,)))
+            self._next_job += 1
+            self._schedule_next()
 
 
 @record
 class JobStarted:
-    """What the executor must not forget: that this job ran, and which leader had started it."""
+    """The executor's durable record that a job ran, and of the leader that started it."""
 
     job: int
     node: NodeId
@@ -100,40 +115,40 @@ class ExecutorImage(ResourceImage):
         self.ran: dict[int, tuple[tuple[NodeId, int], ...]] = {}
         self.last = 0
 
-    def keep(self, record: JobStarted) -> None:
-        """Fold one record."""
+    def apply_own(self, record: JobStarted) -> None:
+        """Record the start of a job."""
         self.ran[record.job] = (*self.ran.get(record.job, ()), (record.node, record.term))
         self.last = max(self.last, record.job)
 
 
 class Executor(Resource):
-    """Runs jobs. A request that comes twice from one leader is one request."""
+    """Runs jobs. It deduplicates the retries of one leader, but not the requests of different leaders."""
 
     image: ExecutorImage
 
-    def perform(self, source: NodeId, effect: Effect) -> bool:
-        """Start a job; return whether this is not a repetition."""
-        job = effect.action[0]
-        if (source, effect.term) in self.image.ran.get(job, ()):
+    def handle_write(self, source: NodeId, write: Effect) -> bool:
+        """Start a job. Return False if the request is a retry."""
+        job = write.action[0]
+        if (source, write.term) in self.image.ran.get(job, ()):
             return False
-        self.write(JobStarted(job, source, effect.term))
+        self.write(JobStarted(job, source, write.term))
         return True
 
-    def answer(self, question: Action) -> int:
+    def handle_read(self, query: Action) -> int:
         """Return the number of the last job that ran."""
         return self.image.last
 
 
-class Schedule(Truth):
-    """The truth about the jobs: which ran when, and how often."""
+class ScheduleChecker(AnomalyChecker):
+    """Detects duplicate, late and missed jobs."""
 
     def __init__(self, world: World, parameters: Parameters) -> None:
         super().__init__(world, SPEC.anomalies)
         self._parameters = parameters
         self._ran: dict[int, tuple[NodeId, int]] = {}
 
-    def happened(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
-        """Judge the start of a job."""
+    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
+        """Check whether a job that started is a duplicate or late."""
         if not result:
             return
         (job,) = action
@@ -149,7 +164,7 @@ class Schedule(Truth):
             self.count("late_starts", resource, node, term, detail)
 
     def close(self) -> None:
-        """Count the jobs that never ran, of those that could not have been on time any more."""
+        """Count the jobs that never ran, except those that could still start on time."""
         last = (self.world.now - self._parameters.late_after) // self._parameters.interval
         for job in range(1, last + 1):
             if job not in self._ran:
@@ -158,17 +173,19 @@ class Schedule(Truth):
                 self.world.kernel.check_limits()
 
 
-def _attach(parameters: Parameters, world: World) -> dict[str, Added]:
-    truth = Schedule(world, parameters)
+def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
+    checker = ScheduleChecker(world, parameters)
     Applications(world, lambda node: Scheduler(node, world, parameters))
     return {
-        RESOURCE: Added(lambda host, image: Executor(host, image, parameters.fenced, truth), ExecutorImage())
+        RESOURCE: ExtraNode(
+            lambda host, image: Executor(host, image, parameters.fenced, checker), ExecutorImage()
+        )
     }
 
 
 SPEC = WorkloadSpec(
     name="job-scheduler",
-    summary="the leader starts jobs on a schedule; harm: run twice, missed, late",
+    summary="the leader starts jobs on a schedule; anomalies: duplicate, missed and late jobs",
     parameters=Parameters,
     check=check,
     attach=_attach,

@@ -1,8 +1,8 @@
-"""Rate limiter: the leader admits requests against one counter, so many in each window of time.
+"""Rate limiter: the leader admits a limited number of requests in each fixed time window.
 
-Clients ask the leader. It counts what it admits, by the window of its wall clock, and has the backend, a
-resource, serve each admitted request. A new leader first asks the backend what was served in the windows that
-may still be open.
+Clients send their requests to the leader. The leader counts admitted requests per window of its wall clock,
+and forwards each one to the backend, which is the resource. A new leader first asks the backend how many
+requests it served in the windows that may still be open.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from protocols.api import MS, NodeId, Request, parameter, record
 from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
 from sim.workloads.client import ClientParameters, check_clients, client_names, clients
-from sim.workloads.registry import BUILT_IN, RESOURCE, Added, WorkloadSpec
-from sim.workloads.resource import Action, Effect, EffectReply, Resource, ResourceImage, Truth
+from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
+from sim.workloads.resource import Action, AnomalyChecker, Effect, EffectReply, Resource, ResourceImage
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -26,58 +26,74 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Parameters(ClientParameters):
-    """What the clients ask for, and what is admitted."""
+    """The parameters of the rate-limiter workload."""
 
-    rate: int = parameter(50 * MS, "rate", "requests per second, of all clients together", 1)
-    limit: int = parameter(10, "count", "requests admitted in each window", 1)
-    window: int = parameter(1000 * MS, "duration", "length of a window", 1)
-    work: int = parameter(0, "duration", "from the check of belief and counter to the effect", 0)
-    retry: int = parameter(300 * MS, "duration", "an inquiry unanswered for so long is repeated", 1)
-    fenced: bool = parameter(False, "flag", "the backend rejects requests of old leaders")
+    rate: int = parameter(
+        50 * MS,
+        "rate",
+        "Requests per second from all clients together. Set it above limit / window to exercise the limit.",
+        1,
+    )
+    limit: int = parameter(10, "count", "Maximum number of requests admitted in one window.", 1)
+    window: int = parameter(1000 * MS, "duration", "Duration of one window.", 1)
+    work: int = parameter(
+        0,
+        "duration",
+        "Time from checking leadership and the counter to forwarding the request. Must be shorter than "
+        "window.",
+        0,
+    )
+    retry: int = parameter(
+        300 * MS,
+        "duration",
+        "Timeout after which a request to the backend is retried. Set it above the round-trip time.",
+        1,
+    )
+    fenced: bool = parameter(False, "flag", "The backend checks fencing tokens and rejects old leaders.")
 
 
 def check(parameters: Parameters) -> Iterable[str]:
-    """Return the rules that the parameters break."""
+    """Yield a message for each invalid setting."""
     yield from check_clients(parameters)
     if parameters.work >= parameters.window:
-        yield "work takes as long as a window, or longer"
+        yield "work must be shorter than window"
 
 
 class Limiter(Application):
-    """The leader: admits and counts."""
+    """Admits or refuses the clients' requests, and counts those that it admits."""
 
-    def __init__(self, node: Node, world: World, parameters: Parameters, windows: Windows) -> None:
+    def __init__(self, node: Node, world: World, parameters: Parameters, checker: WindowChecker) -> None:
         super().__init__(node, world, parameters.fenced, parameters.retry, Constant(parameters.work))
         self._parameters = parameters
-        self._windows = windows
+        self._checker = checker
         self._admitted: Counter[int] = Counter()
-        self._ready: int | None = None  # the term in which the counter is known
+        self._ready_term: int | None = None  # the term for which the counts have been loaded
         self.handlers[Request] = self.on_request
 
     def start(self, term: int) -> None:
-        """Ask for the counter."""
-        self.calls.inquire(term, (self._window() - 1,), lambda reply: self._told(term, reply))
+        """Load the counts of the recent windows from the backend."""
+        self.calls.read(term, (self._window() - 1,), lambda reply: self._on_counts(term, reply))
 
     def stop(self) -> None:
-        """Admit nothing more."""
-        self._ready = None
+        """Stop admitting requests."""
+        self._ready_term = None
         super().stop()
 
-    def _told(self, term: int, reply: EffectReply) -> None:
+    def _on_counts(self, term: int, reply: EffectReply) -> None:
         if reply.accepted:
             self._admitted = Counter(dict(reply.result))
-            self._ready = term
+            self._ready_term = term
 
     def _window(self) -> int:
         return self.host.wall() // self._parameters.window
 
     def on_request(self, client: NodeId, request: Request) -> None:
-        """Check belief and counter, then act: now, or when the work is done."""
+        """Check leadership and the counter. Forward an admitted request when the work is done."""
         term, window = self.node.leads(), self._window()
-        if term is None or term != self._ready:
+        if term is None or term != self._ready_term:
             self.answer(request, "not_leader")
         elif self._admitted[window] >= self._parameters.limit:
-            self._windows.refused[window] += 1
+            self._checker.refused[window] += 1
             self.answer(request, "ok", False, term)
         else:
             self._admitted[window] += 1
@@ -90,12 +106,12 @@ class Limiter(Application):
             else:
                 self.answer(request, "not_leader")
 
-        self.calls.effect(term, (window,), served)
+        self.calls.write(term, (window,), served)
 
 
 @record
 class Spent:
-    """What the backend must not forget: it served that request of that window."""
+    """The backend's durable record that it served a request that was admitted in `window`."""
 
     window: int
     request: tuple[NodeId, int]
@@ -107,43 +123,43 @@ class BackendImage(ResourceImage):
     def __init__(self) -> None:
         super().__init__()
         self.served: dict[tuple[int, tuple[NodeId, int]], None] = {}
-        self.numbers: Counter[int] = Counter()
+        self.counts: Counter[int] = Counter()
 
-    def keep(self, record: Spent) -> None:
-        """Fold one record."""
+    def apply_own(self, record: Spent) -> None:
+        """Record a served request."""
         self.served[record.window, record.request] = None
-        self.numbers[record.window] += 1
+        self.counts[record.window] += 1
 
 
 class Backend(Resource):
-    """Serves what is admitted. A request that comes twice is one request."""
+    """Serves admitted requests, and deduplicates the leader's retries."""
 
     image: BackendImage
 
-    def perform(self, source: NodeId, effect: Effect) -> bool:
-        """Serve a request; return whether this is not a repetition."""
-        window, request = effect.action[0], (source, effect.number)
+    def handle_write(self, source: NodeId, write: Effect) -> bool:
+        """Serve a request. Return False if it is a retry."""
+        window, request = write.action[0], (source, write.number)
         if (window, request) in self.image.served:
             return False
         self.write(Spent(window, request))
         return True
 
-    def answer(self, question: Action) -> tuple[tuple[int, int], ...]:
-        """Return (window, requests served in it) from the window that is asked for on."""
-        return tuple(pair for pair in sorted(self.image.numbers.items()) if pair[0] >= question[0])
+    def handle_read(self, query: Action) -> tuple[tuple[int, int], ...]:
+        """Return (window, number of requests served) for the queried window and all later ones."""
+        return tuple(pair for pair in sorted(self.image.counts.items()) if pair[0] >= query[0])
 
 
-class Windows(Truth):
-    """The truth about the windows: what was served and what was refused in each."""
+class WindowChecker(AnomalyChecker):
+    """Detects windows in which too many requests were served, or requests were refused needlessly."""
 
     def __init__(self, world: World, limit: int) -> None:
         super().__init__(world, SPEC.anomalies)
         self._limit = limit
         self._served: Counter[int] = Counter()
-        self.refused: Counter[int] = Counter()  # by leaders
+        self.refused: Counter[int] = Counter()  # per window; the leaders increment it
 
-    def happened(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
-        """The backend served a request that was admitted in a window, if it is not a repetition."""
+    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
+        """Count a served request against its window. A false `result` marks a retry."""
         if not result:
             return
         window = action[0]
@@ -153,7 +169,7 @@ class Windows(Truth):
             self.count("admitted_over_limit", resource, node, term, detail)
 
     def close(self) -> None:
-        """Of the refusals in a window, as many were wrong as it had room for at the end."""
+        """Count the needless refusals: in each window, at most as many as its unused capacity."""
         for window, number in sorted(self.refused.items()):
             room = min(number, self._limit - self._served[window])
             if room > 0:
@@ -161,16 +177,16 @@ class Windows(Truth):
                 self.count("refused_below_limit", RESOURCE, "", -1, detail, room)
 
 
-def _attach(parameters: Parameters, world: World) -> dict[str, Added]:
-    windows = Windows(world, parameters.limit)
-    Applications(world, lambda node: Limiter(node, world, parameters, windows))
-    backend = Added(lambda host, image: Backend(host, image, parameters.fenced, windows), BackendImage())
+def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
+    checker = WindowChecker(world, parameters.limit)
+    Applications(world, lambda node: Limiter(node, world, parameters, checker))
+    backend = ExtraNode(lambda host, image: Backend(host, image, parameters.fenced, checker), BackendImage())
     return {RESOURCE: backend, **clients(world, parameters, lambda choices, serial: ("admit",))}
 
 
 SPEC = WorkloadSpec(
     name="rate-limiter",
-    summary="the leader admits requests against one counter; harm: admitted over, refused below the limit",
+    summary="the leader admits requests up to a limit; anomalies: admitted over it, refused below it",
     parameters=Parameters,
     check=check,
     clients=client_names,

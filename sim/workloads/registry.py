@@ -1,6 +1,6 @@
-"""Which workloads there are, what harm each of them counts, and what a workload has to declare.
+"""The built-in workloads, the anomalies that each one counts, and `WorkloadSpec`.
 
-This module imports nothing heavy, since the analysis reads the names of the metrics from here.
+The analysis reads the metric names from this module, so it must stay cheap to import.
 """
 
 from __future__ import annotations
@@ -16,46 +16,47 @@ if TYPE_CHECKING:
     from sim.engine.world import World
 
 RESOURCE = "r1"
-"""The name of what a leader acts on."""
+"""The node name of the external resource that the leader writes to."""
 
 STALE_WRITES = {
     "stale_writes": "writes that a store accepted from an old leader after a newer one wrote or read"
 }
-UPDATES_LOST = {"updates_lost": "acknowledged updates that are gone"}
+UPDATES_LOST = {"updates_lost": "acknowledged updates that were lost"}
 BUILT_IN: dict[str, dict[str, str]] = {
     "external-store": STALE_WRITES,
     "database-primary": {
         **STALE_WRITES,
-        "updates_overwritten": "updates replaced by a leader that had not read them",
+        "updates_overwritten": "updates overwritten by a leader that had not read them",
         **UPDATES_LOST,
     },
     "job-scheduler": {
-        "jobs_run_twice": "starts of a job that another leader had started before",
+        "jobs_run_twice": "duplicate starts of a job that another leader had already started",
         "jobs_missed": "jobs that never ran",
-        "late_starts": "jobs that started later than they should",
-        "late_start.max": "the longest time from when a job was due to its start",
+        "late_starts": "jobs that started more than late_after behind schedule",
+        "late_start.max": "the longest delay between a job's scheduled time and its start",
     },
     "distributed-lock": {
         "two_in_critical_section": "entries into a critical section while another node was in it",
         **UPDATES_LOST,
-        "waiters_never_told": "times that a free lock was not taken within the limit",
-        "hand_over.mean": "mean time from when a holder lost the lock to the next one's entry",
-        "hand_over.max": "the longest such time",
+        "waiters_never_told": "times that the lock stayed free for longer than told_within",
+        "hand_over.mean": "mean time from one holder losing the lock to the next holder entering",
+        "hand_over.max": "the longest time from one holder losing the lock to the next holder entering",
     },
     "config-updates": {
-        "duplicate_numbers": "configurations published under a number that was taken",
-        "older_after_newer": "configurations that a subscriber took after a newer one",
-        "staleness.mean": "mean time for which a subscriber got no newer configuration",
-        "staleness.max": "the longest such time",
+        "duplicate_numbers": "configurations published under a number that was already used",
+        "older_after_newer": "configurations that a subscriber applied after a newer one",
+        "staleness.mean": "mean time that a subscriber waited for a newer configuration",
+        "staleness.max": "the longest time that a subscriber waited for a newer configuration",
     },
     "rate-limiter": {
         "admitted_over_limit": "requests served beyond the limit of their window",
-        "refused_below_limit": "requests refused although their window had room",
+        "refused_below_limit": "requests refused although their window was below the limit",
     },
 }
-"""The workloads, each in the module of its name, and what each counts: the metrics `damage.<name>`.
+"""The built-in workloads, each with the descriptions of its metrics `detail.anomalies.<name>`.
 
-A name with a dot is the mean or the maximum of lengths of time; the others are counts.
+Each workload is defined in the module of the same name. A metric name with a dot is the mean or maximum of a
+duration. The others are counts.
 """
 
 
@@ -63,16 +64,16 @@ class NoStorage:
     """The disk image of a node that saves nothing."""
 
     def apply(self, record: Any) -> None:
-        """Keep nothing."""
+        """Discard the record."""
 
     def copy(self) -> NoStorage:
-        """Return itself: there is nothing to change."""
+        """Return this object, which has no state to copy."""
         return self
 
 
 @dataclass(frozen=True, slots=True)
-class Added:
-    """A node that a workload adds: how to make its process, and what its disk starts with."""
+class ExtraNode:
+    """A node that a workload adds to the cluster: a factory for its process, and its initial disk image."""
 
     create: Callable[[Host, Any], Process]
     storage: Storage = field(default_factory=NoStorage)
@@ -80,30 +81,29 @@ class Added:
 
 @dataclass(frozen=True, slots=True)
 class WorkloadSpec:
-    """A workload: its parameters, the nodes that it adds, and what it does with a cluster."""
+    """The definition of a workload: its parameters, the nodes that it adds, and how it attaches to a run."""
 
     name: str
     summary: str
     parameters: type  # a frozen dataclass of `protocols.api.parameter` fields
-    attach: Callable[[Any, World], dict[str, Added]]
-    """Called with the parameters and the `World` that is being built; returns its
-    new nodes."""
-    check: Callable[[Any], Iterable[str]] = lambda parameters: ()  # returns the rules that they break
+    attach: Callable[[Any, World], dict[str, ExtraNode]]
+    """Called with the parameters and the `World` under construction. Returns the extra nodes by name."""
+    check: Callable[[Any], Iterable[str]] = lambda parameters: ()  # yields a message for each invalid setting
     clients: Callable[[Any], tuple[str, ...]] = lambda parameters: ()
     resources: Callable[[Any, ProtocolSpec], tuple[str, ...]] = lambda parameters, protocol: (RESOURCE,)
     anomalies: Mapping[str, str] = field(default_factory=dict)  # as in `BUILT_IN`
 
 
 def keeps_log(protocol: ProtocolSpec) -> bool:
-    """Return whether the contenders keep a replicated log, and so can store what clients write."""
+    """Return whether the contenders keep a replicated log, in which they can store the clients' writes."""
     return any(role.name == "contender" and hasattr(role.storage(), "log") for role in protocol.roles)
 
 
 class UnknownWorkload(KeyError):
-    """There is no workload of that name, or it cannot be used."""
+    """No workload has this name, or it cannot be imported."""
 
     def __str__(self) -> str:
-        """Return the message as it is; `KeyError` would show it in quotes."""
+        """Return the message without the quotes that `KeyError` would add."""
         return str(self.args[0])
 
 
@@ -116,13 +116,13 @@ def get(name: str) -> WorkloadSpec:
     """Return the workload of that name, or the one that `module:ATTRIBUTE` names.
 
     Raises:
-        UnknownWorkload: there is none.
+        UnknownWorkload: The name is unknown, or does not refer to a `WorkloadSpec`.
     """
     target = f"{__package__}.{name.replace('-', '_')}:SPEC" if name in BUILT_IN else name
     if ":" not in target:
         raise UnknownWorkload(name)
     try:
-        spec: WorkloadSpec = imported(target, "a WorkloadSpec", lambda found: isinstance(found, WorkloadSpec))
+        spec: WorkloadSpec = imported(target, "a WorkloadSpec", lambda value: isinstance(value, WorkloadSpec))
     except LookupError as error:
         raise UnknownWorkload(error.args[0]) from error
     return spec

@@ -1,12 +1,11 @@
-"""What a leader acts on: a resource outside the group, with a fence if one is asked for.
+"""The external resource that a leader writes to, optionally protected by fencing tokens.
 
-A fenced resource remembers, durably, which leader it let in last (`sim.workloads.fencing`). A new
-leader first
-inquires under its term, which lets it in. What it reads then cannot be changed by an effect of an old
-leader that is still on its way.
+A fenced resource durably stores the last leader that it admitted (see `sim.workloads.fencing`). A new leader
+first reads in its own term, which admits it. From then on, a delayed write from an old leader cannot change
+what the new leader has read.
 
-A request is decided when it arrives, and takes effect when all that it changes is on the disk. So a crash in
-between forgets the effect together with the leader that was let in for it.
+A request is accepted or rejected when it arrives, but takes effect only when its changes are durable. A crash
+in between loses both the write and the admission of its leader.
 """
 
 from __future__ import annotations
@@ -17,20 +16,20 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from protocols.api import Handler, Host, NodeId, message, record
 from sim.trace.records import Damaged, DamageTotal, EffectJudged
-from sim.workloads.fencing import NOBODY, Admitted, OwnerQuery, OwnerReply, fence_for
+from sim.workloads.fencing import NONE_ADMITTED, Admitted, OwnerQuery, OwnerReply, fence_for
 
 if TYPE_CHECKING:
     from sim.engine.world import World
 
 Action = tuple[Any, ...]
-"""What an effect does, or an inquiry asks for: each workload has its own."""
+"""The payload of a write or a read. Each workload defines its own format."""
 
 
 @message
 class Effect:
-    """Something to do, under the term in which it was decided; `number` names it to its sender.
+    """A write request. `term` is the term in which the sender decided on it, and `number` is its request id.
 
-    `claim` is for the fence, where terms have no order.
+    `claim` is used for fencing if terms are unordered (see `sim.workloads.fencing.Fence`).
     """
 
     term: int
@@ -41,7 +40,7 @@ class Effect:
 
 @message
 class Inquiry:
-    """A question under a term. A fence treats it like an effect; it changes nothing else."""
+    """A read request. It is fenced like a write and can admit a new leader, but changes no data."""
 
     term: int
     number: int
@@ -51,15 +50,15 @@ class Inquiry:
 
 @record
 class Standing:
-    """Where the sender of a request under `term` stands with a resource that compares and sets."""
+    """The owner of a compare-and-set resource, as reported in the reply to a request in `term`."""
 
     term: int
-    admitted: Admitted  # when the request was decided
+    admitted: Admitted  # the owner just after the request was accepted or rejected
 
 
 @message
 class Durable:
-    """What the resource tells itself: all that a request changes is on the disk."""
+    """A message from the resource to itself, which arrives once the changes of a request are on disk."""
 
     source: NodeId
     request: Effect | Inquiry
@@ -70,7 +69,7 @@ class Durable:
 
 @message
 class EffectReply:
-    """Whether the resource accepted a request, and its result; `standing` where it compares and sets."""
+    """The reply to a write or a read. Only a compare-and-set resource fills in `standing`."""
 
     number: int
     accepted: bool
@@ -79,20 +78,23 @@ class EffectReply:
 
 
 class ResourceImage:
-    """The disk image of a resource, and its state in memory. Subclasses add what it keeps."""
+    """The state of a resource, both on disk and in memory. Subclasses add their own data."""
 
     def __init__(self) -> None:
-        self.admitted = NOBODY
+        self.admitted = NONE_ADMITTED
 
     def apply(self, record: Any) -> None:
-        """Fold one record."""
+        """Apply one record to the state."""
         if type(record) is Admitted:
             self.admitted = record
         else:
-            self.keep(record)
+            self.apply_own(record)
 
-    def keep(self, record: Any) -> None:
-        """Fold a record of the subclass's own. What its containers hold is replaced, never changed."""
+    def apply_own(self, record: Any) -> None:
+        """Apply a record that the subclass defines.
+
+        Replace the values in containers instead of mutating them, because `copy` copies only one level.
+        """
 
     def copy(self) -> Self:
         """Return an independent copy."""
@@ -101,71 +103,73 @@ class ResourceImage:
         return other
 
 
-class Truth:
-    """What really happens at a resource, which no node knows. It counts the harm.
+class AnomalyChecker:
+    """Observes a resource from outside the simulated nodes, and counts anomalies.
 
-    Each harm is a record when it happens, and a total at the end. `damage` has the names of the totals
-    (`sim.workloads.registry.BUILT_IN`). Subclasses say what is harm; here it is a stale write.
+    Each anomaly is traced when it happens, and the totals are traced at the end of the run. `anomalies` names
+    the totals (see `sim.workloads.registry.BUILT_IN`). This class detects stale writes. Subclasses detect the
+    anomalies of their own workload.
     """
 
-    def __init__(self, world: World, damage: Iterable[str]) -> None:
+    def __init__(self, world: World, anomalies: Iterable[str]) -> None:
         self.world = world
-        self._damage = tuple(damage)
-        self._counts = {name: 0 for name in self._damage if "." not in name}
-        self._lengths: dict[str, tuple[int, int, int]] = {}  # how many, their sum, the longest
-        self._newest = -1
+        self._anomalies = tuple(anomalies)
+        self._counts = {name: 0 for name in self._anomalies if "." not in name}
+        self._durations: dict[str, tuple[int, int, int]] = {}  # (count, sum, maximum)
+        self._highest_term = -1
         world.finalizers.append(self._finish)
 
-    def happened(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
-        """Take note of an effect that took place; `node` decided it under `term`."""
-        if term < self._newest:
-            detail = f"under term {term} after a write or read under {self._newest}"
+    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
+        """Check a write that took effect. `node` decided on it in `term`."""
+        if term < self._highest_term:
+            detail = f"under term {term} after a write or read under {self._highest_term}"
             self.count("stale_writes", resource, node, term, detail)
-        self.touched(term)
+        self.on_access(term)
 
-    def touched(self, term: int) -> None:
-        """Take note that a leader of that term has written, or read what it will act on."""
-        self._newest = max(self._newest, term)
+    def on_access(self, term: int) -> None:
+        """Record that the leader of `term` has written, or has read the data that it will act on."""
+        self._highest_term = max(self._highest_term, term)
 
     def close(self) -> None:
-        """Count what only the end of the run shows."""
+        """Count the anomalies that can only be detected at the end of the run."""
 
-    def count(self, harm: str, resource: str, node: str, term: int, detail: str, amount: int = 1) -> None:
-        """Record a harm that `node` did under `term`, as often as `amount` says."""
-        self._counts[harm] += amount
+    def count(self, anomaly: str, resource: str, node: str, term: int, detail: str, amount: int = 1) -> None:
+        """Record `amount` occurrences of an anomaly that `node` caused in `term`."""
+        self._counts[anomaly] += amount
         now = self.world.now
-        self.world.trace.milestone(Damaged(now, harm, resource, node, term, amount, detail))
+        self.world.trace.milestone(Damaged(now, anomaly, resource, node, term, amount, detail))
 
-    def measure(self, name: str, length_ns: int) -> None:
-        """Add a length of time to those of that name, whose totals are `<name>.mean` and `<name>.max`."""
-        number, total, longest = self._lengths.get(name, (0, 0, 0))
-        self._lengths[name] = number + 1, total + length_ns, max(longest, length_ns)
+    def measure(self, name: str, duration_ns: int) -> None:
+        """Add a duration to the statistics `<name>.mean` and `<name>.max`."""
+        number, total, longest = self._durations.get(name, (0, 0, 0))
+        self._durations[name] = number + 1, total + duration_ns, max(longest, duration_ns)
 
     def _finish(self) -> None:
-        """Write the totals; lengths that were never measured have none."""
+        """Trace the totals. A duration that was never measured has no mean or maximum."""
         self.close()
         totals = dict(self._counts)
-        for name, (number, total, longest) in self._lengths.items():
+        for name, (number, total, longest) in self._durations.items():
             totals |= {f"{name}.mean": total // number, f"{name}.max": longest}
-        for name in self._damage:
+        for name in self._anomalies:
             if name in totals:
                 self.world.trace.milestone(DamageTotal(self.world.now, name, totals[name]))
 
 
 class Resource:
-    """Judges what leaders do. Subclasses say what there is to do: `perform` and `answer`."""
+    """A process that executes leaders' requests. Subclasses override `handle_write` and `handle_read`."""
 
     ordered: ClassVar[bool] = False
-    """True: what leaders claim has an order, even where their terms have none."""
+    """Whether the claims in requests are ordered fencing tokens, even if the protocol's terms are unordered.
+    """
 
-    def __init__(self, host: Host, image: ResourceImage, fenced: bool, truth: Truth) -> None:
+    def __init__(self, host: Host, image: ResourceImage, fenced: bool, checker: AnomalyChecker) -> None:
         self.host = host
         self.image = image
-        self.truth = truth
-        ordered = truth.world.protocol.ordered_terms
+        self.checker = checker
+        ordered = checker.world.protocol.ordered_terms
         self.fence = fence_for(fenced, ordered or self.ordered)
-        # The highest term of the leaders that have written or read, as far as the disk tells.
-        self._judged = image.admitted.token if ordered else -1
+        # The highest term that has written or read. After a restart, it is recovered from the disk.
+        self._highest_term = image.admitted.token if ordered else -1
         self.handlers: Mapping[type, Handler] = {
             Effect: self.on_request,
             Inquiry: self.on_request,
@@ -174,37 +178,37 @@ class Resource:
         }
 
     def start(self) -> None:
-        """Nothing to do but wait."""
+        """Do nothing: a resource only reacts to requests."""
 
-    def perform(self, source: NodeId, effect: Effect) -> Any:
-        """Do what an accepted effect asks for; return the result. `write` what must be durable."""
+    def handle_write(self, source: NodeId, write: Effect) -> Any:
+        """Execute an accepted write and return its result. Use `write` for changes that must be durable."""
 
-    def answer(self, question: Action) -> Any:
-        """Return the answer to an inquiry that the fence lets pass."""
+    def handle_read(self, query: Action) -> Any:
+        """Return the result of an accepted read."""
 
     def write(self, record: Any) -> None:
-        """Change the state, and the disk after it."""
+        """Apply a record to the state in memory, and save it to disk."""
         self.image.apply(record)
         self.host.save(record)
 
     def passes(self, request: Effect | Inquiry) -> bool:
-        """Return whether the fence lets that request through."""
+        """Return whether the request passes the fencing check."""
         return self.fence.passes(self.image.admitted, request.term, request.claim)
 
     def on_request(self, source: NodeId, request: Effect | Inquiry) -> None:
-        """Decide; the rest comes when it is durable."""
+        """Accept or reject a request. `on_durable` completes it once its changes are on disk."""
         accepted, result = self.passes(request), None
         if accepted:
             self._admit(request)
             if isinstance(request, Effect):
-                result = self.perform(source, request)
+                result = self.handle_write(source, request)
             else:
-                result = self.answer(request.question)
-        standing = Standing(request.term, self.image.admitted) if self.fence.teaches else None
+                result = self.handle_read(request.question)
+        standing = Standing(request.term, self.image.admitted) if self.fence.reports_owner else None
         self.host.send(self.host.id, Durable(source, request, accepted, result, standing))
 
     def on_owner_query(self, source: NodeId, query: OwnerQuery) -> None:
-        """Say which leader it let in last; as everything that is sent, once that is durable."""
+        """Reply with the last admitted leader. Like any message, the reply waits for the disk."""
         self.host.send(source, OwnerReply(self.image.admitted))
 
     def _admit(self, request: Effect | Inquiry) -> None:
@@ -213,26 +217,26 @@ class Resource:
             self.write(Admitted(token, admitted.generation + 1))
 
     def on_durable(self, itself: NodeId, durable: Durable) -> None:
-        """Let it take place, in the order in which requests came, and answer."""
+        """Report a durable request to the checker, and reply. Requests complete in order of arrival."""
         request = durable.request
         if isinstance(request, Effect):
-            self._judge(durable.source, request, durable.accepted, durable.result)
+            self._record_write(durable.source, request, durable.accepted, durable.result)
         elif durable.accepted:
-            self._answered(durable.source, request)
+            self._record_read(durable.source, request)
         reply = EffectReply(request.number, durable.accepted, durable.result, durable.standing)
         self.host.send(durable.source, reply)
 
-    def _answered(self, node: NodeId, inquiry: Inquiry) -> None:
-        """From now on this leader acts on what it has read; a write of an older one is stale."""
-        term = self.truth.world.nodes[node].term_of(inquiry.term)
-        self._judged = max(self._judged, term)
-        self.truth.world.trace.emit("answered_leader", self.host.id, node, term)
-        self.truth.touched(term)
+    def _record_read(self, node: NodeId, inquiry: Inquiry) -> None:
+        """Record a read. The leader will act on it, so any later write from an older term is stale."""
+        term = self.checker.world.nodes[node].term_of(inquiry.term)
+        self._highest_term = max(self._highest_term, term)
+        self.checker.world.trace.emit("answered_leader", self.host.id, node, term)
+        self.checker.on_access(term)
 
-    def _judge(self, node: NodeId, effect: Effect, accepted: bool, result: Any) -> None:
-        world, resource, highest = self.truth.world, self.host.id, self._judged
-        term = world.nodes[node].term_of(effect.term)
-        self._judged = max(highest, term)
+    def _record_write(self, node: NodeId, write: Effect, accepted: bool, result: Any) -> None:
+        world, resource, highest = self.checker.world, self.host.id, self._highest_term
+        term = world.nodes[node].term_of(write.term)
+        self._highest_term = max(highest, term)
         world.effects_accepted += accepted
         world.trace.emit("effect", resource, node, term, accepted, self.fence.fenced)
         judged = EffectJudged(world.now, resource, node, term, accepted, highest)
@@ -241,4 +245,4 @@ class Resource:
         else:
             world.trace.detail(judged)
         if accepted:
-            self.truth.happened(resource, node, term, effect.action, result)
+            self.checker.on_write(resource, node, term, write.action, result)

@@ -255,7 +255,7 @@ def test_refusal_is_wrong_as_far_as_there_was_room(served: int, refused: int, wr
     bench = limiter(fenced=False)
     for number in range(served):
         bench.effect(10 + 2 * number, "n1", 1, WINDOW)
-    bench.cluster.nodes["r1"].process.truth.refused[WINDOW] = refused  # type: ignore[union-attr]
+    bench.cluster.nodes["r1"].process.checker.refused[WINDOW] = refused  # type: ignore[union-attr]
 
     assert bench.damage()["refused_below_limit"] == wrongly
 

@@ -16,7 +16,7 @@ from sim.engine.node import Node
 from sim.rng.distributions import Uniform
 from sim.run import build
 from sim.trace.records import Led
-from sim.workloads.application import Alarms, Application, Applications, Calls
+from sim.workloads.application import Application, Applications, Calls, TimerQueue
 from sim.workloads.resource import Effect, EffectReply, Inquiry
 from tests.support.faults import at, of, scenario, world
 
@@ -144,7 +144,7 @@ class Caller:
 def test_call_is_repeated_until_it_is_answered() -> None:
     """It is always the same request, and the waiting client is told once."""
     caller = Caller()
-    caller.calls.effect(7, ("do",), caller.replies.append)
+    caller.calls.write(7, ("do",), caller.replies.append)
     at(caller.cluster, 750)
     number = caller.sent[0][1].number
     for _ in range(2):
@@ -159,7 +159,7 @@ def test_call_is_repeated_until_it_is_answered() -> None:
 def test_call_is_not_repeated_when_its_term_is_over(belief: int | None) -> None:
     """A repetition is an act: the belief is checked before it."""
     caller = Caller()
-    caller.calls.inquire(7, ("what",), caller.replies.append)
+    caller.calls.read(7, ("what",), caller.replies.append)
     at(caller.cluster, 150)
     caller.node.leading_term = caller.node.token = belief
     at(caller.cluster, 2000)
@@ -169,8 +169,8 @@ def test_call_is_not_repeated_when_its_term_is_over(belief: int | None) -> None:
 
 def test_call_that_is_dropped_is_not_repeated_and_its_answer_is_ignored() -> None:
     caller = Caller()
-    caller.calls.effect(7, (), caller.replies.append)
-    caller.calls.drop()
+    caller.calls.write(7, (), caller.replies.append)
+    caller.calls.cancel_all()
     caller.calls.on_reply("r1", EffectReply(caller.sent[0][1].number, True))
     at(caller.cluster, 2000)
 
@@ -184,7 +184,7 @@ def test_numbers_of_requests_differ_between_incarnations() -> None:
         caller = Caller()
         caller.node.incarnation = incarnation
         caller.calls = Calls(caller.node, 300 * MS)
-        caller.calls.tell(7, ())
+        caller.calls.write_once(7, ())
         numbers.append(caller.sent[0][1].number)
 
     assert numbers[0] != numbers[1]
@@ -215,7 +215,7 @@ def test_resource_sees_the_token_and_records_the_term() -> None:
     assert min(tokens) > 1_000_000
 
 
-# Alarms ------------------------------------------------------------------------------------------
+# TimerQueue --------------------------------------------------------------------------------------
 
 
 def _timers(host: RecordingHost) -> list[int]:
@@ -225,7 +225,7 @@ def _timers(host: RecordingHost) -> list[int]:
 def test_alarms_ring_in_order_each_after_its_time() -> None:
     """One timer for all of them, set anew for the next one."""
     host, rung = RecordingHost("c1"), list[str]()
-    alarms = Alarms(host, "t", rung.append)
+    alarms = TimerQueue(host, "t", rung.append)
     alarms.add(10, "a")
     host.now_ns += 3
     alarms.add(10, "b")
@@ -241,7 +241,7 @@ def test_alarms_ring_in_order_each_after_its_time() -> None:
 def test_what_is_no_longer_wanted_costs_no_alarm() -> None:
     """The timer is set for the first one that is wanted still; for none when none is."""
     host, rung, wanted = RecordingHost("c1"), list[str](), {"a", "d"}
-    alarms = Alarms(host, "t", rung.append, lambda item: item in wanted)
+    alarms = TimerQueue(host, "t", rung.append, lambda item: item in wanted)
     for item in "abcd":
         alarms.add(10, item)
         host.now_ns += 1

@@ -156,7 +156,5 @@ def test_a_protocol_that_does_not_say_that_it_acquires_is_refused() -> None:
     fenced = from_dict(scenario(protocol={"name": "lock-server"}, workload=FENCED))
     silent = replace(fenced.protocol.spec, ordered_terms=False)
 
-    with pytest.raises(
-        UserError, match="lock-server has terms without an order and does not note `acquiring`"
-    ):
+    with pytest.raises(UserError, match="lock-server has unordered terms and does not note `acquiring`"):
         simulate(fenced, 1, protocol=silent)
