@@ -210,16 +210,11 @@ def python() -> Iterator[str]:
 def _documented(name: str, value: Any) -> str:
     """Return the directive that documents a public object from its docstrings."""
     if isinstance(value, ModuleType):
-        functions = (key for key, member in vars(value).items() if _is_function_of(value, key, member))
-        return "\n".join(_directive(f"autofunction:: {name}.{key}") for key in functions)
+        return _directive(f"py:data:: {name}\n\n   .. automodule:: {value.__name__}\n      :no-index:")
     if isinstance(value, type) and value.__module__ != "builtins":
         return _directive(f"autoclass:: {name}\n   :members:")
     # The module's docstring explains its constants and type aliases.
     return _directive(f"autofunction:: {name}" if isfunction(value) else f"py:data:: {name}")
-
-
-def _is_function_of(module: ModuleType, name: str, value: Any) -> bool:
-    return isfunction(value) and value.__module__ == module.__name__ and not name.startswith("_")
 
 
 def _directive(text: str) -> str:
