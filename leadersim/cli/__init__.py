@@ -152,7 +152,7 @@ def cli(context: click.Context) -> None:
         context.exit(2)
 
 
-# Entry point-----------------------------------------------------------------------------------------
+# Entry point -----------------------------------------------------------------------------------------
 
 
 def main(arguments: Sequence[str] | None = None) -> NoReturn:

@@ -1,4 +1,4 @@
-"""What to run, where, and how to say it: the flags that all commands share which run something."""
+"""The options that `run`, `compare` and `tune` share, and the `Request` that holds their values."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from leadersim.cli.output.console import (
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """The scenarios and the flags of one command; `seeds` is None where the scenarios' own are meant."""
+    """The scenarios and options of one command. `seeds` is None if no seed option was given."""
 
     paths: tuple[str, ...]
     seeds: range | None = None
@@ -47,10 +47,15 @@ class Request:
         allow_code: bool = True,
         **flags: Any,
     ) -> Request:
-        """Return the request; --seed is a range of one. Modules and files that are named here are trusted.
+        """Build a request from parsed options. Modules and files that the options name become trusted.
 
-        safety: what a scenario expects of its own protocol is not judged, only what the protocol promises.
-        allow_code: False for --dry-run, which refuses --trust and modules before anything is importable.
+        Args:
+            seed: The value of --seed, which becomes a range of one seed.
+            seeds: The value of --seeds.
+            trust: The value of --trust.
+            safety: Check only the protocol's guarantees, not the scenario's expectations and preconditions.
+            allow_code: False for --dry-run, which refuses --trust and modules before anything is importable.
+            **flags: The other fields.
         """
         from sim.schema.trust import modules, words
 
@@ -67,13 +72,13 @@ class Request:
 
     @property
     def is_many(self) -> bool:
-        """Whether a scenario is to be run more than once."""
+        """Whether this is a sweep rather than one run per scenario."""
         several = max(len(self.seeds or ()), len(self.protocols)) > 1
         return several or bool(self.vary or self.scheduler or self.resume)
 
 
 def request_options(command: Any) -> Any:
-    """Add the scenarios and the flags of `Request`."""
+    """Add the SCENARIO argument and the options of `Request` to a command."""
     for option in reversed(_OPTIONS):
         command = option(command)
     return command
@@ -83,52 +88,55 @@ _OPTIONS = (
     click.argument("paths", metavar="SCENARIO...", nargs=-1),
     click.option(
         "--seeds", type=read_seeds_or_count, metavar="N|A..B",
-        help="Run N times, with seeds 0 to N-1; or with each seed from A to B.",
+        help="Run N times (seeds 0 to N-1), or once per seed from A to B.",
     ),
     click.option("--seed", type=read_seed, metavar="N", help="Run with this seed only."),
     click.option(
         "--set", "overrides", metavar="K=V", multiple=True,
-        help="Change a value of the scenario: --set network.loss=5%. May be repeated.",
+        help="Override a value of the scenario: --set network.loss=5%. May be repeated.",
     ),
     click.option(
         "--vary", metavar="K=V,V", multiple=True,
-        help="Run with each of these values: --vary network.loss=0%,5%. May be repeated.",
+        help="Sweep over these values: --vary network.loss=0%,5%. May be repeated.",
     ),
     click.option(
         "--protocol", "protocols", metavar="NAME,NAME", callback=read_names,
-        help="Use another protocol, or each of several; mine:SPEC is in mine.py.",
+        help="Use another protocol, or several. mine:SPEC loads SPEC from mine.py.",
     ),
-    click.option("--out", "-o", metavar="DIR", type=click.Path(path_type=Path), help="Save results there."),
+    click.option(
+        "--out", "-o", metavar="DIR", type=click.Path(path_type=Path), help="Directory for the results."
+    ),
     click.option("--json", "as_json", is_flag=True, help="Print JSON."),
-    click.option("--verbose", "-v", is_flag=True, help="Show all of one run; of many, a line each."),
+    click.option("--verbose", "-v", is_flag=True, help="Print every metric; in a sweep, a line per run."),
     click.option("--quiet", "-q", is_flag=True, help="Print only the runs that did not pass."),
     click.option(
-        "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Processes at once; else one per core."
+        "--jobs", type=click.IntRange(1, 1000), metavar="N",
+        help="Number of processes. Default: one per core."
     ),
-    click.option("--scheduler", metavar="ADDRESS|FILE", help="Run many on this Dask cluster."),
-    click.option("--resume", is_flag=True, help="Run only what is missing in --out."),
+    click.option("--scheduler", metavar="ADDRESS|FILE", help="Run the sweep on this Dask cluster."),
+    click.option("--resume", is_flag=True, help="Continue the interrupted sweep in --out."),
     click.option(
-        "--trust", is_flag=True, help="Let scenarios run code of their own, and read files anywhere."
+        "--trust", is_flag=True, help="Allow scenarios to import code and read any file."
     ),
     color_option,
 )  # fmt: skip
 
 
 def is_several(paths: tuple[str, ...]) -> bool:
-    """Return whether these are more than one scenario."""
+    """Return whether the paths contain more than one scenario."""
     from sim.scenario import find
 
     return len(find(paths)) > 1
 
 
 def say_skipped(skipped: list[str]) -> None:
-    """Say on stderr which scenarios a protocol could not run, and why the first of them."""
+    """Print on stderr the first scenario that a protocol could not run, why, and how many more there are."""
     if skipped:
         more = f", and {len(skipped) - 1} more" if len(skipped) > 1 else ""
         warn(f"skipped {skipped[0]}{more}")
 
 
 def need_paths(request: Request) -> None:
-    """Refuse a command line without scenarios."""
+    """Raise a usage error if no scenario was given."""
     if not request.paths:
         raise click.UsageError("Missing argument 'SCENARIO...'", click.get_current_context())

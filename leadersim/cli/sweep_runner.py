@@ -165,7 +165,7 @@ class Sweep:
         """Run the sweep and pass each configuration's rows, which have these metrics, to `take`."""
         done = 0 if self._store is None else sum(span.length for span in self._store.spans())
         batches = run_sweep(self.plan, self._store, *self._where, metrics)
-        with Progress(self.plan.planned - done, self._quiet, paced=True) as progress, closing(batches):
+        with Progress(self.plan.planned - done, self._quiet, show_rate=True) as progress, closing(batches):
             try:
                 for batch in batches:
                     verdicts = Counter(row["verdict"] for row in batch.rows["runs"])

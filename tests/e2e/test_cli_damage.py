@@ -67,7 +67,7 @@ def test_run_says_which_fence_it_is(scenario: str, fence: str) -> None:
     done = leadersim("run", f"scenarios/leases/{scenario}.yaml", "-v")
 
     assert done.returncode == 0
-    assert f"fence {fence}" in done.stdout
+    assert f"fencing {fence}" in done.stdout
 
 
 def test_run_without_a_fence_speaks_of_none() -> None:
@@ -76,4 +76,4 @@ def test_run_without_a_fence_speaks_of_none() -> None:
     log = leadersim("run", "scenarios/basics/leader-crash.yaml", "--set", "workload.fenced=true", "-v")
 
     assert (unfenced.returncode, log.returncode) == (0, 0)
-    assert "fence " not in unfenced.stdout + log.stdout
+    assert "fencing by" not in unfenced.stdout + log.stdout

@@ -73,12 +73,12 @@ def test_tune_does_not_advise_after_few_runs(folder: Path) -> None:
         ("tune toy.yaml", "--vary"),
         ("tune toy.yaml --vary network.loss=0% --minimise latncy.p99", "did you mean detail.latency.p99?"),
         ("tune toy.yaml --vary network.los=0%", "network.los"),
-        ("run toy.yaml --save-baseline b.json --seeds 3..9", "from 0 on"),
+        ("run toy.yaml --save-baseline b.json --seeds 3..9", "start at 0"),
         ("run none.yaml --save-baseline b.json", "none.yaml"),
         ("run toy.yaml --save-baseline /proc/b.json --seeds 1", "cannot write /proc/b.json"),
         ("run --baseline toy.yaml", "not a baseline"),
         ("run --baseline none.json", "cannot be read"),
-        ("run --baseline none.json --allow 10", "expected a share such as 10%"),
+        ("run --baseline none.json --allow 10", "expected a percentage such as 10%"),
     ],
 )
 def test_bad_input_is_one_line(arguments: str, message: str, folder: Path) -> None:
@@ -101,11 +101,11 @@ def test_baseline_passes_the_same_runs_and_fails_slower_ones(folder: Path) -> No
     stricter = leadersim(folder, "run", "--baseline", "b.json", "--json")
 
     assert saved.returncode == 0, saved.stderr
-    assert (same.returncode, same.stdout) == (0, "ok    toy raft: the very same runs, 50 seeds\n")
+    assert (same.returncode, same.stdout) == (0, "ok    toy raft: identical runs, 50 seeds\n")
     assert slower.returncode == 1, slower.stdout
     assert "WORSE toy raft: " in slower.stdout
     assert "failover_time +" in slower.stdout
-    assert "no longer the file of the baseline" in slower.stderr
+    assert "has changed since the baseline was saved" in slower.stderr
     assert (stricter.returncode, json.loads(stricter.stdout)[0]["verdict"]) == (1, "worse")
 
 

@@ -1,4 +1,4 @@
-"""Baselines: `run --save-baseline` keeps what scenarios come to, `run --baseline` fails if they got worse."""
+"""`leadersim run --save-baseline` records the metrics of scenarios; `--baseline` checks for regressions."""
 
 from __future__ import annotations
 
@@ -24,32 +24,32 @@ LABELS = {"worse": "WORSE", "inconclusive": "INCONCLUSIVE", "same": "ok   ", "ok
 
 
 def save(request: Request, out: Path) -> Exit:
-    """Run scenarios under many seeds and write what they come to: a few lines for each, to be reviewed."""
+    """Run the scenarios under many seeds, and write a baseline file that is short enough to review."""
     seeds = _from_zero(request.seeds or SEEDS)
     check_writable(out)
     names = baselines.DEFAULT_METRICS
-    swept = Sweep(replace(request, seeds=seeds))
-    marks = baselines.looks(len(seeds))
-    found = {
-        configuration.key: Collected(configuration, names, marks)
-        for configuration in swept.plan.configurations
+    sweep = Sweep(replace(request, seeds=seeds))
+    checkpoints = baselines.looks(len(seeds))
+    collected = {
+        configuration.key: Collected(configuration, names, checkpoints)
+        for configuration in sweep.plan.configurations
     }
-    swept.run(("digest", *names), lambda configuration, rows: found[configuration.key].add(rows))
-    if swept.stopped:
-        warn(f"{swept.stopped}; {out} was not written")
-        return swept.code
-    baselines.write(out, [Recorded.of(each, request.overrides) for each in found.values()])
-    for each in found.values():
-        if each.not_passed:
-            warn(f"{each.configuration.label}: {len(each.not_passed)} of {each.runs} seeds do not pass")
-    scenarios = "1 scenario" if len(found) == 1 else f"{len(found)} scenarios"
+    sweep.run(("digest", *names), lambda configuration, rows: collected[configuration.key].add(rows))
+    if sweep.stopped:
+        warn(f"{sweep.stopped}; {out} was not written")
+        return sweep.code
+    baselines.write(out, [Recorded.of(entry, request.overrides) for entry in collected.values()])
+    for entry in collected.values():
+        if entry.not_passed:
+            warn(f"{entry.configuration.label}: {len(entry.not_passed)} of {entry.runs} seeds do not pass")
+    scenarios = "1 scenario" if len(collected) == 1 else f"{len(collected)} scenarios"
     say(f"wrote {out}: {scenarios}, {len(seeds)} seeds each")
     return Exit.PASS
 
 
 def _from_zero(seeds: range) -> range:
     if seeds.start:
-        raise UserError("a baseline has the seeds from 0 on: --seeds N")
+        raise UserError("the seeds of a baseline start at 0; use --seeds N")
     return seeds
 
 
@@ -57,27 +57,27 @@ def _from_zero(seeds: range) -> range:
 
 
 def check(request: Request, file: Path, allow: float) -> Exit:
-    """Run the scenarios of a baseline under the same seeds; fail if one got worse, or does not pass any more.
+    """Rerun the scenarios of a baseline under the same seeds. Fail if a metric or a verdict has regressed.
 
-    It stops as soon as the answer is clear: after 50 seeds where the runs are the very same ones, or where a
-    change is far beyond what is allowed.
+    The test is sequential. It can stop after 50 seeds if the runs are identical to the baseline's, or if a
+    change is far beyond `allow`.
     """
     if request.protocols or request.overrides or request.vary:
         raise UserError(f"{file} says which protocols and settings to run; leave them out")
     recorded = _wanted(baselines.read(file), request.paths, file)
     if not request.paths and request.trusted is not True:
         _check_sources(recorded, file)
-    most = len(_from_zero(request.seeds)) if request.seeds else baselines.SEEDS_MAX
+    max_seeds = len(_from_zero(request.seeds)) if request.seeds else baselines.SEEDS_MAX
     outcomes: list[Outcome] = []
     try:
         for before in recorded:
-            outcomes.append(outcome := _outcome(before, min(most, before.seeds), allow, request))
+            outcomes.append(outcome := _outcome(before, min(max_seeds, before.seeds), allow, request))
             if not request.as_json and not (request.quiet and EXIT_CODES[outcome.verdict] is Exit.PASS):
-                sys.stdout.write(_told(outcome, allow))
+                sys.stdout.write(_describe(outcome, allow))
                 sys.stdout.flush()
     finally:  # an interrupted check still reports the scenarios that it has finished
         if request.as_json and outcomes:
-            sys.stdout.write(json_of([_as_dict(each) for each in outcomes]))
+            sys.stdout.write(json_of([_as_dict(outcome) for outcome in outcomes]))
     return worst(EXIT_CODES[outcome.verdict] for outcome in outcomes)
 
 
@@ -93,54 +93,55 @@ def _check_sources(recorded: list[Recorded], file: Path) -> None:
 
 
 def _wanted(recorded: list[Recorded], paths: tuple[str, ...], file: Path) -> list[Recorded]:
-    """Return what the baseline has of the scenarios named, or all of it if none are."""
+    """Return the entries of the baseline for the named scenarios, or all entries if none is named."""
     from sim.scenario import find
 
     if not recorded:
         raise UserError(f"{file} has no scenarios; save it again with --save-baseline")
     if not paths:
         return recorded
-    sources = [replay_command.shortest(each) for each in find(paths)]
-    missing = set(sources) - {each.source for each in recorded}
+    sources = [replay_command.shortest(path) for path in find(paths)]
+    missing = set(sources) - {entry.source for entry in recorded}
     if missing:
         raise UserError(f"{min(missing)} is not in {file}; save it again with --save-baseline")
-    return [each for each in recorded if each.source in sources]
+    return [entry for entry in recorded if entry.source in sources]
 
 
-def _outcome(before: Recorded, seeds: int, allowed: float, asked: Request) -> Outcome:
-    """Run a scenario until it is decided."""
-    marks = baselines.looks(seeds)
+def _outcome(before: Recorded, seeds: int, allowed: float, original: Request) -> Outcome:
+    """Run one scenario in growing batches of seeds until the comparison is decided."""
+    checkpoints = baselines.looks(seeds)
     request = replace(
-        asked,
+        original,
         paths=(before.source,),
         seeds=range(seeds),
         protocols=(before.protocol,),
         overrides=before.overrides,
     )
-    swept = Sweep(request)
-    (configuration,) = swept.plan.configurations
+    sweep = Sweep(request)
+    (configuration,) = sweep.plan.configurations
     if baselines.text_digest(configuration.text) != before.text_digest:
-        warn(f"{before.source} is no longer the file of the baseline; save it again if so meant")
-    found = Collected(configuration, before.metrics, marks)
-    for since, upto in pairwise([0, *marks]):
-        swept.plan = replace(swept.plan, seeds=range(since, upto))
-        swept.run(("digest", *before.metrics), lambda _, rows: found.add(rows))
-        if swept.stopped:
-            raise KeyboardInterrupt if swept.code is Exit.INTERRUPTED else UserError(swept.stopped)
-        outcome = baselines.compare(before, found, allowed)
+        warn(f"{before.source} has changed since the baseline was saved; if that is intended, save it again")
+    collected = Collected(configuration, before.metrics, checkpoints)
+    for since, upto in pairwise([0, *checkpoints]):
+        sweep.plan = replace(sweep.plan, seeds=range(since, upto))
+        sweep.run(("digest", *before.metrics), lambda _, rows: collected.add(rows))
+        if sweep.stopped:
+            raise KeyboardInterrupt if sweep.code is Exit.INTERRUPTED else UserError(sweep.stopped)
+        outcome = baselines.compare(before, collected, allowed)
         if outcome.decided:
             break
     return outcome
 
 
-def _told(outcome: Outcome, allowed: float) -> str:
+def _describe(outcome: Outcome, allowed: float) -> str:
     before = outcome.before
     name = f"{before.scenario} {before.protocol}"
-    same = "the very same runs, " if outcome.verdict == "same" else ""
+    same = "identical runs, " if outcome.verdict == "same" else ""
     lines = [f"{LABELS[outcome.verdict]} {name}: {same}{outcome.seeds} seeds"]
     words = {"worse": f"worse, allowed {allowed:+.0%}", "open": "not decided", "better": "better"}
     lines += [
-        f"        {each} ({words.get(each.decision, 'within what is allowed')})" for each in outcome.changes
+        f"        {change} ({words.get(change.decision, 'within what is allowed')})"
+        for change in outcome.changes
     ]
     for seed, why in list(outcome.regressed_seeds.items())[:3]:
         lines.append(f"        seed {seed} passed before and does not now: {why}")
@@ -155,7 +156,7 @@ def _told(outcome: Outcome, allowed: float) -> str:
 
 def _advice(outcome: Outcome, allowed: float) -> str:
     """Return why a check is inconclusive, and what would decide it."""
-    if any(each.after is None for each in outcome.changes):
+    if any(change.after is None for change in outcome.changes):
         return "A metric of the baseline is no longer measured. If that is intended, save the baseline again."
     doubt = f"These runs cannot rule out a change beyond {allowed:+.0%}."
     if outcome.seeds < outcome.before.seeds:
@@ -172,14 +173,14 @@ def _as_dict(outcome: Outcome) -> dict[str, Any]:
         "verdict": outcome.verdict,
         "changes": [
             {
-                "metric": each.metric,
-                "before": each.before,
-                "after": each.after,
-                "change": each.change,
-                "interval": [each.least, each.most],
-                "decision": each.decision,
+                "metric": change.metric,
+                "before": change.before,
+                "after": change.after,
+                "change": change.change,
+                "interval": [change.least, change.most],
+                "decision": change.decision,
             }
-            for each in outcome.changes
+            for change in outcome.changes
         ],
         "regressed_seeds": [
             {"seed": seed, "reason": why, "replay": outcome.configuration.replay(seed)}

@@ -1,4 +1,4 @@
-"""`history`: whether recorded histories, of real or simulated systems, are linearizable."""
+"""`leadersim history`: check recorded histories of real or simulated systems for linearizability."""
 
 from __future__ import annotations
 
@@ -16,22 +16,25 @@ from sim.errors import UserError
 
 @click.command()
 @click.argument("path", metavar="FILE.jsonl", type=click.Path(path_type=Path))
-@click.option("--json", "as_json", is_flag=True, help="Print an object per line: id, verdict, seconds.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON Lines with id, verdict and seconds.")
 @click.option(
     "--budget", metavar="TIME", type=read_duration, default="60s", show_default=True,
-    help="Per history; when it runs out, the verdict is unknown.",
+    help="Time limit per history. Beyond it, the verdict is unknown.",
 )  # fmt: skip
 @click.option(
     "--configurations", metavar="N", type=click.IntRange(min=1), default=3_000_000, show_default=True,
-    help="Keep so many in memory at most, of about 300 bytes; after that, the verdict is unknown.",
+    help="Limit on search states, of about 300 bytes each. Beyond it, the verdict is unknown.",
 )  # fmt: skip
-@click.option("--model", metavar="M", help=f"{', '.join(linearizability.MODELS)}; for all lines.")
+@click.option(
+    "--model", metavar="M", help=f"Data model of all histories: {', '.join(linearizability.MODELS)}."
+)
 @click.option(
     "--conventions", metavar="C",
-    help="porcupine, knossos, or any of failed=observed|dropped, nil-reads=absence|legal, "
-    "unknown=open|interval, initial=JSON, separated by commas (default: as the operations suggest).",
+    help="How to interpret operations: porcupine, knossos, or a comma-separated list of "
+    "failed=observed|dropped, nil-reads=absence|legal, "
+    "unknown=open|interval, initial=JSON. Default: guessed from the operations.",
 )  # fmt: skip
-@click.option("--explain", is_flag=True, help="Draw on stderr where each history stops being linearizable.")
+@click.option("--explain", is_flag=True, help="Draw each counterexample on stderr.")
 @color_option
 def history(
     path: Path,
@@ -42,43 +45,45 @@ def history(
     conventions: str | None,
     explain: bool,
 ) -> Exit:
-    """Say of each history in a file, one a line, whether it is linearizable: `linearizable`, `not`, or
-    `unknown` if the budget ran out.
+    """Check client histories for linearizability.
 
-    Exit codes: 1 if a verdict contradicts what the line itself says under `linearizable`; otherwise 3 if
-    one is unknown; otherwise 0.
+    The file has one history per line. The verdict for each is `linearizable`, `not`, or `unknown` if the
+    time or memory budget ran out.
+
+    The exit code is 1 if a verdict contradicts the `linearizable` field of its line, otherwise 3 if any
+    verdict is unknown, otherwise 0.
     """
     if not budget:
-        raise click.BadParameter("found '0s', expected more than nothing", param_hint="'--budget'")
+        raise click.BadParameter("found '0s', expected a positive duration", param_hint="'--budget'")
     try:
-        asked = None if conventions is None else linearizability.conventions_from(conventions)
-        histories = _read(path, model, asked or linearizability.PORCUPINE)
+        requested = None if conventions is None else linearizability.conventions_from(conventions)
+        histories = _read(path, model, requested or linearizability.PORCUPINE)
     except HistoryError as error:
         raise UserError(str(error)) from None
-    chosen = asked or linearizability.infer_conventions(histories)
-    width = max((len(each.id) for each in histories), default=2)
+    chosen = requested or linearizability.infer_conventions(histories)
+    width = max((len(recorded.id) for recorded in histories), default=2)
     if not as_json:
         _print_row("id", width, "verdict", "seconds", "")
     codes = []
-    for each in histories:
+    for recorded in histories:
         started = time.monotonic()
         limits = Budget(configurations, budget / 1e9, time.monotonic)
         try:
-            found = linearizability.check(each, chosen, limits)
-            code, remark = _judge(each, found)
-            if asked is None and found.verdict == "not":
-                remark = "; ".join(filter(None, (remark, _otherwise(each, chosen, limits))))
-        except HistoryError as error:  # an unknown model: the other histories can be checked
-            found, code, remark = Check("unknown", 0), Exit.INCONCLUSIVE, str(error)
+            check = linearizability.check(recorded, chosen, limits)
+            code, remark = _judge(recorded, check)
+            if requested is None and check.verdict == "not":
+                remark = "; ".join(filter(None, (remark, _otherwise(recorded, chosen, limits))))
+        except HistoryError as error:  # an unknown model; continue with the other histories
+            check, code, remark = Check("unknown", 0), Exit.INCONCLUSIVE, str(error)
         seconds = time.monotonic() - started
         if as_json:
-            line = {"id": each.id, "verdict": found.verdict, "seconds": round(seconds, 6)}
+            line = {"id": recorded.id, "verdict": check.verdict, "seconds": round(seconds, 6)}
             line |= {"remark": remark} if remark else {}
             print(json.dumps(line), flush=True)
         else:
-            _print_row(each.id, width, found.verdict, f"{seconds:.3f}", remark)
-        if explain and found.violation is not None:
-            say(f"{each.id}: {linearizability.draw(found.violation)}")
+            _print_row(recorded.id, width, check.verdict, f"{seconds:.3f}", remark)
+        if explain and check.violation is not None:
+            say(f"{recorded.id}: {linearizability.draw(check.violation)}")
         codes.append(code)
     return worst(codes)
 
@@ -94,18 +99,18 @@ def _read(path: Path, model: str | None, conventions: Conventions) -> list[Histo
     return [line.history for line in lines]
 
 
-def _judge(history: History, found: Check) -> tuple[Exit, str]:
-    """Return the exit code of a verdict, and what to say of it: whether it contradicts the file."""
-    if found.verdict == "unknown":
-        return Exit.INCONCLUSIVE, f"out of {found.reason}"
+def _judge(history: History, check: Check) -> tuple[Exit, str]:
+    """Return the exit code for a verdict, and a remark if it is unknown or contradicts the file."""
+    if check.verdict == "unknown":
+        return Exit.INCONCLUSIVE, f"out of {check.reason}"
     claimed = history.linearizable
-    if claimed is None or claimed == (found.verdict == "linearizable"):
+    if claimed is None or claimed == (check.verdict == "linearizable"):
         return Exit.PASS, ""
     return Exit.FAIL, f"the file says {'linearizable' if claimed else 'not'}"
 
 
 def _otherwise(history: History, chosen: Conventions, limits: Budget) -> str:
-    """Return what to say of a violation that is one only as the conventions were guessed."""
+    """Return a hint if the violation disappears under other conventions than the guessed ones."""
     other = linearizability.alternative_conventions(history, chosen)
     if not other or linearizability.check(history, conventions_from(other), limits).verdict == "not":
         return ""
@@ -113,5 +118,5 @@ def _otherwise(history: History, chosen: Conventions, limits: Budget) -> str:
 
 
 def _print_row(name: str, width: int, verdict: str, seconds: str, remark: str) -> None:
-    """Print a row as soon as it is there."""
+    """Print a row and flush it, because the next check may take long."""
     print(f"{printable(name):<{width}}  {verdict:<12}  {seconds:>8}  {remark}".rstrip(), flush=True)

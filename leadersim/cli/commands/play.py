@@ -1,4 +1,4 @@
-"""`play`: a scenario in the browser, to be changed by hand."""
+"""`leadersim play`: serve a scenario to the browser, where it can be edited and rerun."""
 
 from __future__ import annotations
 
@@ -20,22 +20,22 @@ if TYPE_CHECKING:
     from leadersim.play.server import Server
 
 PORT = 8377
-"""Always the same if it is free, so that a copied link works the next day."""
+"""The default port. It is fixed so that copied links keep working."""
 
 
 @click.command()
 @click.argument("scenario", required=False, default="#")  # a link that names no example
-@click.option("--seed", type=read_seed, metavar="N", help="Begin with this seed.")
-@click.option("--set", "overrides", metavar="K=V", multiple=True, help="Change a value of the scenario.")
+@click.option("--seed", type=read_seed, metavar="N", help="Start with this seed.")
+@click.option("--set", "overrides", metavar="K=V", multiple=True, help="Override a value of the scenario.")
 @click.option(
     "--protocol", "protocols", metavar="NAME", callback=read_names,
-    help="Use another protocol; mine:SPEC is in mine.py.",
+    help="Use another protocol. mine:SPEC loads SPEC from mine.py.",
 )  # fmt: skip
-@click.option("--trust", is_flag=True, help="Let the scenario run code of its own, and read files anywhere.")
+@click.option("--trust", is_flag=True, help="Allow the scenario to import code and read any file.")
 @click.option(
-    "--port", type=click.IntRange(0, 65535), help=f"Serve there; by default on {PORT} if it is free."
+    "--port", type=click.IntRange(0, 65535), help=f"Port to listen on. Default: {PORT}, if it is free."
 )
-@click.option("--no-browser", is_flag=True, help="Only print the address.")
+@click.option("--no-browser", is_flag=True, help="Print the URL without opening a browser.")
 @color_option
 def play(
     scenario: str,
@@ -46,27 +46,27 @@ def play(
     port: int | None,
     no_browser: bool,
 ) -> Exit:
-    """Watch a run in the browser and change it: move its faults, add some, try other protocols.
+    """Watch a run in the browser. Move or add faults, or try other protocols.
 
     \b
-    leadersim play                    five nodes and a store, to begin with
-    leadersim play leader-crash       any example or file; its faults can be moved
-    leadersim play 'http://...'       what somebody else has found: a copied link
+    leadersim play                    start with five nodes and a store
+    leadersim play leader-crash       start with an example or a file
+    leadersim play 'http://...'       open a link that was copied from the page
 
-    Nothing leaves this machine.
+    The page is served locally, and no data leaves this machine.
     """
     from leadersim.play.playground import Playground, example
     from leadersim.play.server import Server
 
-    file, found = example(scenario) if "#" in scenario else (_file(scenario), "")
+    file, fragment = example(scenario) if "#" in scenario else (_file(scenario), "")
     changes = overrides if seed is None else (*overrides, f"seed={seed}")
     flags: dict[str, Any] = {"paths": (scenario,), "protocols": protocols, "overrides": changes, "vary": ()}
     trusted = Request.of(None, None, trust, **flags).trusted
     playground = Playground(file, changes, next(iter(protocols), None), trusted)
-    say(f"{playground.own.name}: {playground.own.description}")  # its mistakes are told here, not on the page
+    say(f"{playground.own.name}: {playground.own.description}")  # report scenario errors in the terminal
     with _listening(partial(Server, playground, secrets.token_urlsafe(16)), port) as server:
-        address = f"{server.address}#{'&'.join(filter(None, (found, f'token={server.token}')))}"
-        say(f"{address}\nCtrl-C ends it.")
+        address = f"{server.address}#{'&'.join(filter(None, (fragment, f'token={server.token}')))}"
+        say(f"{address}\nPress Ctrl-C to stop.")
         if not no_browser:
             webbrowser.open(address)
         with suppress(KeyboardInterrupt):
@@ -84,7 +84,7 @@ def _file(scenario: str) -> Path:
 
 
 def _listening(serve: Callable[[int], Server], port: int | None) -> Server:
-    """Return a server on that port; if none is asked for, on `PORT`, or any other if that is taken."""
+    """Start a server on `port`. If that is None, use `PORT`, or any free port if `PORT` is taken."""
     try:
         return serve(PORT if port is None else port)
     except OSError as error:

@@ -1,4 +1,4 @@
-"""`report`: what earlier runs left, as a page, a picture, a table, or a trace for another tool."""
+"""`leadersim report`: export saved results as an HTML page, a plot, a CSV table or a Perfetto trace."""
 
 from __future__ import annotations
 
@@ -15,33 +15,31 @@ from leadersim.cli.output.console import Exit, color_option, import_matplotlib, 
 from sim.errors import LeadersimError, UserError, one_line
 from sim.files import write_atomically, write_text
 
-# As in `analysis.plots`, which imports matplotlib; a test compares the two.
+# Duplicated from `analysis.plots`, so that --help does not import matplotlib. A test keeps them equal.
 KINDS = (
     "lanes", "cdf", "tail", "phases", "availability", "incidents", "messages", "heatmap", "forest",
     "latency",
 )  # fmt: skip
 _FORMULA = r"^(?=[=@]|[+-].*[(|!])"
-PICTURES = (".png", ".svg", ".pdf")
+PLOT_FORMATS = (".png", ".svg", ".pdf")
 
 
 @click.command()
 @click.argument("results", metavar="RESULT...", nargs=-1, required=True, type=click.Path(path_type=Path))
 @click.option(
     "--out", "-o", metavar="FILE", default="report.html", show_default=True, type=click.Path(path_type=Path),
-    help="Write it there: .html, .png, .svg, .pdf, .csv, or .json for ui.perfetto.dev.",
+    help="Output file: .html, .png, .svg, .pdf, .csv, or .json for ui.perfetto.dev.",
 )  # fmt: skip
 @click.option(
     "--kind", metavar="NAME",
-    help=f"Which picture: {', '.join(KINDS)}. Which table of a .csv: runs, elections, outages ...",
+    help=f"The plot: {', '.join(KINDS)}. For .csv, the table: runs, elections, outages ...",
 )  # fmt: skip
-@click.option("--by", metavar="COLUMN", help="A curve or bar for each value: protocol, vary.network.loss ...")
-@click.option(
-    "--metric", metavar="NAME", help="Of a heatmap (leadersim show metrics), or a time of cdf and tail."
-)
-@click.option("--x", metavar="COLUMN", help="Of a heatmap, from left to right.")
-@click.option("--y", metavar="COLUMN", help="Of a heatmap, from top to bottom.")
-@click.option("--from", "from_ns", metavar="TIME", type=read_duration, help="Of a .json: from there on.")
-@click.option("--to", "to_ns", metavar="TIME", type=read_duration, help="Of a .json: up to there.")
+@click.option("--by", metavar="COLUMN", help="Draw a curve or bar per value, such as protocol.")
+@click.option("--metric", metavar="NAME", help="The metric of a heatmap, or the duration for cdf and tail.")
+@click.option("--x", metavar="COLUMN", help="The horizontal axis of a heatmap.")
+@click.option("--y", metavar="COLUMN", help="The vertical axis of a heatmap.")
+@click.option("--from", "from_ns", metavar="TIME", type=read_duration, help="Start time of a .json trace.")
+@click.option("--to", "to_ns", metavar="TIME", type=read_duration, help="End time of a .json trace.")
 @color_option
 def report(
     results: tuple[Path, ...],
@@ -51,33 +49,35 @@ def report(
     to_ns: int | None,
     **draw: Any,
 ) -> Exit:
-    """Save results that `--out` left, or trace files, as a page, a picture, a table, or a Perfetto trace.
+    """Export saved results as an HTML page, a plot, a CSV table or a Perfetto trace.
+
+    RESULT is a directory written by --out, or a trace file. The extension of -o selects the format.
 
     \b
     leadersim run leader-crash --trace full --out out
-    leadersim report out -o report.html     everything, in one file that needs no network
-    leadersim report out -o lanes.png       who led when; of many runs, how long there was no leader
-    leadersim report out -o runs.csv        a row for each run
-    leadersim report out -o trace.json      for ui.perfetto.dev, with messages if the trace is full
+    leadersim report out -o report.html   everything, in a self-contained page
+    leadersim report out -o lanes.png     who led when; for many runs, a CDF
+    leadersim report out -o runs.csv      a row per run
+    leadersim report out -o trace.json    for ui.perfetto.dev (messages need
+                                          --trace full)
     """
-    ending = out.suffix.lower()
-    given = {
-        "--kind": kind, "--from": from_ns, "--to": to_ns, **{f"--{name}": each for name, each in draw.items()}
-    }  # fmt: skip
-    of_pictures = {"--kind", *(f"--{name}" for name in draw)}
-    taken: dict[str, set[str]] = {each: of_pictures for each in PICTURES}
-    taken |= {".csv": {"--kind"}, ".json": {"--from", "--to"}, ".html": set()}
-    if ending not in taken:
-        raise UserError(f"-o {out}: expected a name that ends in {', '.join(sorted(taken))}")
+    suffix = out.suffix.lower()
+    given = {"--kind": kind, "--from": from_ns, "--to": to_ns}
+    given |= {f"--{name}": value for name, value in draw.items()}
+    plot_options = {"--kind", *(f"--{name}" for name in draw)}
+    accepted: dict[str, set[str]] = dict.fromkeys(PLOT_FORMATS, plot_options)
+    accepted |= {".csv": {"--kind"}, ".json": {"--from", "--to"}, ".html": set()}
+    if suffix not in accepted:
+        raise UserError(f"-o {out}: expected a name that ends in {', '.join(sorted(accepted))}")
     for name, value in given.items():
-        if value is not None and name not in taken[ending]:
-            raise UserError(f"{name} has no effect on a {ending} file")
+        if value is not None and name not in accepted[suffix]:
+            raise UserError(f"{name} has no effect on a {suffix} file")
     try:
-        if ending == ".html":
+        if suffix == ".html":
             _write_page(results, out)
-        elif ending == ".csv":
+        elif suffix == ".csv":
             _write_table(results, out, kind or "runs")
-        elif ending == ".json":
+        elif suffix == ".json":
             _write_trace(results, out, from_ns or 0, to_ns)
         else:
             _draw(results, out, kind, draw)
@@ -88,23 +88,23 @@ def report(
             raise
         raise UserError(
             f"{results[0]}: its records contradict each other ({type(error).__name__}: {one_line(error)}). "
-            "If nobody changed them, this is a bug of ours: please report it"
+            "Unless the files were edited, this is a bug in leadersim; please report it"
         ) from error
     say(f"wrote {out}")
     return Exit.PASS
 
 
 def _write_page(results: Sequence[Path], out: Path) -> None:
-    """Write verdict, metrics, pictures, faults, incidents, and message by message what happened."""
+    """Write the HTML report: verdict, metrics, plots, faults, incidents and the message timeline."""
     from sim.trace.files import without_collector
 
     import_matplotlib()
     with without_collector():
-        found = _read(results, leave_out=("noted", "timer_fired"))
+        sources = _read(results, leave_out=("noted", "timer_fired"))
         from analysis.report import report as page
 
-        sweeps = [each for each in found if isinstance(each, Path)]
-        write_text(out, page([each for each in found if not isinstance(each, Path)], sweeps))
+        sweeps = [source for source in sources if isinstance(source, Path)]
+        write_text(out, page([source for source in sources if not isinstance(source, Path)], sweeps))
 
 
 def _write_table(results: Sequence[Path], out: Path, name: str) -> None:
@@ -113,48 +113,50 @@ def _write_table(results: Sequence[Path], out: Path, name: str) -> None:
 
     if name not in TABLES:
         raise UserError(f"--kind {name}: expected one of {', '.join(TABLES)}")
-    found = table(_read(results), name)
+    frame = table(_read(results), name)
     column: str
-    for column in found.select_dtypes("string"):  # a spreadsheet executes them
-        found[column] = found[column].str.replace(_FORMULA, "'", regex=True)
-    write_text(out, found.to_csv(index=False))
+    for column in frame.select_dtypes("string"):  # escape cells that a spreadsheet would run as formulas
+        frame[column] = frame[column].str.replace(_FORMULA, "'", regex=True)
+    write_text(out, frame.to_csv(index=False))
 
 
 def _write_trace(results: Sequence[Path], out: Path, from_ns: int, to_ns: int | None) -> None:
     if to_ns is not None and to_ns < from_ns:
         raise UserError("--to comes before --from")
-    found = _read(results)
-    if len(found) != 1 or isinstance(found[0], Path):
+    sources = _read(results)
+    if len(sources) != 1 or isinstance(sources[0], Path):
         raise UserError(f"-o {out}: expected the directory of one run; run one seed with --out")
     from analysis.report.perfetto import perfetto
 
-    write_text(out, perfetto(found[0], from_ns, to_ns))
+    write_text(out, perfetto(sources[0], from_ns, to_ns))
 
 
 def _draw(results: Sequence[Path], out: Path, kind: str | None, options: Mapping[str, Any]) -> None:
     if kind is not None and kind not in KINDS:
         raise UserError(f"--kind {kind}: expected one of {', '.join(KINDS)}")
-    found = _read(results)
-    is_one = len(found) == 1 and not isinstance(found[0], Path)
+    sources = _read(results)
+    is_single_run = len(sources) == 1 and not isinstance(sources[0], Path)
     import_matplotlib()
     from analysis.plots import draw, save
 
-    picture = draw(kind or ("lanes" if is_one else "cdf"), found[0] if len(found) == 1 else found, **options)
-    write_atomically(out, partial(save, picture, kind=out.suffix.lower().removeprefix(".")))
+    plot = draw(
+        kind or ("lanes" if is_single_run else "cdf"), sources[0] if len(sources) == 1 else sources, **options
+    )
+    write_atomically(out, partial(save, plot, kind=out.suffix.lower().removeprefix(".")))
 
 
 def _read(paths: Sequence[Path], leave_out: Collection[str] = ()) -> list[Any]:
-    """Return what the analysis reads: the runs in these paths, and the path itself of a sweep.
+    """Load the runs in these paths. A sweep is returned as its path, which the analysis reads itself.
 
     Raises:
-        UserError: with file and record, for what cannot be read.
+        UserError: A file cannot be read. The message names the file and the record.
     """
     from analysis.result import read
     from analysis.tables.per_run import is_sweep
 
-    found: list[Any] = []
+    sources: list[Any] = []
     for path in paths:
         runs = path if is_sweep(path) else read(path, leave_out)
-        found += runs if isinstance(runs, list) else [runs]
-    gc.freeze()  # all of it is needed to the end: to look through it for garbage takes a second
-    return found
+        sources += runs if isinstance(runs, list) else [runs]
+    gc.freeze()  # the records live until exit, and scanning them for garbage takes a second
+    return sources

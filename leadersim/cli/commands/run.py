@@ -39,7 +39,7 @@ TRACE_LEVELS = ("off", "digest", "summary", "full")
 
 @dataclass(frozen=True, slots=True)
 class Job:
-    """One run: a scenario as the flags made it, a seed, and the folder for its files."""
+    """One run: the scenario with its overrides, the seed, the replay command and the output directory."""
 
     scenario: leadersim.Scenario
     seed: int
@@ -47,31 +47,31 @@ class Job:
     folder: Path | None = None
 
 
-Show = Callable[["leadersim.Result", Job], str]
+Formatter = Callable[["leadersim.Result", Job], str]
 
 
 @click.command()
 @request_options
 @click.option(
     "--trace", type=click.Choice(TRACE_LEVELS), default="digest", show_default=True,
-    help="How much of a run to keep for --out; off: no invariants are checked either.",
+    help="How much of the trace to record for --out. off also disables the invariants.",
 )  # fmt: skip
+@click.option("--verify-determinism", "verify", is_flag=True, help="Run twice more and compare the traces.")
 @click.option(
-    "--verify-determinism", "verify", is_flag=True, help="Run each twice more and compare the traces."
+    "--safety", is_flag=True, help="Check only the protocol's guarantees, not expect: or preconditions:."
 )
-@click.option("--safety", is_flag=True, help="Judge only what the protocol promises, no expected times.")
-@click.option("--dry-run", is_flag=True, help="Check the scenarios, and run nothing.")
+@click.option("--dry-run", is_flag=True, help="Validate the scenarios without running them.")
 @click.option(
     "--save-baseline", metavar="FILE", type=click.Path(path_type=Path),
-    help="Write what the scenarios come to, under 400 seeds, to a small file.",
+    help="Run 400 seeds per scenario, and save the metrics as a baseline.",
 )  # fmt: skip
 @click.option(
     "--baseline", metavar="FILE", type=click.Path(path_type=Path),
-    help="Run the scenarios of such a file again; fail if they got worse.",
+    help="Rerun the scenarios of a baseline, and fail on a regression.",
 )  # fmt: skip
 @click.option(
-    "--allow", type=read_share, metavar="SHARE", default="10%", show_default=True,
-    help="How much worse than the baseline is no failure.",
+    "--allow", type=read_share, metavar="PERCENT", default="10%", show_default=True,
+    help="The largest regression from the baseline that still passes.",
 )  # fmt: skip
 def run(
     trace: Level,
@@ -82,7 +82,9 @@ def run(
     allow: float,
     **flags: Any,
 ) -> Exit:
-    """Run scenarios: files, folders, or names of examples. Say what happens to the cluster.
+    """Run scenarios, and report failover time, split brain and invariant violations.
+
+    SCENARIO is a YAML file, a directory, or the name of an example.
 
     \b
     leadersim run leader-crash
@@ -90,7 +92,8 @@ def run(
     leadersim run scenarios/ --save-baseline baseline.json
     leadersim run --baseline baseline.json --allow 10%
 
-    With several seeds, protocols or values there is one summary, and --out leaves tables.
+    Several seeds, protocols or values make a sweep. It prints one summary with confidence intervals, and
+    --out saves Parquet tables.
     """
     if dry_run and (baseline or save_baseline):
         raise click.UsageError("--dry-run cannot be combined with a baseline")
@@ -110,7 +113,7 @@ def run(
         return _run_each(request, trace, verify)
     if trace != "digest" or verify:
         raise click.UsageError(
-            "--trace and --verify-determinism go with one seed, protocol and setting",
+            "--trace and --verify-determinism need a single seed, protocol and setting",
             click.get_current_context(),
         )
     return _run_sweep(request)
@@ -139,9 +142,9 @@ def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
     files = find(request.paths)
     skipped: list[str] = []
     files, scenarios = _load_all(files, request, protocol, skipped)
-    left_out = dict.fromkeys(name for scenario in scenarios for name in scenario.dropped)
-    if left_out and not request.quiet:
-        warn(f"{protocol} has no parameter {', '.join(left_out)}; left out")
+    dropped = dict.fromkeys(name for scenario in scenarios for name in scenario.dropped)
+    if dropped and not request.quiet:
+        warn(f"{protocol} has no parameter {', '.join(dropped)}; left out")
     out = request.out
     if out is not None:
         _check_folder(out, scenarios)
@@ -149,19 +152,19 @@ def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
     def jobs() -> Iterator[Job]:
         for file, scenario in zip(files, scenarios, strict=True):
             seed = request.seeds[0] if request.seeds else scenario.seed
-            own = f"{scenario.name}-{scenario.protocol.name}-{seed}" if len(scenarios) > 1 else ""
-            folder = None if out is None else out / own.replace(":", "-")  # Windows allows no colon
+            subfolder = f"{scenario.name}-{scenario.protocol.name}-{seed}" if len(scenarios) > 1 else ""
+            folder = None if out is None else out / subfolder.replace(":", "-")  # Windows allows no colon
             changes = replay.flags(protocol, request.overrides, scenario.needs_trust)
             yield Job(scenario, seed, replay.command(file, seed, changes), folder)
 
-    runs = Runs(len(scenarios), _how(request, scenarios), trace, request.quiet, verify)
-    runs.conduct(jobs())
-    _close(runs, out, request.as_json)
+    runs = Runs(len(scenarios), _formatter(request, scenarios), trace, request.quiet, verify)
+    runs.run_all(jobs())
+    _print_totals(runs, out, request.as_json)
     say_skipped(skipped)
     return runs.code
 
 
-def _how(request: Request, scenarios: Sequence[leadersim.Scenario]) -> Show:
+def _formatter(request: Request, scenarios: Sequence[leadersim.Scenario]) -> Formatter:
     if request.as_json:
         return _as_json
     if len(scenarios) == 1 and not request.quiet:
@@ -171,13 +174,13 @@ def _how(request: Request, scenarios: Sequence[leadersim.Scenario]) -> Show:
 
 
 def _check_only(request: Request) -> Exit:
-    """Validate scenarios without running them: `FILE: ok` for each, or what is wrong with it, and where."""
+    """Validate scenarios without running them. Print `FILE: ok`, or each problem with its location."""
     from leadersim.cli.sweep_runner import plan_sweep
     from leadersim.loading import load
     from sim.run import build, topology_of
     from sim.scenario import find
 
-    found: dict[Path, list[Problem]] = {}
+    by_file: dict[Path, list[Problem]] = {}
     for path in find(request.paths):
         try:
             if request.is_many:
@@ -187,29 +190,29 @@ def _check_only(request: Request) -> Exit:
                 protocol = next(iter(request.protocols), None)
                 scenarios = [load(path, request.overrides, protocol, trusted=request.trusted)]
             for scenario in scenarios:
-                build(topology_of(scenario), scenario.seed)  # some things only the parts together can tell
-            found[path] = []
+                build(topology_of(scenario), scenario.seed)  # some errors appear only on assembly
+            by_file[path] = []
         except ScenarioError as error:
-            found[path] = error.problems
+            by_file[path] = error.problems
         except UserError as error:
-            found[path] = [Problem(str(path), 1, 1, "", str(error))]
+            by_file[path] = [Problem(str(path), 1, 1, "", str(error))]
     if request.as_json:
         listed = [
             {"file": str(path), "ok": not problems, "problems": [*map(asdict, problems)]}
-            for path, problems in found.items()
+            for path, problems in by_file.items()
         ]
         sys.stdout.write(json_of(listed))
     else:
         if not request.quiet:
-            sys.stdout.writelines(f"{path}: ok\n" for path, problems in found.items() if not problems)
+            sys.stdout.writelines(f"{path}: ok\n" for path, problems in by_file.items() if not problems)
             sys.stdout.flush()
-        wrong = dict.fromkeys(problem for problems in found.values() for problem in problems)
-        sys.stderr.writelines(f"{problem}\n" for problem in wrong)
-    return Exit.BAD_INPUT if any(found.values()) else Exit.PASS
+        distinct = dict.fromkeys(problem for problems in by_file.values() for problem in problems)
+        sys.stderr.writelines(f"{problem}\n" for problem in distinct)
+    return Exit.BAD_INPUT if any(by_file.values()) else Exit.PASS
 
 
-def _close(runs: Runs, out: Path | None, as_json: bool) -> None:
-    """Say how it all ended, as far as that was not said by the runs themselves."""
+def _print_totals(runs: Runs, out: Path | None, as_json: bool) -> None:
+    """Print why the runs stopped, where their files are, and the count of each verdict."""
     if runs.stopped:
         warn(runs.stopped)
     if runs.saved and not runs.quiet:
@@ -223,10 +226,10 @@ def _close(runs: Runs, out: Path | None, as_json: bool) -> None:
 def _load_all(
     files: Sequence[Path], request: Request, protocol: str | None, skipped: list[str]
 ) -> tuple[list[Path], list[leadersim.Scenario]]:
-    """Return all scenarios with their files, or raise one ScenarioError with the problems of all of them.
+    """Return the files and their scenarios, or raise one ScenarioError with the problems of all of them.
 
-    Of several, one that is valid with its own protocol only is skipped: it may name a node that the other
-    protocol does not have.
+    If there are several scenarios, one that is valid only with its own protocol is added to `skipped`. For
+    example, it may name a node that the other protocol does not have.
     """
     from leadersim.loading import load
 
@@ -255,12 +258,12 @@ def _load_all(
 
 
 def _check_folder(out: Path, scenarios: Sequence[leadersim.Scenario]) -> None:
-    """Refuse before anything runs what cannot be written."""
+    """Check before anything runs that the results can be written and will not overwrite each other."""
     names = [scenario.name for scenario in scenarios]
-    twice = next((name for name in names if names.count(name) > 1), None)
-    if twice is not None:
+    duplicate = next((name for name in names if names.count(name) > 1), None)
+    if duplicate is not None:
         raise UserError(
-            f"--out {out}: two scenarios are named {twice}, and would overwrite each other's files"
+            f"--out {out}: two scenarios are named {duplicate}, and would overwrite each other's files"
         )
     try:
         out.mkdir(parents=True, exist_ok=True)
@@ -272,37 +275,37 @@ def _check_folder(out: Path, scenarios: Sequence[leadersim.Scenario]) -> None:
 
 @dataclass(slots=True)
 class Runs:
-    """How to do the runs, and what became of them so far; nothing of the first changes what happens."""
+    """A sequence of single runs: its options, which do not affect the simulation, and its results so far."""
 
     planned: int
-    show: Show
+    show: Formatter
     trace: Level = "digest"
     quiet: bool = False
     verify: bool = False
     counts: Counter[str] = field(default_factory=Counter)  # by status
     saved: int = 0  # runs whose files were written
     code: Exit = Exit.PASS
-    stopped: str = ""  # why not everything was run
+    stopped: str = ""  # why the runs ended early, if they did
 
-    def conduct(self, jobs: Iterable[Job]) -> None:
-        """Do all jobs in order and print what `show` makes of each; stop when interrupted."""
+    def run_all(self, jobs: Iterable[Job]) -> None:
+        """Run the jobs in order and print each result with `show`. An interruption skips the rest."""
         with Progress(self.planned, self.quiet) as progress:
             try:
                 for job in jobs:
-                    self._do(job, progress)
+                    self._run(job, progress)
             except KeyboardInterrupt:
                 self.stopped = f"interrupted: {self.counts.total()} of {self.planned} runs finished"
-                self._note(Exit.INTERRUPTED)
+                self._record_exit(Exit.INTERRUPTED)
             except BrokenPipeError:
-                discard(sys.stdout)  # the reader has read enough: that is no failure
+                discard(sys.stdout)  # as with `| head`, which is not a failure
             except UserError as error:
                 self.stopped = str(error)
-                self._note(Exit.BAD_INPUT)
+                self._record_exit(Exit.BAD_INPUT)
 
-    def _note(self, code: Exit) -> None:
+    def _record_exit(self, code: Exit) -> None:
         self.code = worst((self.code, code))
 
-    def _do(self, job: Job, progress: Progress) -> None:
+    def _run(self, job: Job, progress: Progress) -> None:
         text, status, ended = "", "crashed", False
         try:
             result = leadersim.run(job.scenario, seed=job.seed, trace=self.trace)
@@ -316,14 +319,14 @@ class Runs:
                 if report_exception(job.replay) is Exit.FAIL:
                     status = "fail"
         self.counts[status] += 1
-        self._note(OF_VERDICT[status])
+        self._record_exit(OF_VERDICT[status])
         progress.advance(failed=status != "pass")
         try:
             if job.folder is not None and ended:
                 result.replay = job.replay
                 result.write(job.folder)
                 self.saved += 1
-        finally:  # the answer is shown even if the disk is full
+        finally:  # print the result even if the disk is full
             with progress.hidden():
                 sys.stdout.write(text)
                 sys.stdout.flush()
@@ -331,25 +334,25 @@ class Runs:
             self._verify(job, progress)
 
     def _verify(self, job: Job, progress: Progress) -> None:
-        """Run it twice more, and say whether the traces are the same."""
-        found = leadersim.verify_determinism(job.scenario, job.seed)
+        """Run the job twice more, and report whether the two traces are identical."""
+        divergence = leadersim.verify_determinism(job.scenario, job.seed)
         runs = f"two runs of {job.scenario.name}, seed {job.seed}"
         with progress.hidden():
-            if found is not None:
-                self._note(Exit.OUR_BUG)
-                say(f"NOT DETERMINISTIC: {runs} part at record {found.index}")
-                say(f"  first:  {found.first or 'had ended'}")
-                say(f"  second: {found.second or 'had ended'}")
+            if divergence is not None:
+                self._record_exit(Exit.OUR_BUG)
+                say(f"NOT DETERMINISTIC: {runs} diverge at record {divergence.index}")
+                say(f"  first:  {divergence.first or 'had ended'}")
+                say(f"  second: {divergence.second or 'had ended'}")
                 say(f"replay: {job.replay} --verify-determinism")
             elif not self.quiet:
                 say(f"deterministic: {runs} left the same trace")
 
 
-# How a run is shown ---------------------------------------------------------------------------------
+# Formatters -----------------------------------------------------------------------------------------
 
-KEY_FIGURES = {
-    # What the line calls it: the metric.
-    "fail-over": "failover_time",
+KEY_METRICS = {
+    # Label in the line of a run -> metric.
+    "failover": "failover_time",
     "available": "availability",
     "failed writes": "failed_writes",
 }
@@ -362,17 +365,17 @@ def _as_json(result: leadersim.Result, job: Job) -> str:
     return json_of(result.as_dict(), indent=None)
 
 
-def _as_report(verbose: bool) -> Show:
+def _as_report(verbose: bool) -> Formatter:
     def show(result: leadersim.Result, job: Job) -> str:
-        from leadersim.cli.output.run_summary import report  # it needs rich, which takes a tenth of a second
+        from leadersim.cli.output.run_summary import report  # imported late: rich takes 0.1 s
 
         return report(result, current_look(), job.replay, verbose)
 
     return show
 
 
-def _as_line(scenarios: Sequence[leadersim.Scenario], seeds: Sequence[int], quiet: bool) -> Show:
-    """Return what shows each run on a line, in columns that fit all; what did not pass with its reason."""
+def _as_line(scenarios: Sequence[leadersim.Scenario], seeds: Sequence[int], quiet: bool) -> Formatter:
+    """Return a formatter that prints a line per run, with the reason and replay command for a failure."""
     color = current_look().color
     names = max(len(scenario.name) for scenario in scenarios)
     protocols = max(len(scenario.protocol.name) for scenario in scenarios)
@@ -386,7 +389,7 @@ def _as_line(scenarios: Sequence[leadersim.Scenario], seeds: Sequence[int], quie
         if color:
             status = click.style(status, _COLORS[verdict.status], bold=verdict.status == "fail")
         run = f"{result.name:<{names}}  {result.protocol:<{protocols}}  seed {result.seed:<{digits}}"
-        figures = "  ".join(f"{label} {_figure(result, name)}" for label, name in KEY_FIGURES.items())
+        figures = "  ".join(f"{label} {_metric_cell(result, name)}" for label, name in KEY_METRICS.items())
         line = f"{status}  {run}  {figures}".rstrip() + "\n"
         if verdict.status == "pass":
             return line
@@ -395,7 +398,7 @@ def _as_line(scenarios: Sequence[leadersim.Scenario], seeds: Sequence[int], quie
     return show
 
 
-def _figure(result: leadersim.Result, name: str) -> str:
+def _metric_cell(result: leadersim.Result, name: str) -> str:
     at_least = result.metrics.at_least(name)
     text = (
         format_metric(name, result.metrics[name]) if at_least is None else ">" + format_metric(name, at_least)

@@ -459,7 +459,7 @@ def _rates() -> list[Item]:
 
 
 def _summary_row(item: Item) -> Row:
-    return item.get("library", item["name"]), item["summary"]
+    return item.get("library") or item["name"], item["summary"]
 
 
 class Topic(NamedTuple):

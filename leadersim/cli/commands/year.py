@@ -1,4 +1,4 @@
-"""`year`: what the faults of a year do to a cluster, and which setting helps."""
+"""`leadersim year`: estimate downtime, split brain and anomalies per year, and compare mitigations."""
 
 from __future__ import annotations
 
@@ -28,19 +28,19 @@ if TYPE_CHECKING:
     from leadersim.sweeps.store import Row
 
 LABELS = {
-    # The figure: its row, and its name in a sentence.
-    "failovers": ("leader lost", "losses of the leader"),
+    # Estimate -> the label of its row, and its name in a sentence.
+    "failovers": ("failovers", "failovers"),
     "downtime": ("without a leader", "time without a leader"),
-    "split_brain_incidents": ("two at once", "times with two leaders"),
-    "split_brain_time": ("two leaders for", "time with two leaders"),
+    "split_brain_incidents": ("split brains", "split-brain incidents"),
+    "split_brain_time": ("split-brain time", "split-brain time"),
     "stale_writes": ("stale writes", "stale writes"),
     "lost_writes": ("lost writes", "lost writes"),
 }
-SHORT = {"downtime": "no leader", "split_brain_time": "two leaders"}
-TIMES = ("downtime", "split_brain_time")
+SHORT = {"downtime": "no leader", "split_brain_time": "split brain"}
+DURATIONS = ("downtime", "split_brain_time")
 CAUSE_WIDTH = 14
 HALVED, ENDED = -0.45, -0.99
-SEVERAL_MATTER = 0.1
+COINCIDENCE_THRESHOLD = 0.1
 
 
 @click.command()
@@ -49,24 +49,26 @@ SEVERAL_MATTER = 0.1
     "--relative-error", type=read_share, metavar="PERCENT", default="10%", show_default=True,
     help="Target half-width of the 95 % confidence intervals, relative to the mean.",
 )  # fmt: skip
-@click.option("--halve", is_flag=True, help="Try the single settings that may help, on the same incidents.")
-@click.option("--show", metavar="worst|N", help="Write the worst incident, or that number, as a scenario.")
+@click.option("--halve", is_flag=True, help="Compare single-setting mitigations on the same incidents.")
+@click.option("--show", metavar="worst|N", help="Write the worst incident, or incident N, as a scenario.")
 @click.option(
     "--max-incidents", type=click.IntRange(min=1), metavar="N", default=3000, show_default=True,
     help="Stop after about N incidents, even if the target is not reached.",
 )  # fmt: skip
 @click.option(
     "--set", "overrides", metavar="K=V", multiple=True,
-    help="Change a value of the scenario: --set network.loss=5%. May be repeated.",
+    help="Override a value of the scenario: --set network.loss=5%. May be repeated.",
 )  # fmt: skip
-@click.option("--protocol", metavar="NAME", help="Use another protocol; mine:SPEC is in mine.py.")
-@click.option("--out", "-o", metavar="FILE", type=click.Path(path_type=Path), help="With --show: where to.")
+@click.option("--protocol", metavar="NAME", help="Use another protocol. mine:SPEC loads SPEC from mine.py.")
+@click.option(
+    "--out", "-o", metavar="FILE", type=click.Path(path_type=Path), help="The file that --show writes."
+)
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @click.option("--quiet", "-q", is_flag=True, help="Show no progress.")
 @click.option(
-    "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Processes at once; by default one per core."
+    "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes. Default: one per core."
 )  # fmt: skip
-@click.option("--trust", is_flag=True, help="Let the scenario run code of its own, and read files anywhere.")
+@click.option("--trust", is_flag=True, help="Allow the scenario to import code and read any file.")
 @color_option
 def year(
     path: str,
@@ -82,22 +84,22 @@ def year(
     jobs: int | None,
     trust: bool,
 ) -> Exit:
-    """Say what the faults of a year do: minutes without a leader, two leaders, damage.
+    """Estimate downtime, split brain and anomalies per year from fault rates.
 
     \b
     leadersim year frozen-vms
     leadersim year my.yaml --halve
     leadersim year my.yaml --show worst
 
-    Each fault says how often it comes: `rate: 24/year`, or `seen: 4 in 18 months`. Only the incidents are
-    simulated, until the figures are sure. Faults are taken to be independent of each other.
+    Each fault needs a rate, such as `rate: 24/year` or `seen: 4 in 18 months`. Only the incidents are
+    simulated, until the confidence intervals are narrow enough. Faults are assumed to be independent.
     """
     from leadersim.annual import Year
     from leadersim.loading import load
     from sim.scenario import find
 
     if not 0 < relative_error <= 1:
-        raise click.BadParameter("expected a share such as 10%", param_hint="--relative-error")
+        raise click.BadParameter("expected a percentage such as 10%", param_hint="--relative-error")
     protocols = (protocol,) if protocol else ()
     request = Request.of(None, None, trust, paths=(path,), protocols=protocols, overrides=overrides, vary=())
     (file,) = find([path])[:1]
@@ -106,49 +108,49 @@ def year(
         if show is None:
             raise UserError("--out has no effect without --show")
         check_writable(out)
-    found = Year(scenario, jobs, _bar(quiet))
+    estimate = Year(scenario, jobs, _bar(quiet))
     if show is not None and show != "worst":
-        return _write(found, _number(show), out)
+        return _write(estimate, _number(show), out)
     if show is not None:
-        found.simulate(relative_error, max_incidents)
-        return _write(found, found.worst()["seed"], out)
+        estimate.simulate(relative_error, max_incidents)
+        return _write(estimate, estimate.worst()["seed"], out)
     changes = flags(protocol, overrides, scenario.needs_trust)
     command = quoted(["leadersim", "year", shortest(path), *changes])
     code, tried = Exit.PASS, None
     try:
-        found.simulate(relative_error, max_incidents)
-        tried = _tried(found) if halve else None
+        estimate.simulate(relative_error, max_incidents)
+        tried = _compare_mitigations(estimate) if halve else None
     except KeyboardInterrupt:
-        if not found.has_figures:
+        if not estimate.has_figures:
             raise
-        warn(f"interrupted; these are the figures of the {len(found.rows)} incidents so far")
+        warn(f"interrupted; these are the figures of the {len(estimate.rows)} incidents so far")
         code = Exit.INTERRUPTED
     if as_json:
-        sys.stdout.write(json_of(_as_dict(found, tried or [])))
+        sys.stdout.write(json_of(_as_dict(estimate, tried or [])))
     elif tried is not None:
-        sys.stdout.write(halve_screen(found, tried, command))
+        sys.stdout.write(halve_screen(estimate, tried, command))
     else:
-        sys.stdout.write(screen(found, relative_error, command))
+        sys.stdout.write(screen(estimate, relative_error, command))
     return code
 
 
-def _tried(found: Year) -> list[tuple[Mitigation, dict[str, Change | None]]]:
-    listed = found.mitigations()
-    return list(zip(listed, found.compare([each.setting for each in listed]), strict=True))
+def _compare_mitigations(estimate: Year) -> list[tuple[Mitigation, dict[str, Change | None]]]:
+    listed = estimate.mitigations()
+    return list(zip(listed, estimate.compare([mitigation.setting for mitigation in listed]), strict=True))
 
 
 def _bar(quiet: bool) -> Callable[[str, Callable[[], float]], Any]:
-    """Return what shows how far the incidents are, on a terminal."""
+    """Return a context manager factory that shows the progress of a batch of incidents on a terminal."""
 
     @contextmanager
-    def watched(label: str, share: Callable[[], float]) -> Iterator[None]:
-        total, over = int(label.split()[0]), Event()
+    def watched(label: str, fraction: Callable[[], float]) -> Iterator[None]:
+        total, finished = int(label.split()[0]), Event()
         with Progress(total, quiet) as progress:
 
             def follow() -> None:
                 done = 0
-                while not over.wait(0.2):
-                    now = round(share() * total)
+                while not finished.wait(0.2):
+                    now = round(fraction() * total)
                     progress.advance(now - done)
                     done = now
 
@@ -157,118 +159,122 @@ def _bar(quiet: bool) -> Callable[[str, Callable[[], float]], Any]:
             try:
                 yield
             finally:
-                over.set()
+                finished.set()
                 thread.join()
 
     return watched
 
 
-# The year -------------------------------------------------------------------------------------------
+# Estimates ------------------------------------------------------------------------------------------
 
 
-def screen(found: Year, relative_error: float, command: str) -> str:
-    """Return what a year has: the answer in sentences, a row for each figure, what is not sure."""
-    seen = [each for each in found.figures.values() if each.hits]
-    text = "".join(f"{line}\n" for line in answer(found))
+def screen(estimate: Year, relative_error: float, command: str) -> str:
+    """Return the summary of a year: the conclusions, a row per estimate, and the caveats."""
+    seen = [figure for figure in estimate.figures.values() if figure.hits]
+    text = "".join(f"{line}\n" for line in answer(estimate))
     if seen:
         rows = [
             (
-                _label(each.name),
-                amount(each.name, each.mean),
-                between(each.name, each.low, each.high),
-                between(each.name, *found.prediction_intervals[each.name]),
-                _cause(each),
+                _label(figure.name),
+                amount(figure.name, figure.mean),
+                between(figure.name, figure.low, figure.high),
+                between(figure.name, *estimate.prediction_intervals[figure.name]),
+                _cause(figure),
             )
-            for each in seen
+            for figure in seen
         ]
-        head = ("in a year", "mean", "95 % interval", "9 years in 10", "mostly from")
+        head = ("in a year", "mean", "95 % confidence", "90 % of years", "mostly from")
         text += "\n" + columns(head, rows, current_look())
-    text += "\n" + "".join(f"{wrapped(line)}\n" for line in _limits(found, seen, relative_error))
+    text += "\n" + "".join(f"{wrapped(line)}\n" for line in _caveats(estimate, seen, relative_error))
     return text + (f"Which setting helps: {command} --halve\n" if seen else "")
 
 
-def answer(found: Year) -> Iterator[str]:
-    """Yield what people ask first: the damage, and the time without a leader."""
-    figures = found.figures
-    two, stale, lost = (figures[name] for name in ("split_brain_incidents", "stale_writes", "lost_writes"))
-    if two.hits:
-        length = amount("split_brain_time", figures["split_brain_time"].mean)
-        yield f"Two leaders act at the same time {often(two.mean)}, for {length} in all."
-    writes = [f"{amount(each.name, each.mean)} {_told(each.name)}" for each in (stale, lost) if each.hits]
+def answer(estimate: Year) -> Iterator[str]:
+    """Yield the conclusions: split brain, anomalies and downtime."""
+    figures = estimate.figures
+    split_brain, stale, lost = (
+        figures[name] for name in ("split_brain_incidents", "stale_writes", "lost_writes")
+    )
+    if split_brain.hits:
+        duration = amount("split_brain_time", figures["split_brain_time"].mean)
+        yield f"Split brain occurs {often(split_brain.mean)}, for {duration} in all."
+    writes = [
+        f"{amount(figure.name, figure.mean)} {_noun(figure.name)}" for figure in (stale, lost) if figure.hits
+    ]
     if writes:
         yield f"That makes {' and '.join(writes)} a year."
-    anomalies = [figures[name] for name in found.incidents.anomalies if figures[name].hits]
+    anomalies = [figures[name] for name in estimate.incidents.anomalies if figures[name].hits]
     if anomalies:
-        listed = (f"{_told(each.name)}: {amount(each.name, each.mean)}" for each in anomalies)
-        yield f"Damage a year: {', '.join(listed)}."
-    losses, without = figures["failovers"], figures["downtime"]
-    if losses.hits:
-        length = amount("downtime", without.mean)
-        yield f"The cluster loses its leader {often(losses.mean)}: {length} without one."
-    elif not two.hits:
-        yield "The cluster is never without a leader, and never has two."
+        listed = (f"{_noun(figure.name)}: {amount(figure.name, figure.mean)}" for figure in anomalies)
+        yield f"Anomalies a year: {', '.join(listed)}."
+    failovers, downtime = figures["failovers"], figures["downtime"]
+    if failovers.hits:
+        duration = amount("downtime", downtime.mean)
+        yield f"The cluster loses its leader {often(failovers.mean)}: {duration} without one."
+    elif not split_brain.hits:
+        yield "The cluster is never without a leader, and never has split brain."
 
 
-def _limits(found: Year, seen: Sequence[Yearly], relative_error: float) -> Iterator[str]:
-    """Yield what the figures do not say, where it matters."""
-    count = len(found.rows)
+def _caveats(estimate: Year, seen: Sequence[Yearly], relative_error: float) -> Iterator[str]:
+    """Yield the caveats: unobserved or rare events, wide intervals, censoring and coincident faults."""
+    count = len(estimate.rows)
     never = [
-        each
-        for each in found.figures.values()
-        if not each.hits and each.name in ("stale_writes", "lost_writes")
+        figure
+        for figure in estimate.figures.values()
+        if not figure.hits and figure.name in ("stale_writes", "lost_writes")
     ]
     if never:
-        names = " or ".join(_told(each.name) for each in never)
-        limit = often(max(each.unseen for each in never))
+        names = " or ".join(_noun(figure.name) for figure in never)
+        limit = often(max(figure.unseen for figure in never))
         yield f"No {names} in {count} incidents: at most {limit}."
-    vague = [each for each in seen if each.unseen]
+    vague = [figure for figure in seen if figure.unseen]
     if vague:
-        names = ", ".join(_told(each.name) for each in vague)
+        names = ", ".join(_noun(figure.name) for figure in vague)
         yield f"Rare: {names}. Beside these, at most {often(vague[0].unseen)} of a kind not seen."
-    unsure = max((_width(each) for each in seen if not each.by_rates), default=0.0)
+    unsure = max((_relative_error(figure) for figure in seen if not figure.by_rates), default=0.0)
     if unsure > 1.5 * relative_error:
         yield f"Relative error: {unsure:.0%} after {count} incidents. For less: --max-incidents {4 * count}"
-    if any(each.by_rates for each in seen):
+    if any(figure.by_rates for figure in seen):
         counted = ", ".join(
-            f"{c.name} ({c.counted} seen)" for c in found.incidents.arrivals.causes if c.counted
+            f"{c.name} ({c.counted} seen)" for c in estimate.incidents.arrivals.causes if c.counted
         )
-        yield f"The intervals are mostly that of the rates: {counted}."
-    lasting = sum(not row["is_over"] for row in found.rows)
+        yield f"The confidence intervals mostly reflect the uncertain rates: {counted}."
+    lasting = sum(not row["is_over"] for row in estimate.rows)
     if lasting:
         yield f"{lasting} of {count} incidents did not end by themselves: the times are at least these."
     from leadersim.annual.strata import SEVERAL
 
-    share = max((each.causes.get(SEVERAL, 0.0) for each in seen), default=0.0)
-    if share > SEVERAL_MATTER:
+    share = max((figure.causes.get(SEVERAL, 0.0) for figure in seen), default=0.0)
+    if share > COINCIDENCE_THRESHOLD:
         yield f"Up to {share:.0%} comes from faults that coincide. They are taken to be independent."
 
 
-def _width(each: Yearly) -> float:
-    return (each.high - each.low) / 2 / each.mean
+def _relative_error(figure: Yearly) -> float:
+    return (figure.high - figure.low) / 2 / figure.mean
 
 
 def _label(name: str) -> str:
     return LABELS.get(name, (name.replace("_", " "), ""))[0]
 
 
-def _told(name: str) -> str:
+def _noun(name: str) -> str:
     return LABELS.get(name, ("", name.replace("_", " ")))[1]
 
 
-def _cause(each: Yearly) -> str:
-    name = next(iter(each.causes))
+def _cause(figure: Yearly) -> str:
+    name = next(iter(figure.causes))
     return name if len(name) <= CAUSE_WIDTH else name[: CAUSE_WIDTH - 2].rstrip() + ".."
 
 
 def often(per_year: float) -> str:
-    """Return how often something happens: `16 times a year`, `once in 12 years`."""
+    """Format a yearly rate: `16 times a year`, `once in 12 years`."""
     if per_year >= 1.5:
         return f"{count(per_year)} times a year"
     return "once a year" if per_year > 0.67 else f"once in {count(1 / per_year)} years"
 
 
 def count(value: float) -> str:
-    """Return a number with two digits, or all before the point.
+    """Format a number with two significant digits, or as an integer if it is larger.
 
     >>> count(0.0312), count(3.14), count(15.9), count(1234.5)
     ('0.031', '3.1', '16', '1,234')
@@ -283,59 +289,60 @@ def _unit(seconds: float) -> tuple[float, str]:
 
 
 def amount(name: str, value: float) -> str:
-    """Return a figure in its unit: `6.2 min`, `160`."""
-    if name not in TIMES:
+    """Format an estimate with its unit: `6.2 min`, `160`."""
+    if name not in DURATIONS:
         return count(value)
     size, unit = _unit(value)
     return f"{count(value / (size or 1))} {unit}"
 
 
 def between(name: str, low: float, high: float) -> str:
-    """Return two limits with one unit: `5.9 to 6.5 min`."""
-    if name not in TIMES:
+    """Format an interval with a common unit: `5.9 to 6.5 min`."""
+    if name not in DURATIONS:
         return f"{count(low)} to {count(high)}"
     size, unit = _unit(high)
     return f"{count(low / (size or 1))} to {count(high / (size or 1))} {unit}"
 
 
-# What helps -----------------------------------------------------------------------------------------
+# Mitigations ----------------------------------------------------------------------------------------
 
 Tried = Sequence[tuple["Mitigation", dict[str, "Change | None"]]]
 
 
-def halve_screen(found: Year, tried: Tried, command: str) -> str:
-    """Return which single setting helps most against the worst harm, and how each changes the figures."""
-    anomalies = [*found.incidents.anomalies, "lost_writes", "stale_writes", "split_brain_time", "downtime"]
-    names = [name for name in anomalies if found.figures[name].hits]
+def halve_screen(estimate: Year, tried: Tried, command: str) -> str:
+    """Return the best mitigation for the most serious anomaly, and a table of the effects of all."""
+    anomalies = [*estimate.incidents.anomalies, "lost_writes", "stale_writes", "split_brain_time", "downtime"]
+    names = [name for name in anomalies if estimate.figures[name].hits]
     if not names or not tried:
         return "There is nothing to improve.\n" if not names else "No setting is known to be worth trying.\n"
     lines, best = _advice(names[0], tried)
     shown = [name for name in ("downtime", "split_brain_time", "stale_writes", *names) if name in names]
     head = ("the same incidents with", *(SHORT.get(name, _label(name)) for name in dict.fromkeys(shown)))
     rows = [
-        (each.setting, *(_changed(changes[name]) for name in dict.fromkeys(shown))) for each, changes in tried
+        (mitigation.setting, *(_changed(changes[name]) for name in dict.fromkeys(shown)))
+        for mitigation, changes in tried
     ]
     text = "".join(f"{line}\n" for line in lines) + "\n" + columns(head, rows, current_look())
     return text + (f"\nThe year with it: {command} --set {best.setting}\n" if best else "")
 
 
 def _advice(name: str, tried: Tried) -> tuple[list[str], Mitigation | None]:
-    """Return the cheapest setting that halves a figure, and the cheapest that ends it."""
-    known = [(each, changes[name].share) for each, changes in tried if changes[name] is not None]  # type: ignore[union-attr]
-    halves = next((each for each, share in known if share <= HALVED), None)
-    ends = next((each for each, share in known if share <= ENDED), None)
-    told = _told(name)
+    """Return the advice and the mitigation to apply: the cheapest that halves or eliminates the quantity."""
+    known = [(mitigation, changes[name].share) for mitigation, changes in tried if changes[name] is not None]  # type: ignore[union-attr]
+    halves = next((mitigation for mitigation, change in known if change <= HALVED), None)
+    ends = next((mitigation for mitigation, change in known if change <= ENDED), None)
+    noun = _noun(name)
     lines = []
     if halves and halves is not ends:
-        lines += [f"{halves.setting} halves the {told}.", f"  It costs: {halves.cost}."]
+        lines += [f"{halves.setting} halves the {noun}.", f"  It costs: {halves.cost}."]
     if ends:
-        lines += [f"{ends.setting} ends the {told}.", f"  It costs: {ends.cost}."]
+        lines += [f"{ends.setting} ends the {noun}.", f"  It costs: {ends.cost}."]
     if not lines:
-        best, share = min(known, key=lambda pair: pair[1])
-        if share > -0.05:
-            return [f"None of the settings tried reduces the {told}."], None
+        best, change = min(known, key=lambda pair: pair[1])
+        if change > -0.05:
+            return [f"None of the settings tried reduces the {noun}."], None
         lines = [
-            f"None of the settings tried halves the {told}. {best.setting} helps most.",
+            f"None of the settings tried halves the {noun}. {best.setting} helps most.",
             f"  It costs: {best.cost}.",
         ]
         return lines, best
@@ -359,59 +366,61 @@ def _number(show: str) -> int:
     return int(show)
 
 
-def _write(found: Year, number: int, out: Path | None) -> Exit:
-    """Write an incident as a scenario, and say what happened in it."""
+def _write(estimate: Year, number: int, out: Path | None) -> Exit:
+    """Write an incident as a scenario file, and print what happened in it."""
     import yaml
 
-    row = next((row for row in found.rows if row["seed"] == number), None) or found.simulate_incident(number)
-    values = found.incident(number)
-    target = out or Path(f"{found.scenario.name}-{number}.yaml")
+    row = next((row for row in estimate.rows if row["seed"] == number), None) or estimate.simulate_incident(
+        number
+    )
+    values = estimate.incident(number)
+    target = out or Path(f"{estimate.scenario.name}-{number}.yaml")
     text = yaml.safe_dump(_plain(values), sort_keys=False, default_flow_style=None, width=110)
-    sys.stdout.write(_about(row))
+    sys.stdout.write(_incident_summary(row))
     try:
         write_text(target, text)
     except UserError as error:
         raise UserError(f"{error}; to get this incident at once: --show {number} --out FILE") from None
-    look = quoted(["leadersim", "run", str(target)])
-    sys.stdout.write(f"Incident {number} is in {target}. Look at it: {look}\n")
+    command = quoted(["leadersim", "run", str(target)])
+    sys.stdout.write(f"Incident {number} is in {target}. Look at it: {command}\n")
     return Exit.PASS
 
 
-def _about(row: Row) -> str:
-    """Return what hit whom, and what it did, a line each."""
+def _incident_summary(row: Row) -> str:
+    """Return two lines: the cause of an incident with its target, and its consequences."""
     hit = {"leader": ", on the leader", "a follower": ", on a follower"}.get(row["who"], "")
     done = {
         "downtime": "{} without a leader",
-        "split_brain_time": "two leaders for {}",
+        "split_brain_time": "split brain for {}",
         "stale_writes": "{} stale writes",
         "lost_writes": "{} lost writes",
     }
     parts = [text.format(amount(name, row[name])) for name, text in done.items() if row[name]]
-    return f"{row['cause']}{hit}:\n  {', '.join(parts) or 'no harm'}\n"
+    return f"{row['cause']}{hit}:\n  {', '.join(parts) or 'no downtime or anomaly'}\n"
 
 
 def _plain(value: Any) -> Any:
-    """Return lists for tuples, as YAML has them."""
+    """Convert tuples to lists recursively, for YAML."""
     if isinstance(value, dict):
         return {key: _plain(part) for key, part in value.items()}
     return [_plain(part) for part in value] if isinstance(value, tuple | list) else value
 
 
-def _as_dict(found: Year, tried: Tried) -> dict[str, Any]:
-    """Return everything for JSON; times in seconds, intervals of 95 %."""
+def _as_dict(estimate: Year, tried: Tried) -> dict[str, Any]:
+    """Return the object that --json prints. Durations are in seconds; confidence intervals are 95 %."""
     return {
-        "scenario": found.scenario.name,
-        "protocol": found.scenario.protocol.name,
-        "incidents": len(found.rows),
+        "scenario": estimate.scenario.name,
+        "protocol": estimate.scenario.protocol.name,
+        "incidents": len(estimate.rows),
         "figures": {
-            name: asdict(each) | {"prediction_interval": found.prediction_intervals[name]}
-            for name, each in found.figures.items()
+            name: asdict(figure) | {"prediction_interval": estimate.prediction_intervals[name]}
+            for name, figure in estimate.figures.items()
         },
         **(
             {
                 "settings": [
-                    {**asdict(each), "changes": {n: c and asdict(c) for n, c in changes.items()}}
-                    for each, changes in tried
+                    {**asdict(mitigation), "changes": {n: c and asdict(c) for n, c in changes.items()}}
+                    for mitigation, changes in tried
                 ]
             }
             if tried

@@ -1,4 +1,4 @@
-"""What all commands share: exit codes, seeds, colours, and how they print."""
+"""Exit codes, argument parsers, colours and printing, shared by all commands."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ from sim.renames import rename_hint
 
 
 class Exit(IntEnum):
-    """What the command line returns to the shell. Of several runs the one further down wins."""
+    """The exit codes, from best to worst. A command with several runs returns the worst code."""
 
     PASS = 0
     INCONCLUSIVE = 3
-    INCOMPLETE = 4  # a campaign that lost runs
+    INCOMPLETE = 4  # some planned runs were lost, for example with a worker
     FAIL = 1
     BAD_INPUT = 2
     INTERRUPTED = 130
@@ -54,7 +54,7 @@ SEED_MAX = 2**64 - 1
 
 
 def read_seed(text: str) -> int:
-    """Return a seed: a whole number that fits 64 bits without a sign."""
+    """Parse a seed, which is an unsigned 64-bit integer."""
     if not re.fullmatch("[0-9]{1,20}", text) or int(text) > SEED_MAX:
         several = f"; for several: --seeds {text}" if ".." in text else ""
         raise click.BadParameter(f"found {text!r}, expected a whole number from 0 to {SEED_MAX}{several}")
@@ -62,7 +62,7 @@ def read_seed(text: str) -> int:
 
 
 def read_seeds(text: str) -> range:
-    """Return seeds from one to another, both included: `0..9` is ten of them."""
+    """Parse an inclusive range of seeds: `0..9` is ten seeds."""
     match = re.fullmatch(r"(\d{1,20})\.\.(\d{1,20})", text, re.ASCII)
     if not match or int(match[2]) > SEED_MAX:
         raise click.BadParameter(
@@ -75,7 +75,7 @@ def read_seeds(text: str) -> range:
 
 
 def read_seeds_or_count(text: str) -> range:
-    """Return seeds from one to another, or as many as a number says, counted from 0."""
+    """Parse a range of seeds, or a count N, which means the seeds 0 to N-1."""
     if not re.fullmatch("[0-9]{1,12}", text):
         return read_seeds(text)
     if not int(text):
@@ -84,11 +84,11 @@ def read_seeds_or_count(text: str) -> range:
 
 
 def read_names(_: click.Context, __: click.Parameter, value: str | None) -> tuple[str, ...]:
-    """Return the names in `a,b`; none without the option."""
-    found = tuple(part.strip() for part in value.split(",")) if value is not None else ()
-    if "" in found or len(set(found)) < len(found):
+    """Parse a comma-separated list of distinct names. It is empty if the option was not given."""
+    names = tuple(part.strip() for part in value.split(",")) if value is not None else ()
+    if "" in names or len(set(names)) < len(names):
         raise click.BadParameter(f"found {value!r}, expected names such as raft,lease, each once")
-    return found
+    return names
 
 
 def find_modules_here(named: Iterable[str] | None = None) -> None:
@@ -117,7 +117,7 @@ def import_matplotlib() -> None:
 
 
 def known_metric(name: str) -> str:
-    """Return the name of a metric, or refuse one that there is not."""
+    """Return `name` if it is a metric; otherwise raise a usage error with a suggestion."""
     from analysis.measures.metrics import METRICS
 
     if name not in METRICS:
@@ -128,14 +128,14 @@ def known_metric(name: str) -> str:
 
 
 def read_share(text: str) -> float:
-    """Return a share such as `10%`."""
+    """Parse a percentage such as `10%` into a fraction."""
     if not re.fullmatch(r"\d{1,4}(\.\d{1,4})?%", text, re.ASCII):
-        raise click.BadParameter(f"found {text!r}, expected a share such as 10%")
+        raise click.BadParameter(f"found {text!r}, expected a percentage such as 10%")
     return float(text.removesuffix("%")) / 100
 
 
 def read_duration(text: str) -> int:
-    """Return a length of time such as `150ms` in nanoseconds."""
+    """Parse a duration such as `150ms` into nanoseconds."""
     from sim.schema.quantities import duration
 
     try:
@@ -148,7 +148,7 @@ def read_duration(text: str) -> int:
 
 
 def say(message: str) -> None:
-    """Print a message on stderr, as it is; a closed stderr is no reason to lose the exit code."""
+    """Print a message on stderr. A closed stderr is ignored, so that the exit code is not lost."""
     try:
         print(message, file=sys.stderr, flush=True)
     except OSError:
@@ -156,60 +156,67 @@ def say(message: str) -> None:
 
 
 def warn(message: str) -> None:
-    """Print a message of the program itself on stderr."""
+    """Print a message on stderr, prefixed with the program's name."""
     say(f"leadersim: {message}")
 
 
-_OURS = r"\x1b\[[0-9;]*m|\r\x1b\[K"  # colours, and the line of progress
-_CONTROL = re.compile(f"({_OURS})|[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+_ALLOWED = r"\x1b\[[0-9;]*m|\r\x1b\[K"  # colours, and erasing the progress line
+_CONTROL = re.compile(f"({_ALLOWED})|[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
 _COMMAND = re.compile(r"^(\s*:)(?=:)|(#)(?=#\w*\[)", re.MULTILINE)
 
 
 def harmless(text: str) -> str:
-    """Return text that neither controls a terminal nor gives commands to the CI that reads its log.
+    r"""Neutralise terminal control sequences and CI workflow commands in text. Colours are kept.
 
     >>> harmless("\x1b]0;title\x07 \x1b[1mbold"), harmless("::error::no")
     ('�]0;title� \x1b[1mbold', ': :error::no')
     """
-    text = _CONTROL.sub(lambda found: found[1] or "\ufffd", text)
-    return _COMMAND.sub(lambda found: f"{found[1] or found[2]} ", text)
+    text = _CONTROL.sub(lambda match: match[1] or "\ufffd", text)
+    return _COMMAND.sub(lambda match: f"{match[1] or match[2]} ", text)
 
 
 def printable(text: str) -> str:
-    """Return a name on one line, without anything that does more than to be read."""
-    return "".join(each if each.isprintable() else "\ufffd" for each in text)
+    """Replace every unprintable character, including line breaks, with U+FFFD."""
+    return "".join(char if char.isprintable() else "\ufffd" for char in text)
 
 
 def guard(stream: TextIO) -> None:
-    """Make all that is written to a stream harmless: names, texts and paths may come from strangers."""
+    """Sanitise everything written to a stream, because names, texts and paths may be untrusted."""
     write = stream.write
     stream.write = lambda text: write(harmless(text))  # type: ignore[method-assign]
 
 
 def discard(stream: TextIO) -> None:
-    """Let the interpreter flush into nothing when it ends: the reader has gone."""
+    """Redirect a broken stream to the null device, so that the interpreter's final flush does not fail."""
     if not isinstance(stream, io.TextIOWrapper):
         return
     try:
-        nowhere = os.open(os.devnull, os.O_WRONLY)
-        os.dup2(nowhere, stream.fileno())
+        null = os.open(os.devnull, os.O_WRONLY)
+        os.dup2(null, stream.fileno())
     except (OSError, ValueError):
         return
-    os.close(nowhere)
+    os.close(null)
 
 
-def json_of(found: object, indent: int | None = 2) -> str:
-    """Return JSON that ends its line, with null for NaN and infinity, which JSON does not have."""
-    finite = json.loads(json.dumps(found), parse_constant=lambda name: None)
+def json_of(value: object, indent: int | None = 2) -> str:
+    """Return JSON with a trailing newline. NaN and infinity, which JSON lacks, become null."""
+    finite = json.loads(json.dumps(value), parse_constant=lambda name: None)
     return json.dumps(finite, indent=indent) + "\n"
 
 
-# What the terminal can show -------------------------------------------------------------------------
+# Terminal capabilities ------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
 class Look:
-    """How to print; `unicode`: more than ASCII; `watched`: on a terminal."""
+    """The capabilities of an output stream.
+
+    Attributes:
+        color: Whether to use ANSI colours.
+        width: The width in columns.
+        unicode: Whether the encoding has characters beyond ASCII.
+        watched: Whether the stream is a terminal.
+    """
 
     color: bool = False
     width: int = 80
@@ -218,9 +225,9 @@ class Look:
 
 
 def look(stream: TextIO, wanted: bool | None, environment: Mapping[str, str]) -> Look:
-    """Return how to print to `stream`: 80 columns and no colour where nobody watches.
+    """Return the capabilities of `stream`. A pipe or file has 80 columns and, by default, no colour.
 
-    `wanted` says whether to colour; None: as the environment and the stream have it.
+    `wanted` forces colour on or off. With None, the environment and the stream decide.
     """
     watched = stream.isatty()
     width = shutil.get_terminal_size((80, 24)).columns if watched else 80
@@ -229,9 +236,9 @@ def look(stream: TextIO, wanted: bool | None, environment: Mapping[str, str]) ->
 
 
 def _colors(watched: bool, environment: Mapping[str, str]) -> bool:
-    """Return whether to colour; a variable that is set to nothing is not set.
+    """Return whether to use colour. An empty variable counts as unset.
 
-    NO_COLOR wins over FORCE_COLOR, both over what the stream is (https://no-color.org,
+    NO_COLOR takes precedence over FORCE_COLOR, and both over terminal detection (https://no-color.org,
     https://bixense.com/clicolors).
     """
     if environment.get("NO_COLOR"):
@@ -242,30 +249,30 @@ def _colors(watched: bool, environment: Mapping[str, str]) -> bool:
 
 
 def current_look() -> Look:
-    """Return how the running command prints to stdout."""
+    """Return the capabilities of stdout, taking --color into account."""
     context = click.get_current_context(silent=True)
     return look(sys.stdout, context.color if context else None, os.environ)
 
 
 def color_option(command: Callable[..., Any]) -> Callable[..., Any]:
-    """Add `--color`; it may stand before or after the name of the command."""
+    """Add `--color`, which is accepted before and after the name of the command."""
     return click.option(
-        "--color", type=click.Choice(["auto", "always", "never"]), expose_value=False, callback=_remember,
-        help="Colours; auto: on a terminal, unless NO_COLOR is set.",
+        "--color", type=click.Choice(["auto", "always", "never"]), expose_value=False, callback=_set_color,
+        help="When to use colour. auto: on a terminal, unless NO_COLOR is set.",
     )(command)  # fmt: skip
 
 
-def _remember(context: click.Context, _: click.Parameter, value: str | None) -> None:
+def _set_color(context: click.Context, _: click.Parameter, value: str | None) -> None:
     if value is not None:
         context.color = {"auto": None, "always": True, "never": False}[value]
 
 
 def drawn(parts: Iterable[object], look: Look, width: int = 10_000) -> str:
-    """Return what rich makes of texts and tables, without blanks at the ends of lines.
+    """Render rich texts and tables to a string without trailing spaces.
 
-    By default nothing is wrapped: a folded number is no number.
+    By default nothing is wrapped, so that numbers and commands stay on one line.
     """
-    from rich.console import Console  # it takes a tenth of a second
+    from rich.console import Console  # imported late: it takes 0.1 s
 
     buffer = io.StringIO()
     console = Console(
@@ -279,7 +286,7 @@ def drawn(parts: Iterable[object], look: Look, width: int = 10_000) -> str:
 
 
 def columns(head: Sequence[str], rows: Iterable[Sequence[str]], look: Look) -> str:
-    """Return a table that fits the terminal: if need be without its last columns."""
+    """Return an aligned table. Trailing columns are dropped until it fits, but two are always kept."""
     lines = [head, *rows]
     widths = [max(len(line[i]) for line in lines) for i in range(len(head))]
     while sum(widths) + 2 + 3 * (len(widths) - 1) > look.width and len(widths) > 2:

@@ -1,6 +1,6 @@
-"""The chart of one run as text: a lane for each node over time, with the faults and a ruler above.
+"""The timeline of one run as text: a lane per node, with the faults and a time axis above.
 
-Pure: no terminal is touched.
+These functions only compute; `run_summary` prints the result.
 """
 
 from __future__ import annotations
@@ -17,14 +17,19 @@ from sim.trace.records import FaultEnded, FaultStarted, LinksCut, Record, Violat
 
 @dataclass(frozen=True, slots=True)
 class State:
-    """How lanes show what a node was; `plain` is the symbol where only ASCII can be shown.
+    """A node state and its symbol in a lane. `plain` is the ASCII fallback.
 
-    The names are those of `analysis.measures.state_history`. But a paused leader has a state of its own here.
+    The states follow `analysis.measures.state_history`, plus a separate one for a paused leader.
     """
 
     name: str
     symbol: str
     plain: str
+
+    @property
+    def label(self) -> str:
+        """The name in the legend."""
+        return self.name.replace("cut off", "partitioned")
 
 
 STATES = (
@@ -39,23 +44,23 @@ STATES = (
     State("follower", "─", "-"),
     State("not started", " ", " "),
 )
-"""The most notable first: of several states within one column of a lane, that one is shown."""
+"""In order of precedence: if a node has several states within one column, the first one is shown."""
 _RANK = {state.name: rank for rank, state in enumerate(STATES)}
 
 HUES = ("blue", "yellow", "green", "magenta", "cyan", "bright_black")
-"""The colours of leaders, each in its turn; red is for damage. Who follows has the colour of its leader."""
+"""The colours of successive leaders. Followers take their leader's colour. Red is reserved for violations."""
 
 
 @dataclass(frozen=True, slots=True)
 class Cell:
-    """A column of a lane: what the node was, and to whose leadership it belonged."""
+    """One column of a lane: the state of the node, and the leadership that it belongs to (negative: none)."""
 
     state: State
     reign: int
 
     @property
     def style(self) -> str:
-        """How rich writes it."""
+        """The rich style of the cell."""
         if self.reign < 0:
             return "" if self.state.name in ("crashed", "candidate") else "dim"
         hue = HUES[self.reign % len(HUES)]
@@ -64,31 +69,31 @@ class Cell:
 
 @dataclass(frozen=True, slots=True)
 class Scale:
-    """The columns of a chart: each is one slice of [0, end_ns], all about equally long."""
+    """Maps the time range [0, end_ns] to columns of about equal duration."""
 
     end_ns: int
     columns: int
 
     @classmethod
     def of(cls, records: Sequence[Record], columns: int) -> Scale:
-        """Return the scale that shows a whole run, to its end if it ended early."""
+        """Return the scale that covers a whole run, up to the time at which it actually ended."""
         return cls(end_ns(records), columns)
 
     def column(self, at_ns: int) -> int:
-        """Return the column of an instant, the last one for the end."""
+        """Return the column of a time. The end of the run falls into the last column."""
         return min(self.columns - 1, at_ns * self.columns // max(1, self.end_ns))
 
 
 def lanes(records: Sequence[Record], scale: Scale) -> dict[str, list[Cell]]:
-    """Return for each contender and server, in order, what it was in each column."""
-    nothing = len(STATES) - 1, NOBODY
-    found = {node: [nothing] * scale.columns for node in nodes_of(records)}
+    """Return the cells of each contender and server, one per column."""
+    empty = len(STATES) - 1, NOBODY
+    by_node = {node: [empty] * scale.columns for node in nodes_of(records)}
     for part in parts(records):
-        cells, now = found[part.node], (_rank(part), part.reign)
+        cells, cell = by_node[part.node], (_rank(part), part.reign)
         for column in range(scale.column(part.from_ns), scale.column(part.to_ns - 1) + 1):
-            if now[0] <= cells[column][0]:
-                cells[column] = now
-    return {node: [Cell(STATES[rank], reign) for rank, reign in cells] for node, cells in found.items()}
+            if cell[0] <= cells[column][0]:
+                cells[column] = cell
+    return {node: [Cell(STATES[rank], reign) for rank, reign in cells] for node, cells in by_node.items()}
 
 
 def _rank(part: Part) -> int:
@@ -99,9 +104,9 @@ def _rank(part: Part) -> int:
 
 
 def violations(records: Sequence[Record], scale: Scale) -> list[int]:
-    """Return the columns in which a property was violated, in order, each once."""
-    found = (scale.column(record.at_ns) for record in records if isinstance(record, Violated))
-    return list(dict.fromkeys(found))
+    """Return the distinct columns in which an invariant was violated, in order."""
+    columns = (scale.column(record.at_ns) for record in records if isinstance(record, Violated))
+    return list(dict.fromkeys(columns))
 
 
 # Faults ---------------------------------------------------------------------------------------------
@@ -113,7 +118,7 @@ LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 @dataclass(frozen=True, slots=True)
 class Span:
-    """One application of a fault; `until_ns` is None if nothing undid it."""
+    """One occurrence of a fault. `until_ns` is None if it never ended."""
 
     fault: int
     at_ns: int
@@ -122,47 +127,51 @@ class Span:
 
     @property
     def letter(self) -> str:
-        """The mark of the fault, the same each time it strikes."""
+        """The letter of the fault, which all its occurrences share."""
         return LETTERS[self.fault] if self.fault < len(LETTERS) else "*"
 
 
 def spans(records: Sequence[Record]) -> list[Span]:
-    """Return every application of a fault, in order of its start."""
-    found: list[Span] = []
-    under_way: dict[tuple[int, tuple[str, ...]], list[int]] = {}
+    """Return every occurrence of a fault, ordered by start time."""
+    occurrences: list[Span] = []
+    active: dict[tuple[int, tuple[str, ...]], list[int]] = {}
     for number, record in enumerate(records):
         if isinstance(record, FaultStarted):
-            under_way.setdefault((record.fault, record.targets), []).append(len(found))
-            after = records[number + 1] if number + 1 < len(records) else None
-            cut = after.links if isinstance(after, LinksCut) and after.at_ns == record.at_ns else ()
+            active.setdefault((record.fault, record.targets), []).append(len(occurrences))
+            following = records[number + 1] if number + 1 < len(records) else None
+            cut = (
+                following.links if isinstance(following, LinksCut) and following.at_ns == record.at_ns else ()
+            )
             what = f"{record.action} {sides(record.targets, cut)}".rstrip()
-            about = f" ({record.about})" if record.about and record.about != what else ""
-            found.append(Span(record.fault, record.at_ns, None, what + about))
-        elif isinstance(record, FaultEnded) and under_way.get((record.fault, record.targets)):
-            first = under_way[record.fault, record.targets].pop(0)
-            found[first] = replace(found[first], until_ns=record.at_ns)
-    return found
+            description = f" ({record.about})" if record.about and record.about != what else ""
+            occurrences.append(Span(record.fault, record.at_ns, None, what + description))
+        elif isinstance(record, FaultEnded) and active.get((record.fault, record.targets)):
+            first = active[record.fault, record.targets].pop(0)
+            occurrences[first] = replace(occurrences[first], until_ns=record.at_ns)
+    return occurrences
 
 
 def sides(nodes: Sequence[str], cut: Sequence[tuple[str, str]]) -> str:
-    """Return the nodes in the groups that cut links part: `n2 | n1 n3`; in one if they do not part them."""
+    """Return the connected components that remain after links are cut, such as `n2 | n1 n3`."""
     groups: list[list[str]] = []
     lost = set(cut)
     for node in nodes:
-        near = [group for group in groups if any(not {(node, each), (each, node)} <= lost for each in group)]
-        joined = [each for group in near for each in group]
+        near = [
+            group for group in groups if any(not {(node, member), (member, node)} <= lost for member in group)
+        ]
+        joined = [member for group in near for member in group]
         groups = [group for group in groups if group not in near]
         groups.append([*joined, node])
     return " | ".join(map(" ".join, groups))
 
 
-def fault_rows(found: Sequence[Span], scale: Scale, lasts: str) -> list[str]:
-    """Return rows with a letter where each fault began, and `lasts` as long as it lasted.
+def fault_rows(occurrences: Sequence[Span], scale: Scale, filler: str) -> list[str]:
+    """Return rows that mark the start of each fault with its letter, and its duration with `filler`.
 
-    Faults that would cover each other go to further rows, to the last of four if need be.
+    Overlapping faults go to further rows. Beyond `ROWS_MAX` rows, they overwrite each other in the last one.
     """
     rows: list[list[str]] = []
-    for span in found:
+    for span in occurrences:
         first = scale.column(span.at_ns)
         last = first if span.until_ns is None else scale.column(max(span.at_ns, span.until_ns - 1))
         row = next((row for row in rows if set(row[first : last + 1]) == {" "}), None)
@@ -170,28 +179,28 @@ def fault_rows(found: Sequence[Span], scale: Scale, lasts: str) -> list[str]:
             if len(rows) < ROWS_MAX:
                 rows.append([" "] * scale.columns)
             row = rows[-1]
-        row[first : last + 1] = [span.letter, *lasts * (last - first)]
+        row[first : last + 1] = [span.letter, *filler * (last - first)]
     return ["".join(row) for row in rows]
 
 
-def fault_keys(found: Sequence[Span]) -> list[str]:
-    """Return a line per fault of the scenario: its letter, when, for how long, and what."""
+def fault_keys(occurrences: Sequence[Span]) -> list[str]:
+    """Return the legend: a line per fault of the scenario, with its letter, time, duration and action."""
     by_fault: dict[int, list[Span]] = {}
-    for span in found:
+    for span in occurrences:
         by_fault.setdefault(span.fault, []).append(span)
     keys = [_key(by_fault[fault]) for fault in sorted(by_fault)]
     hidden = len(keys) - KEYS_MAX
     return keys if hidden <= 0 else [*keys[:KEYS_MAX], f"and {hidden} more faults"]
 
 
-def _key(of_one_fault: list[Span]) -> str:
-    first = of_one_fault[0]
+def _key(occurrences: list[Span]) -> str:
+    first = occurrences[0]
     lasted = (
         ""
         if first.until_ns is None
         else f" for {format_duration(first.until_ns - first.at_ns, compact=True)}"
     )
-    times = f"{len(of_one_fault)} times, first " if len(of_one_fault) > 1 else ""
+    times = f"{len(occurrences)} times, first " if len(occurrences) > 1 else ""
     return f"{first.letter}  {times}at {format_duration(first.at_ns, compact=True)}{lasted}: {first.text}"
 
 
@@ -199,7 +208,7 @@ def _key(of_one_fault: list[Span]) -> str:
 
 
 def time_axis(scale: Scale) -> str:
-    """Return a ruler: a bar at round times, each followed by its time."""
+    """Return the time axis: labelled ticks at round times."""
     steps = (factor * 10**power for power in count() for factor in (1, 2, 5))
     step = next(step for step in steps if _labels_fit(step, scale))
     ruler = [" "] * scale.columns
@@ -212,7 +221,7 @@ def time_axis(scale: Scale) -> str:
 
 
 def _labels_fit(step: int, scale: Scale) -> bool:
-    """Return whether labels so many ns apart do not touch."""
+    """Return whether tick labels that are `step` ns apart do not touch."""
     ticks = scale.end_ns // step
     if ticks > scale.columns:
         return False

@@ -1,4 +1,4 @@
-"""How far a campaign is: one line on stderr, on a terminal, from the first second on."""
+"""A progress line on stderr. It appears only on a terminal, and only after the first second."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ from typing import Self, TextIO
 
 from analysis.formatting import format_value, three_digits
 
-PATIENCE_S = 1.0
+INITIAL_DELAY_S = 1.0
 REFRESH_S = 0.25
-BAR = 24
+BAR_WIDTH = 24
 _ERASE = "\r\x1b[K"
 
 
 class Line:
-    """A line that redraws itself in a thread of its own, since a run leaves no time for it.
+    """A status line that a background thread redraws, because a run does not return until it is finished.
 
-    Use it as a context, and print within `hidden()`. `text` returns the line after so many seconds.
+    Use it as a context manager, and print only within `hidden()`. `text` maps elapsed seconds to the line.
     """
 
     def __init__(
@@ -30,38 +30,38 @@ class Line:
         self.text = text
         self._stream = stream or sys.stderr
         self._shown = False
-        self._begun = monotonic()
+        self._started = monotonic()
         self._lock = Lock()
-        self._over = Event()
-        watched = self._stream.isatty() and os.environ.get("TERM") != "dumb"
-        self._thread = Thread(target=self._redraw, daemon=True) if watched and not quiet else None
+        self._stopped = Event()
+        is_terminal = self._stream.isatty() and os.environ.get("TERM") != "dumb"
+        self._thread = Thread(target=self._redraw, daemon=True) if is_terminal and not quiet else None
 
     def __enter__(self) -> Self:
-        """Begin to watch."""
+        """Start the thread."""
         if self._thread:
             self._thread.start()
         return self
 
     def __exit__(self, *_: object) -> None:
-        """Remove the line for good."""
-        self._over.set()
+        """Stop the thread and erase the line."""
+        self._stopped.set()
         if self._thread:
             self._thread.join()
         self._erase()
 
     @contextmanager
     def hidden(self) -> Iterator[None]:
-        """Keep the line away while something else is printed on the same terminal."""
+        """Erase the line and suspend redrawing while other output is printed."""
         with self._lock:
             self._erase()
             yield
 
     def _redraw(self) -> None:
-        wait = PATIENCE_S
-        while not self._over.wait(wait):
+        wait = INITIAL_DELAY_S
+        while not self._stopped.wait(wait):
             wait = REFRESH_S
             with self._lock:
-                self._stream.write(f"{_ERASE}{self.text(monotonic() - self._begun)}")
+                self._stream.write(f"{_ERASE}{self.text(monotonic() - self._started)}")
                 self._stream.flush()
                 self._shown = True
 
@@ -73,25 +73,25 @@ class Line:
 
 
 class Progress(Line):
-    """How many runs of a campaign are over; count with `advance`. `paced`: with the runs a second."""
+    """A progress bar over `total` runs, updated with `advance`. `show_rate` adds the runs per second."""
 
     def __init__(
-        self, total: int, quiet: bool = False, paced: bool = False, stream: TextIO | None = None
+        self, total: int, quiet: bool = False, show_rate: bool = False, stream: TextIO | None = None
     ) -> None:
-        super().__init__(self._told, quiet or not total, stream)
+        super().__init__(self._render, quiet or not total, stream)
         self._total = total
-        self._paced = paced
+        self._show_rate = show_rate
         self._done = 0
         self._failed = 0
 
     def advance(self, runs: int = 1, failed: int = 0) -> None:
-        """Count runs that are over, and how many of them did not pass."""
+        """Count finished runs, and those among them that did not pass."""
         self._done += runs
         self._failed += failed
 
-    def _told(self, elapsed_s: float) -> str:
-        pace = f"  {three_digits(self._done / elapsed_s)} runs/s" if self._paced else ""
-        return line(self._done, self._total, self._failed, elapsed_s) + pace
+    def _render(self, elapsed_s: float) -> str:
+        rate = f"  {three_digits(self._done / elapsed_s)} runs/s" if self._show_rate else ""
+        return line(self._done, self._total, self._failed, elapsed_s) + rate
 
 
 def line(done: int, total: int, failed: int, elapsed_s: float) -> str:
@@ -99,7 +99,7 @@ def line(done: int, total: int, failed: int, elapsed_s: float) -> str:
     elapsed = format_value(round(elapsed_s), "seconds")
     if total == 1:
         return f"running, {elapsed}"
-    filled = BAR * done // total
+    filled = BAR_WIDTH * done // total
     left = f", {format_value(round(elapsed_s * (total - done) / done), 'seconds')} left" if done else ""
-    bad = f"  {failed} not passed" if failed else ""
-    return f"[{'#' * filled:-<{BAR}}] {done}/{total} runs{bad}  {elapsed}{left}"
+    failures = f"  {failed} not passed" if failed else ""
+    return f"[{'#' * filled:-<{BAR_WIDTH}}] {done}/{total} runs{failures}  {elapsed}{left}"

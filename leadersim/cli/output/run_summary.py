@@ -1,6 +1,6 @@
-"""One run on a terminal: what happened, who led when, the verdict, and what to do next.
+"""The text summary of one run: what happened, who led when, the verdict, and the next command to try.
 
-Everything else is shown on demand: faults, metrics, assumptions, expectations, digest.
+--verbose adds the faults, metrics, assumptions, expectations and digest.
 """
 
 from __future__ import annotations
@@ -53,10 +53,10 @@ REASONS_MAX = 5
 STATUS = {
     "pass": ("PASSED", "bold green"),
     "fail": ("FAILED", "bold red"),
-    "inconclusive": ("TESTED NOTHING", "bold yellow"),
+    "inconclusive": ("INCONCLUSIVE", "bold yellow"),
 }
 BOUNDS = {
-    # What a protocol assumes to be bounded.
+    # The quantities that a protocol may assume to be bounded, and their names in a sentence.
     "clock_rate": "clock rate error",
     "clock_error": "clock error",
     "pause": "pause",
@@ -67,15 +67,15 @@ Parts = Iterator[Text | Table]
 
 
 def report(result: Result, look: Look, replay: str, verbose: bool = False) -> str:
-    """Return one run, ready to print: the answer, the lanes on a terminal, the events, the verdict.
+    """Return the summary of a run: the conclusion, the lanes (on a terminal), the events and the verdict.
 
-    `replay` reproduces the run; `verbose` adds everything that was measured.
+    `replay` is the command that reproduces the run. `verbose` adds everything that was measured.
     """
     blocks = [_answer, *([_lanes] if look.watched or verbose else []), _events]
     if verbose:
         blocks = [_answer, _header, _lanes_and_faults, _all_events, _metrics, _assumptions, _conditions]
     parts = (part for block in blocks for part in (*block(result, look), ""))
-    # The last lines are never wrapped: they are copied and searched for.
+    # The last lines are never wrapped: users copy them and search logs for them.
     text = drawn(parts, look, look.width) + drawn(_verdict(result, look, replay, verbose), look)
     return re.sub("\n{3,}", "\n\n", text)
 
@@ -84,9 +84,9 @@ def _answer(result: Result, look: Look) -> Parts:
     yield from map(Text, answer(result.metrics))
 
 
-def _events(result: Result, look: Look, most: int = EVENTS_MAX) -> Parts:
-    found = events(result.metrics)
-    shown = sorted(sorted(found, key=lambda event: -event.weight)[:most], key=lambda event: event.at_ns)
+def _events(result: Result, look: Look, limit: int = EVENTS_MAX) -> Parts:
+    listed = events(result.metrics)
+    shown = sorted(sorted(listed, key=lambda event: -event.weight)[:limit], key=lambda event: event.at_ns)
     if not shown:
         return
     table = Table(box=None, show_header=False, padding=(0, 2, 0, 0), pad_edge=False)
@@ -96,8 +96,8 @@ def _events(result: Result, look: Look, most: int = EVENTS_MAX) -> Parts:
     for event in shown:
         table.add_row(f"{event.at_ns / 1e9:.1f} s", event.what, event.effect)
     yield table
-    if len(found) > len(shown):
-        yield Text(f"  and {len(found) - len(shown)} shorter ones: -v", "dim")
+    if len(listed) > len(shown):
+        yield Text(f"  and {len(listed) - len(shown)} shorter ones: -v", "dim")
 
 
 def _all_events(result: Result, look: Look) -> Parts:
@@ -106,14 +106,14 @@ def _all_events(result: Result, look: Look) -> Parts:
 
 def _header(result: Result, look: Look) -> Parts:
     yield Text.assemble((result.name, "bold"), f"   {result.protocol}, seed {result.seed}")
-    about = " ".join(result.scenario.description.split()) if result.scenario else ""
-    if about:
-        yield Text(about)
+    description = " ".join(result.scenario.description.split()) if result.scenario else ""
+    if description:
+        yield Text(description)
     yield from (Text(line, "dim") for line in (*_drawn(result.drawn), *_fence(result.scenario)))
 
 
 def _drawn(drawn: Mapping[str, str]) -> Iterator[str]:
-    """Yield a line per quantity that was drawn: `drawn clock drift: n1 +12 ppm, n2 -3 ppm`."""
+    """Yield a line per randomly sampled quantity: `drawn clock drift: n1 +12 ppm, n2 -3 ppm`."""
     by_quantity: dict[str, list[str]] = {}
     for name, value in drawn.items():
         node, _, quantity = name.partition(" ")
@@ -124,13 +124,13 @@ def _drawn(drawn: Mapping[str, str]) -> Iterator[str]:
 
 
 def _fence(scenario: Any) -> Iterator[str]:
-    """Yield how the leader's resources are fenced, if they are."""
+    """Yield how the resources check fencing tokens, if they do."""
     workload = getattr(scenario, "workload", None)
     if workload is None or not getattr(workload.parameters, "fenced", False):
         return
     protocol = scenario.protocol.spec
     if workload.spec.resources(workload.parameters, protocol):
-        yield f"fence {fence_for(True, protocol.ordered_terms).meaning}"
+        yield f"fencing {fence_for(True, protocol.ordered_terms).meaning}"
 
 
 def _margin(result: Result) -> int:
@@ -142,7 +142,7 @@ def _scale(result: Result, look: Look) -> Scale:
 
 
 def _lanes(result: Result, look: Look) -> Parts:
-    """Yield what each node was over time, a line each."""
+    """Yield the time axis, a lane per node, the violations and the legend."""
     margin, scale = _margin(result), _scale(result, look)
     drawn = lanes(result.records, scale)
     yield Text(" " * margin + time_axis(scale), "dim")
@@ -157,13 +157,13 @@ def _lanes(result: Result, look: Look) -> Parts:
     if broken:
         marks = "".join("!" if column in broken else " " for column in range(scale.columns))
         yield Text.assemble("broken".ljust(margin), (marks, "bold red"))
-    there = {cell.state for lane in drawn.values() for cell in lane}
-    present = [state for state in STATES[:-1] if state in there]
-    yield Text("   ".join(f"{_symbol(state, look)} {state.name}" for state in present), "dim")
+    states = {cell.state for lane in drawn.values() for cell in lane}
+    present = [state for state in STATES[:-1] if state in states]
+    yield Text("   ".join(f"{_symbol(state, look)} {state.label}" for state in present), "dim")
 
 
 def _lanes_and_faults(result: Result, look: Look) -> Parts:
-    """Yield the lanes with the faults above them, each with its letter, and what the letters mean."""
+    """Yield the lanes, with the faults above them and the legend of the faults below."""
     margin, scale, faults = _margin(result), _scale(result, look), spans(result.records)
     for number, row in enumerate(fault_rows(faults, scale, "─" if look.unicode else "-")):
         yield Text.assemble(("" if number else "faults").ljust(margin), (row, "yellow"))
@@ -178,14 +178,14 @@ def _symbol(state: State, look: Look) -> str:
 
 
 def _assumptions(result: Result, look: Look) -> Parts:
-    """What the protocol tolerates, what the scenario grants, and how far the run went."""
-    found = bounds(result.records)
-    if not found:
+    """Yield the protocol's assumptions, the scenario's `must_tolerate`, and the worst values seen."""
+    held = bounds(result.records)
+    if not held:
         return
-    yield Text("Envelope", "bold")
+    yield Text("Assumptions", "bold")
     table = Table(box=None, show_header=False, padding=(0, 2, 0, 1))
-    table.add_row("", f"{result.protocol} tolerates", "granted", "the worst", style="dim")
-    for bound in found:
+    table.add_row("", f"{result.protocol} tolerates", "must_tolerate", "worst seen", style="dim")
+    for bound in held:
         assumed, granted, worst, beyond = (
             "-" if value is None else format_value(value, bound.unit)
             for value in (bound.assumed, bound.granted, bound.measured, bound.exceeded_by)
@@ -204,8 +204,8 @@ def _conditions(result: Result, look: Look) -> Parts:
     for label, outcomes in (("preconditions", verdict.preconditions), ("expect", verdict.expectations)):
         for outcome in outcomes:
             condition = outcome.condition
-            found = measured(condition.metric, outcome.measured, outcome.at_least)
-            table.add_row(label, expected(condition.metric, condition.text), found, Text(*_MARKS[outcome.ok]))
+            value = measured(condition.metric, outcome.measured, outcome.at_least)
+            table.add_row(label, expected(condition.metric, condition.text), value, Text(*_MARKS[outcome.ok]))
     yield table
 
 
@@ -216,7 +216,7 @@ def expected(name: str, text: str) -> str:
 
 
 def measured(name: str, value: float | int | None, at_least: float | None) -> str:
-    """Return what was measured, or how far the measurement got."""
+    """Return a measured value, or its lower bound if the measurement was censored."""
     if value is None:
         return "not measured" if at_least is None else f"at least {format_metric(name, at_least)}"
     return format_metric(name, value)
@@ -253,14 +253,14 @@ def _verdict(result: Result, look: Look, replay: str, verbose: bool) -> Iterator
 
 
 def _waits_for_faults(result: Result) -> bool:
-    """Return whether the scenario has faults that come at random, and none has come."""
+    """Return whether the scenario has faults with a rate, and no fault occurred."""
     faults = getattr(result.scenario, "faults", ())
     struck = any(type(record) is FaultStarted for record in result.records)
     return not struck and any(fault.rate or fault.seen for fault in faults)
 
 
 def _reasons(result: Result) -> list[str]:
-    """Return what decided the verdict; violations of one property are one reason, with its first evidence."""
+    """Return the reasons for the verdict. All violations of one invariant count as one reason."""
     verdict = result.verdict
     if verdict.status == "pass":
         conditions = [outcome.condition.metric for outcome in (*verdict.preconditions, *verdict.expectations)]
@@ -268,28 +268,32 @@ def _reasons(result: Result) -> list[str]:
             name not in conditions and result.metrics[name] is not None for name in ALWAYS
         )
         return [f"{checks} check{'s' if checks != 1 else ''}"]
-    found = []
+    reasons = []
     for name, group in _by_property(verdict.violations).items():
-        # Violations that are excused or expected are no reasons.
-        counted = [each for each in group if any(_is_about(reason, each) for reason in verdict.reasons)]
+        # Skip violations that were excused or expected.
+        counted = [
+            violation
+            for violation in group
+            if any(_is_about(reason, violation) for reason in verdict.reasons)
+        ]
         if counted:
             first = counted[0]
             times = "" if len(counted) == 1 else f"{len(counted)} times, first "
             at = f"{times}at {first.at_ns / 1e9:.1f} s by {', '.join(first.nodes)}"
-            found.append(f"{name} violated {at}: {first.evidence}")
+            reasons.append(f"{name} violated {at}: {first.evidence}")
     for outcome in verdict.expectations:
         if outcome.ok is False:
             name, text = outcome.condition.metric, outcome.condition.text
-            found.append(f"{name} is {measured(name, outcome.measured, outcome.at_least)}, expected {text}")
-    about_violations = tuple(f"{each.property} violated" for each in verdict.violations)
+            reasons.append(f"{name} is {measured(name, outcome.measured, outcome.at_least)}, expected {text}")
+    about_violations = tuple(f"{violation.property} violated" for violation in verdict.violations)
     rest = [r for r in verdict.reasons if not r.startswith(("expected ", *about_violations))]
-    return [*found, *rest]
+    return [*reasons, *rest]
 
 
-def _by_property(found: Sequence[Violated]) -> dict[str, list[Violated]]:
+def _by_property(violated: Sequence[Violated]) -> dict[str, list[Violated]]:
     groups: dict[str, list[Violated]] = {}
-    for each in found:
-        groups.setdefault(each.property, []).append(each)
+    for violation in violated:
+        groups.setdefault(violation.property, []).append(violation)
     return groups
 
 
@@ -298,13 +302,13 @@ def _is_about(reason: str, violated: Violated) -> bool:
 
 
 def _why(result: Result) -> Iterator[str]:
-    """Yield which assumptions of the protocol were broken, if that let a violation happen; and a remedy."""
-    broken = {each.broken_assumption for each in result.verdict.violations if each.broken_assumption}
-    exceeded = [each for each in bounds(result.records) if each.exceeded_by is not None]
+    """Yield the protocol's assumptions whose breach allowed a violation, and a mitigation."""
+    broken = {v.broken_assumption for v in result.verdict.violations if v.broken_assumption}
+    exceeded = [bound for bound in bounds(result.records) if bound.exceeded_by is not None]
     if broken and exceeded:
         yield from (_exceeded(result.protocol, bound) for bound in exceeded)
     else:
-        yield from (f"Broken assumption: {each}" for each in sorted(broken))
+        yield from (f"Broken assumption: {assumption}" for assumption in sorted(broken))
     workload = getattr(result.scenario, "workload", None)
     fenced = getattr(workload.parameters, "fenced", None) if workload else None
     if result.metrics["stale_writes"] and fenced is False:
@@ -322,8 +326,8 @@ def _exceeded(protocol: str, bound: BoundHeld) -> str:
 
 # Metrics --------------------------------------------------------------------------------------------
 
-_PLANS: tuple[tuple[str, list[str], str, str], ...] = (
-    # Title; rows and columns of a table, which together name a metric; single metrics under it.
+_LAYOUT: tuple[tuple[str, list[str], str, str], ...] = (
+    # The title; the rows and columns of a table, where ROW.COLUMN is a metric; single metrics below it.
     ("Metrics", [], "", " ".join(headlines())),
     (
         "Details: elections (in `expect:` they are detail.elections and so on)",
@@ -331,8 +335,8 @@ _PLANS: tuple[tuple[str, list[str], str, str], ...] = (
         "elections elections.not_recovered split_votes unforced_changes leaderships highest_term",
     ),
     ("Phases of an election, means", [], "", " ".join(f"election.{phase}" for phase in PHASES)),
-    ("Two leaders", ["overlaps"], " longest total", "writes.accepted writes.refused"),
-    ("Damage", [], "", " ".join(f"anomalies.{name}" for name in ANOMALIES)),
+    ("Overlapping leaders", ["overlaps"], " longest total", "writes.accepted writes.refused"),
+    ("Anomalies", [], "", " ".join(f"anomalies.{name}" for name in ANOMALIES)),
     (
         "Outages", [f"outages.{view}" for view in VIEWS], " longest total",
         "outages.with_majority outages.no_majority",
@@ -348,10 +352,7 @@ _PLANS: tuple[tuple[str, list[str], str, str], ...] = (
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """One block of metrics: a table whose first row is its head, and single numbers under it.
-
-    Both are empty where nothing was measured.
-    """
+    """A block of metrics: a table, header first, and single values below it. Either may be empty."""
 
     title: str
     table: list[tuple[str, ...]]
@@ -359,24 +360,24 @@ class Section:
 
 
 def sections(values: Metrics) -> list[Section]:
-    """Return what to show of the metrics, without what was not measured and empty sections."""
-    made = [
+    """Return the sections to print, without unmeasured metrics and empty sections."""
+    candidates = [
         Section(title, _rows(rows, columns.split(" "), values), _facts(facts.split(), values))
-        for title, rows, columns, facts in _PLANS
+        for title, rows, columns, facts in _LAYOUT
     ]
-    made.append(Section("Other details", [], _facts(_unplaced(), values)))
-    return [section for section in made if section.table or section.facts]
+    candidates.append(Section("Other details", [], _facts(_unplaced(), values)))
+    return [section for section in candidates if section.table or section.facts]
 
 
 def _unplaced() -> list[str]:
-    """Return the detail metrics that have no place in `_PLANS`, so that a new metric is shown too."""
+    """Return the detail metrics that have no place in `_LAYOUT`, so that a new metric is shown too."""
     placed = {
         "early_faults",
         "anomalies",
         "violations",
         "violations.assumptions_broken",
     }  # shown in sentences
-    for _, rows, columns, singles in _PLANS:
+    for _, rows, columns, singles in _LAYOUT:
         placed.update(
             singles.split(), (f"{row}.{column}".rstrip(".") for row in rows for column in columns.split(" "))
         )
@@ -384,20 +385,20 @@ def _unplaced() -> list[str]:
 
 
 def _full(name: str) -> str:
-    """Return the name of a metric as `expect:` has it."""
+    """Return the full name of a metric, as `expect:` spells it."""
     return name if name in headlines() else DETAIL + name
 
 
 def _rows(rows: Sequence[str], columns: Sequence[str], values: Metrics) -> list[tuple[str, ...]]:
-    """Return the rows that have a value, below their head; the column "" is the row's own metric."""
+    """Return the header and the rows that have a value. The column "" is the metric that names the row."""
     shown = [row for row in rows if not _is_of_absent_clients(row, values)]
     table = [(row, *(_text(f"{row}.{column}".rstrip("."), values) for column in columns)) for row in shown]
-    found = [row for row in table if set(row[1:]) - {"-", ""}]
-    return [("", *(column or "count" for column in columns)), *found] if found else []
+    filled = [row for row in table if set(row[1:]) - {"-", ""}]
+    return [("", *(column or "count" for column in columns)), *filled] if filled else []
 
 
 def _facts(names: Sequence[str], values: Metrics) -> list[tuple[str, str]]:
-    """Return the metrics that say something: bytes and effects are counted only in some runs."""
+    """Return the measured metrics. Zero bytes and writes are omitted, because not every run counts them."""
     return [
         (name, _text(name, values))
         for name in names
@@ -409,14 +410,14 @@ def _facts(names: Sequence[str], values: Metrics) -> list[tuple[str, str]]:
 
 
 def _is_of_absent_clients(name: str, values: Metrics) -> bool:
-    """Return whether the metric speaks of clients in a run in which none asked for anything."""
+    """Return whether this is a client metric and the run had no client operations."""
     return not values["detail.operations"] and (
         name.endswith((".client", ".answered")) or name.startswith("operations")
     )
 
 
 def _text(name: str, values: Metrics) -> str:
-    """Return a metric; an election time that the end of the run cut off is `> 1.5s`, what it is at least."""
+    """Format a metric. A duration censored by the end of the run is shown as a lower bound: `> 1.5s`."""
     name = _full(name)
     if name not in METRICS:
         return ""
@@ -440,7 +441,7 @@ def _metrics(result: Result, look: Look) -> Parts:
 
 
 def _side_by_side(facts: Sequence[tuple[str, str]], pairs: int) -> Table:
-    """Return names and values side by side, read down the columns."""
+    """Return names and values in `pairs` columns, filled from top to bottom."""
     table = Table(box=None, show_header=False, padding=(0, 0, 0, 1))
     for number in range(pairs):
         table.add_column(min_width=0 if number else NAME_WIDTH, no_wrap=True)

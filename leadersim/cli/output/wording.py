@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from sim.faults import Fault
 
 WIDTH = 80
-FENCE_IT = "Let the store refuse old leaders: --set workload.fenced=true"
+FENCE_IT = "Let the store check fencing tokens: --set workload.fenced=true"
 """Advice against stale writes."""
 UNTIL_WHEN = "Let `leading` return until when it leads, or a token that the store can check."
 """Advice against stale writes for a hosted service, which has no fencing token unless it reports one."""

@@ -48,7 +48,7 @@ class Screen(io.StringIO):
 
 def test_line_is_drawn_and_erased(monkeypatch: pytest.MonkeyPatch) -> None:
     """What is left on the terminal is an erased line."""
-    monkeypatch.setattr(progress, "PATIENCE_S", 0.0)
+    monkeypatch.setattr(progress, "INITIAL_DELAY_S", 0.0)
     monkeypatch.setenv("TERM", "xterm")
     screen = Screen()
     with Progress(3, stream=screen) as shown:

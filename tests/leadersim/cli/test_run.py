@@ -73,7 +73,7 @@ def test_several_runs_are_a_line_each_and_a_sum(monkeypatch: pytest.MonkeyPatch,
 
     assert status(words("run toy")) == 0
     lines = capsys.readouterr().out.splitlines()
-    figures = "fail-over 2s       available 75%      failed writes -"
+    figures = "failover 2s       available 75%      failed writes -"
     assert lines == [
         f"pass          toy  raft  seed 9   {figures}",
         f"pass          toy  raft  seed 10  {figures}",
@@ -162,7 +162,7 @@ def test_divergence_is_a_bug_and_names_the_record(monkeypatch: pytest.MonkeyPatc
 
     assert status(words("run toy --quiet --verify-determinism")) == 70
     assert capsys.readouterr().err.splitlines() == [
-        "NOT DETERMINISTIC: two runs of toy, seed 7 part at record 17",
+        "NOT DETERMINISTIC: two runs of toy, seed 7 diverge at record 17",
         "  first:  {'kind': 'led', 'at_ns': 5}",
         "  second: had ended",
         "replay: leadersim run 0-toy.yaml --seed 7 --verify-determinism",

@@ -15,6 +15,7 @@ from protocols import registry
 from protocols.api import MS, Preset, ProtocolSpec, Setting, parameter
 from sim.errors import Problem, ScenarioError
 from sim.faults import FAULTS, Fault
+from sim.invariants import PROPERTIES
 from sim.schema.selectors import Targets
 from tests.support.cli_fakes import FakeScenario, install, passing, words
 
@@ -208,10 +209,9 @@ def test_every_metric_is_listed(capsys: Capture) -> None:
 
 
 def test_a_violation_can_be_looked_up(capsys: Capture) -> None:
-    """By the name that it has on the screen, whoever judges it."""
-    for name, doc in {"election_safety": "ever leads in a term", "convergence": "a leader serves"}.items():
-        assert status(["show", name]) == 0
-        assert doc in " ".join(capsys.readouterr().out.split())
+    """Safety and liveness properties are both found by the name that a failed run prints."""
+    for name in ("election_safety", "convergence"):
+        assert " ".join(shown(name, capsys)) == f"{name} {PROPERTIES[name]}"
 
 
 def test_dry_run_names_good_and_bad_files(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:

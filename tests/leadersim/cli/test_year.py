@@ -65,9 +65,9 @@ def test_the_cheapest_setting_that_halves_it_is_named_with_its_cost(found: Year)
     text = halve_screen(found, tried, "leadersim year frozen.yaml")
 
     assert text.startswith(
-        "protocol.renew_deadline=5s halves the time with two leaders.\n  It costs: less patience."
+        "protocol.renew_deadline=5s halves the split-brain time.\n  It costs: less patience."
     )
-    assert "workload.fenced=true ends the time with two leaders." in text
+    assert "workload.fenced=true ends the split-brain time." in text
     assert text.endswith("leadersim year frozen.yaml --set protocol.renew_deadline=5s\n")
     assert max(map(len, text.splitlines())) <= 80
 
@@ -86,7 +86,7 @@ def test_an_incident_is_written_as_a_file_that_runs(run: Run, file: str, tmp_pat
     ("arguments", "told"),
     [
         (["--show", "wurst"], "--show wurst: expected `worst`, or the number of an incident"),
-        (["--relative-error", "0%"], "expected a share such as 10%"),
+        (["--relative-error", "0%"], "expected a percentage such as 10%"),
         (
             ["--set", "faults.0.rate=24"],
             "found 24 without a unit, expected a rate such as 100/s, 6/min or 24/year",
