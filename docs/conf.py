@@ -48,6 +48,7 @@ nb_execution_timeout = 900
 
 default_role = "code"
 napoleon_numpy_docstring = False
+napoleon_attr_annotations = False  # the types of attributes would be shown with their private modules
 autodoc_typehints = "signature"
 autodoc_member_order = "bysource"
 copybutton_prompt_text = "$ "

@@ -6,11 +6,13 @@ import json
 from collections.abc import Iterable, Iterator
 from inspect import isfunction
 from pathlib import Path
+from textwrap import indent
 from types import ModuleType
 from typing import Any
 
 import click
 from sphinx.application import Sphinx
+from sphinx.ext.napoleon import Config, GoogleDocstring
 
 import leadersim
 from leadersim.cli import COMMANDS, cli
@@ -210,7 +212,9 @@ def python() -> Iterator[str]:
 def _documented(name: str, value: Any) -> str:
     """Return the directive that documents a public object from its docstrings."""
     if isinstance(value, ModuleType):
-        return _directive(f"py:data:: {name}\n\n   .. automodule:: {value.__name__}\n      :no-index:")
+        # automodule would show the private name of the module.
+        text = str(GoogleDocstring(value.__doc__ or "", Config(napoleon_use_ivar=True)))
+        return _directive(f"py:data:: {name}\n\n{indent(text, '   ')}")
     if isinstance(value, type) and value.__module__ != "builtins":
         return _directive(f"autoclass:: {name}\n   :members:")
     # The module's docstring explains its constants and type aliases.

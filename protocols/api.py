@@ -407,6 +407,7 @@ def parameter(
         ValueError: `kind` is unknown, or a flag or text has a kind without a `mitigation`, or vice versa.
 
     Example:
+        >>> from leadersim.protocol import SECOND, parameter
         >>> session_ttl = parameter(15 * SECOND, "duration", "Duration of a session.", kind="lease")
         >>> session_ttl.metadata["kind"]
         'lease'
