@@ -137,7 +137,7 @@ def test_killed_scheduler_ends_the_sweep_which_can_be_resumed(
     _, stderr = client.communicate(timeout=300)
     resumed = sweep(toy, "--seeds", "2000", "--jobs", "2", "--out", out, "--resume")
 
-    assert (client.returncode, "--resume goes on" in stderr, "Traceback" in stderr) == (4, True, False), (
+    assert (client.returncode, "add --resume" in stderr, "Traceback" in stderr) == (4, True, False), (
         stderr
     )
     assert resumed.returncode == 0, resumed.stderr
@@ -155,7 +155,7 @@ def test_a_sweep_whose_workers_are_all_dead_says_so(scheduler: Cluster, toy: Pat
     _, stderr = client.communicate(timeout=120)
 
     assert (client.returncode, "all workers are dead" in stderr, "Traceback" in stderr) == (4, True, False)
-    assert "--resume goes on" in stderr
+    assert "add --resume" in stderr
 
 
 @needs_dask
