@@ -85,7 +85,7 @@ def test_failure_shows_evidence_lanes_and_replay(folder: Path) -> None:
 
 
 def test_run_that_compared_nothing_is_not_green(folder: Path) -> None:
-    """DESIGN §4: inconclusive is not a pass."""
+    """Inconclusive is not a pass."""
     (folder / "unreached.yaml").write_text(UNREACHED)
     done = pytest_in(folder)
 

@@ -125,7 +125,7 @@ def wait_until(holds: Any, what: str, process: subprocess.Popen[str], patience_s
 
 
 def test_rows_are_the_same_for_any_number_of_jobs(toy: Path, tmp_path: Path) -> None:
-    """DESIGN §6: same scenario, seed and version, same digest; and rows come in seed order."""
+    """Same scenario, seed and version, same digest; and rows come in seed order."""
     arguments = (toy, "--seeds", "5..104", "--vary", "network.loss=0%,2%")
     for jobs in (1, 3):
         done = sweep(*arguments, "--jobs", str(jobs), "--out", tmp_path / str(jobs))

@@ -66,7 +66,7 @@ def by_seed(*each: Execute) -> Execute:
 def test_end_of_one_run_decides_the_exit_code(
     monkeypatch: pytest.MonkeyPatch, capsys: Capture, execute: Execute, code: int
 ) -> None:
-    """DESIGN §6: 0 pass, 1 fail, 2 bad input, 3 inconclusive, 70 our own bug, 130 interrupted."""
+    """0 pass, 1 fail, 2 bad input, 3 inconclusive, 70 our own bug, 130 interrupted."""
     install(monkeypatch, execute)
 
     assert status(words("run toy")) == code

@@ -1,4 +1,4 @@
-"""The life of a node: crash, restart, pause, refusal, slow service (DESIGN §3)."""
+"""The life of a node: crash, restart, pause, refusal, slow service."""
 
 from __future__ import annotations
 
