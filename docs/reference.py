@@ -29,6 +29,8 @@ LINKS = {  # from where the repository has a page to where the site has it
     "../scenarios/README.md": "reference/scenarios.md",
     "leases.md": "kubernetes.md",
     "trust.md": "measure.md",
+    "glossary.md": "measure.md#glossary",
+    "upgrading.md": "reference/scenarios.md#upgrading-from-10",
     "gallery.md": "#how-libraries-fare",
     "alarms.md": "#false-alarms-on-correct-protocols",
     "corpus.md": "#mutants-that-fuzzing-finds",
@@ -88,7 +90,7 @@ def scenarios() -> Iterator[str]:
     yield "# Scenario files\n"
     yield (
         "A scenario is a YAML file. Every quantity has a unit. `leadersim show schema` prints the JSON "
-        "Schema of this page. Editors complete and check scenarios with it.\n"
+        "Schema for this page, which editors can use to complete and validate scenarios.\n"
     )
     elsewhere = {
         "faults": "[list of faults](#faults)",
@@ -115,6 +117,7 @@ def scenarios() -> Iterator[str]:
         if about.get("type") == "object" and about not in faults:
             yield f"\n### {name.strip('_')}\n\n{about['description']}\n"
             yield from _keys(about["properties"], about.get("required", ()))
+    yield from ("", "```{include} ../upgrading.md", ":heading-offset: 1", "```")
 
 
 def _type(about: dict[str, Any]) -> dict[str, Any]:
@@ -150,7 +153,7 @@ def _value(about: dict[str, Any], depth: int = 0) -> str:
         return " or ".join(dict.fromkeys(_value(way, depth + 1) for way in ways))
     if "items" in about:
         return f"list of: {_value(about['items'], depth + 1)}" if depth < 3 else "list"
-    return {"integer": "whole number", "string": "text", "boolean": "`true` or `false`"}.get(
+    return {"integer": "integer", "string": "text", "boolean": "`true` or `false`"}.get(
         str(about.get("type")), str(about.get("type", "value"))
     )
 
@@ -173,7 +176,7 @@ def protocols() -> Iterator[str]:
             for setting in preset["settings"]:
                 value = json.dumps(setting["value"])
                 yield f"| `{setting['name']}` | `{value}` | {_cell(setting['source'])} |"
-    yield "\n## Workloads\n\nWhat the leader does, and what two leaders would damage.\n"
+    yield "\n## Workloads\n\nA workload defines what the leader does and which anomalies can occur.\n"
     for each in TOPICS["workloads"].items():
         yield from _settings(each, "###")
         yield f"\nMeasures {', '.join(f'`{name}`' for name in each['metrics'])}."
@@ -190,7 +193,7 @@ def _settings(described: dict[str, Any], heading: str = "##") -> Iterator[str]:
 def metrics() -> Iterator[str]:
     """Yield every name that `expect:` and `--json` know."""
     yield "# Metrics\n"
-    yield "Names for `expect:`, `--json` and tables. [How we measure](../measure.md) defines the first.\n"
+    yield "These are the names of the metrics in `expect:`, in `--json` output and in tables.\n"
     yield from ("| metric | unit | meaning |", "|---|---|---|")
     for each in TOPICS["metrics"].items():
         yield f"| `{each['name']}` | {each['unit']} | {_cell(each['doc'])} |"

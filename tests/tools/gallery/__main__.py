@@ -16,7 +16,7 @@ from tests.support.paths import ROOT
 PAGE = ROOT / "docs" / "gallery.md"
 FAULTS = {
     "killed": {"crash": "leader", "restart_after": "5s"},
-    "cut off for 60 s": {"isolate": "leader", "for": "60s"},
+    "partitioned for 60 s": {"isolate": "leader", "for": "60s"},
     "paused for 30 s": {"pause": "leader", "for": "30s"},
 }
 FAULT_TIMES_S = range(30, 100, 7)
@@ -48,19 +48,19 @@ ELECTION = "https://kazoo.readthedocs.io/en/latest/api/recipe/election.html"
 STATES = "https://kazoo.readthedocs.io/en/latest/basic_usage.html#listening-for-connection-events"
 ROWS = (
     Row("redis-py `Lock`", "default: no timeout", "documented.redis_threads", REDIS),
-    Row("", "timeout, renewed, and the leader looks at the clock", "hardened.redis_threads", REDIS),
+    Row("", "timeout, renewed, and the leader checks the clock", "hardened.redis_threads", REDIS),
     Row("redis-py asyncio `Lock`", "default: no timeout", "documented.redis_asyncio", REDIS),
-    Row("", "timeout, renewed, and the leader looks at the clock", "hardened.redis_asyncio", REDIS),
+    Row("", "timeout, renewed, and the leader checks the clock", "hardened.redis_asyncio", REDIS),
     Row("python-redis-lock", "default: no expiry", "documented.redis_lock_renewal", RENEWAL),
     Row("", "`expire=10, auto_renewal=True`", "hardened.redis_lock_renewal", RENEWAL),
     Row(
         "pottery `Redlock`", "default: expires after 10 s, work of 8 s", "documented.pottery_redlock", POTTERY
     ),
-    Row("", "extended, and the leader asks `locked()` for how long", "hardened.pottery_redlock", POTTERY),
+    Row("", "extended, and the leader checks `locked()` for time left", "hardened.pottery_redlock", POTTERY),
     Row("kubernetes `LeaderElection`", "its example", "documented.kubernetes_threads", KUBERNETES),
-    Row("", "the leader looks at the clock", "hardened.kubernetes_threads", KUBERNETES),
+    Row("", "the leader checks the clock", "hardened.kubernetes_threads", KUBERNETES),
     Row("kubernetes_asyncio", "its example", "documented.kubernetes_coroutines", ASYNCIO),
-    Row("", "the leader looks at the clock", "hardened.kubernetes_coroutines", ASYNCIO),
+    Row("", "the leader checks the clock", "hardened.kubernetes_coroutines", ASYNCIO),
     Row("kazoo `Election`", "its example", "documented.kazoo_election", ELECTION),
     Row("", "the leader listens for lost connections", "hardened.kazoo_election", STATES),
 )
@@ -99,7 +99,7 @@ def cell(
 def _outage(runs: Sequence[leadersim.Result], fault: dict[str, str]) -> str:
     """Describe the longest time without a working leader."""
     if any(run.metrics["failover_time"] is None for run in runs):
-        return "nobody leads any more"
+        return "no leader until the run ends"
     losses = (loss for run in runs for loss in run.failovers.to_dict("records"))
     longest = max(losses, key=lambda loss: loss["duration_s"])
     away_s = float((fault.get("for") or fault["restart_after"]).removesuffix("s"))
