@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 from collections.abc import Callable, Iterator
 from difflib import get_close_matches
 from glob import glob
@@ -234,7 +235,10 @@ def _report(result: leadersim.Result, command: str) -> str:
     from leadersim.cli.output.console import Look, harmless
     from leadersim.cli.output.run_summary import report
 
-    return harmless(report(result, Look(width=100, watched=True), command))
+    # pytest escapes a whole report, line ends too, if its output cannot encode one character of it.
+    # `sys.stdout` is pytest's capture here, which takes everything.
+    unicode = (getattr(sys.__stdout__, "encoding", None) or "").lower().startswith("utf")
+    return harmless(report(result, Look(width=100, unicode=unicode, watched=True), command))
 
 
 # The fixture ----------------------------------------------------------------------------------------

@@ -42,7 +42,7 @@ def write_jsonl(path: Path, records: Iterable[Record]) -> None:
     """Write a trace as JSON lines; UserError if the file cannot be written."""
 
     def write(temporary: Path) -> None:
-        with temporary.open("w", encoding="utf-8") as file:
+        with temporary.open("w", encoding="utf-8", newline="\n") as file:
             file.write(json.dumps({"format": FORMAT, "version": VERSION}) + "\n")
             file.writelines(f"{_text(as_dict(record))}\n" for record in in_order(records))
 

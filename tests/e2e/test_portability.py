@@ -9,7 +9,7 @@ import json
 import sys
 from collections.abc import Callable
 from pathlib import Path
-from subprocess import CompletedProcess
+from subprocess import PIPE, CompletedProcess, Popen
 
 import pytest
 
@@ -91,6 +91,19 @@ def test_a_hosted_service_says_what_it_needs(without_posix: Python, tmp_path: Pa
 
     assert (done.returncode, len(done.stderr.splitlines())) == (2, 1), done.stderr
     assert "hosted services need Linux" in done.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("topic", ["metrics", "leader-crash"])
+def test_a_reader_that_has_gone_is_no_error(topic: str, tmp_path: Path) -> None:
+    """As with `| head`. A long text fails when it is written, a short one when it is flushed."""
+    command = [sys.executable, str(script(tmp_path, COMMAND)), "show", topic]
+    with Popen(command, stdout=PIPE, stderr=PIPE) as process:
+        assert process.stdout
+        assert process.stderr
+        process.stdout.close()
+
+        assert (process.stderr.read(), process.wait()) == (b"", 0)
 
 
 def test_commands_are_quoted_for_the_shell_of_the_system(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -117,7 +117,7 @@ def _write_table(results: Sequence[Path], out: Path, name: str) -> None:
     column: str
     for column in frame.select_dtypes("string"):  # escape cells that a spreadsheet would run as formulas
         frame[column] = frame[column].str.replace(_FORMULA, "'", regex=True)
-    write_text(out, frame.to_csv(index=False))
+    write_text(out, frame.to_csv(index=False, lineterminator="\n"))
 
 
 def _write_trace(results: Sequence[Path], out: Path, from_ns: int, to_ns: int | None) -> None:

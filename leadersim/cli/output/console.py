@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import io
 import json
 import os
@@ -13,6 +14,7 @@ from contextlib import chdir
 from dataclasses import dataclass
 from difflib import get_close_matches
 from enum import IntEnum
+from functools import partial
 from importlib.machinery import PathFinder
 from importlib.util import find_spec
 from pathlib import Path
@@ -183,7 +185,20 @@ def printable(text: str) -> str:
 def guard(stream: TextIO) -> None:
     """Sanitise everything written to a stream, because names, texts and paths may be untrusted."""
     write = stream.write
+    if sys.platform == "win32":
+        write = partial(_with_broken_pipe, write)
+        stream.flush = partial(_with_broken_pipe, stream.flush)  # type: ignore[method-assign]
     stream.write = lambda text: write(harmless(text))  # type: ignore[method-assign]
+
+
+def _with_broken_pipe(method: Callable[..., Any], *arguments: str) -> Any:
+    """Call a method of a stream. If its reader has gone, Windows says EINVAL where others say EPIPE."""
+    try:
+        return method(*arguments)
+    except OSError as error:
+        if error.errno == errno.EINVAL:
+            raise BrokenPipeError(errno.EPIPE, os.strerror(errno.EPIPE)) from error
+        raise
 
 
 def discard(stream: TextIO) -> None:

@@ -80,7 +80,7 @@ def test_a_counterexample_that_cannot_be_written_is_printed_whole(out: str, tmp_
     done = leadersim("fuzz", NOT_FINISHED.name, "--jobs", "1", "-o", out, folder=tmp_path)
     (tmp_path / "copied.yaml").write_text(textwrap.dedent(done.stdout.split("\n\n")[1]))
 
-    assert (done.returncode, f"cannot write {out}" in done.stderr) == (1, True)
+    assert (done.returncode, f"cannot write {Path(out)}" in done.stderr) == (1, True)
     assert "not written yet" in leadersim("run", "copied.yaml", folder=tmp_path).stderr
 
 
