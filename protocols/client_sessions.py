@@ -1,7 +1,7 @@
-"""Replicated state machines with client sessions: a client's request is executed at most once (Raft §8).
+"""Replicated state machines with client sessions, which execute each request at most once (Raft §8).
 
-`Sessions` gives any state machine client sessions. `KeyValue` has its own built in: every server of most
-runs executes it, and a call less for each command shows.
+`Sessions` adds client sessions to any state machine. `KeyValue` has its own inlined copy of that logic,
+because it runs on every server in most runs, and one call fewer per command is measurably faster.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ from protocols.api import NodeId, Request, record
 
 
 class Unknown(Enum):
-    """What a client's session says of a request whose result it does not hold."""
+    """The reason why a session has no result for a request."""
 
-    NEW = "new"  # it was not executed
-    STALE = "stale"  # the client has given it up: whether it was executed is forgotten
+    NEW = "new"  # the request has not been executed
+    STALE = "stale"  # the client has abandoned it, and it may or may not have been executed
 
 
-FORGET_FROM = 32
-"""Results are forgotten once there are so many: at each command would cost more than they weigh."""
+PRUNE_THRESHOLD = 32
+"""A session is pruned once it holds this many results. Pruning after every command would be too slow."""
 
 NEW: Final = Unknown.NEW
 STALE: Final = Unknown.STALE
@@ -30,19 +30,19 @@ STALE: Final = Unknown.STALE
 
 @dataclass(slots=True)
 class Session:
-    """What is remembered of one client: the results of its requests from serial `oldest` on."""
+    """The session of one client: the results of its requests, from serial `oldest` on."""
 
     oldest: int
     results: dict[int, Any]
 
-    def forget(self) -> None:
+    def prune(self) -> None:
         """Drop the results that the client will not ask for again."""
         oldest = self.oldest
         self.results = {serial: result for serial, result in self.results.items() if serial >= oldest}
 
 
 class StateMachine(Protocol):
-    """What is replicated; deterministic, so that equal commands in equal order make equal states."""
+    """A state machine to replicate. The same commands in the same order must produce the same state."""
 
     def apply(self, command: Any) -> Any:
         """Execute a command and return its result, which the client gets."""
@@ -55,7 +55,7 @@ class StateMachine(Protocol):
 
 
 class Machine(Protocol):
-    """A state machine with client sessions: what a replicating server works with."""
+    """A state machine with client sessions, which is the interface that a replicating server uses."""
 
     def recall(self, request: Request) -> Any:
         """Return the remembered result of a request, `NEW` or `STALE`."""
@@ -64,7 +64,7 @@ class Machine(Protocol):
         """Execute a request unless that was done before; return its result, or `STALE`."""
 
     def execute(self, command: Any) -> Any:
-        """Execute a command of nobody's session and return its result."""
+        """Execute a command outside any session and return its result."""
 
     def readable(self, command: Any) -> bool:
         """Return whether a client's command only reads, so that `query` can answer it."""
@@ -76,12 +76,12 @@ class Machine(Protocol):
         """Return the whole state with the sessions."""
 
     def restore(self, state: Any) -> None:
-        """Replace all of it by a snapshot."""
+        """Replace the state and the sessions with a snapshot."""
 
 
 @record
 class SessionsState:
-    """A snapshot: the state of the machine, and of each session as in `KeyValueState`."""
+    """A snapshot of the state machine and its sessions, which have the same format as in `KeyValueState`."""
 
     state: Any
     sessions: tuple[tuple[NodeId, int, tuple[tuple[int, Any], ...]], ...]
@@ -112,12 +112,12 @@ class Sessions:
             return known
         result = session.results[request.serial] = self.execute(request.command)
         session.oldest = max(session.oldest, request.oldest)
-        if len(session.results) >= FORGET_FROM:
-            session.forget()
+        if len(session.results) >= PRUNE_THRESHOLD:
+            session.prune()
         return result
 
     def readable(self, command: Any) -> bool:
-        """Return whether a client's command only reads: a plain machine does not say, its service may."""
+        """Return False: a plain state machine does not declare which commands are read-only."""
         return False
 
     def query(self, command: Any) -> Any:
@@ -125,7 +125,7 @@ class Sessions:
         return self.execute(command)
 
     def snapshot(self) -> SessionsState:
-        """Return the whole state with the sessions, in the order in which they came."""
+        """Return the whole state, with the sessions in order of creation."""
         sessions = tuple(
             (client, session.oldest, tuple(session.results.items()))
             for client, session in self.sessions.items()
@@ -133,13 +133,13 @@ class Sessions:
         return SessionsState(self.machine.snapshot(), sessions)
 
     def restore(self, state: SessionsState) -> None:
-        """Replace all of it by a snapshot."""
+        """Replace the state and the sessions with a snapshot."""
         self.machine.restore(state.state)
         self.sessions = {client: Session(oldest, dict(results)) for client, oldest, results in state.sessions}
 
 
 def with_sessions(machine: Callable[[], StateMachine]) -> Callable[[], Machine]:
-    """Return what makes such a state machine with client sessions around it."""
+    """Wrap a factory of state machines so that each machine gets client sessions."""
     return lambda: Sessions(machine())
 
 
@@ -148,14 +148,14 @@ def with_sessions(machine: Callable[[], StateMachine]) -> Callable[[], Machine]:
 # ("cas", key, old, new) -> whether the value was `old` and is `new` now; ("noop",) -> None.
 
 NOOP: Final[tuple[str, ...]] = ("noop",)
-"""The command of an entry that no client asked for."""
+"""The command of a log entry that has no effect."""
 
 
 @record
 class KeyValueState:
-    """A snapshot: all pairs, and of each session (client, oldest, (serial, result) pairs).
+    """A snapshot: the key-value pairs, and (client, oldest, (serial, result) pairs) for each session.
 
-    In the order in which they came, which is the same on every server.
+    Both are in insertion order, which is the same on every server.
     """
 
     pairs: tuple[tuple[Hashable, Any], ...]
@@ -163,7 +163,7 @@ class KeyValueState:
 
 
 class KeyValue:
-    """The state machine: deterministic, so that equal commands in equal order make equal states."""
+    """A deterministic key-value store with client sessions; implements `Machine`."""
 
     __slots__ = ("_operations", "data", "sessions")
 
@@ -185,17 +185,15 @@ class KeyValue:
         return STALE if request.serial < session.oldest else session.results.get(request.serial, NEW)
 
     def apply(self, request: Request) -> Any:
-        """Execute the request and return its result, at most once per (client, serial).
+        """Execute the request and return its result, at most once per (client, serial) (Raft §8).
 
-        A repetition returns the remembered result, and a request that its client has given up (its
-        serial is below the `oldest` of another one) `STALE`, both without touching the data.
+        A retry returns the stored result. A request that its client has abandoned (its serial is below the
+        `oldest` of another request) returns `STALE`. Neither changes the data.
 
         Raises:
-            ValueError: there is no such command.
-
-        Source: Raft §8.
+            ValueError: The command is unknown.
         """
-        # Every server does this for every command of a run, so that it is one plain function.
+        # This runs on every server for every command, so the session logic is inlined.
         session = self.sessions.get(request.client)
         if session is None:
             session = self.sessions[request.client] = Session(request.oldest, {})
@@ -213,8 +211,8 @@ class KeyValue:
         results[serial] = result
         if request.oldest > session.oldest:
             session.oldest = request.oldest
-            if len(results) >= FORGET_FROM:
-                session.forget()
+            if len(results) >= PRUNE_THRESHOLD:
+                session.prune()
         return result
 
     def readable(self, command: tuple[Any, ...]) -> bool:
@@ -235,16 +233,16 @@ class KeyValue:
 
     def restore(self, state: KeyValueState) -> None:
         """Replace the whole state by a snapshot."""
-        # In place: `_operations` holds methods of this very dict.
+        # Update in place, because `_operations` holds bound methods of this dict.
         self.data.clear()
         self.data.update(state.pairs)
         self.sessions = {client: Session(oldest, dict(results)) for client, oldest, results in state.sessions}
 
     def execute(self, command: tuple[Any, ...]) -> Any:
-        """Execute a command of nobody's session and return its result.
+        """Execute a command outside any session and return its result.
 
         Raises:
-            ValueError: there is no such command.
+            ValueError: The command is unknown.
         """
         operation = self._operations.get(command[0])
         if operation is None:

@@ -1,4 +1,4 @@
-"""Arithmetic on quorums: pure functions, shared by every protocol that counts votes or copies."""
+"""Quorum arithmetic: pure functions shared by all protocols that count votes or replicas."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 
 def majority(voters: int) -> int:
-    """Return how many of `voters` servers are more than half of them.
+    """Return the size of the smallest majority of `voters` servers.
 
     >>> [majority(n) for n in (1, 2, 3, 4, 5)]
     [1, 2, 2, 3, 3]
@@ -16,12 +16,12 @@ def majority(voters: int) -> int:
 
 
 def has_majority(voters: Collection[Any], acks: Container[Any]) -> bool:
-    """Return whether more than half of `voters` are in `acks`; others in it do not count."""
+    """Return whether more than half of `voters` are in `acks`. Non-voters in `acks` are ignored."""
     return sum(1 for voter in voters if voter in acks) >= majority(len(voters))
 
 
 def committed_index(match: Iterable[int]) -> int:
-    """Return the largest index that a majority has reached; one value per voter, at least one.
+    """Return the largest index that a majority has reached, given the match index of each voter.
 
     In ascending order the value at position (n - 1) // 2 has n - (n - 1) // 2 values at or above it,
     and that is the smallest majority of n.

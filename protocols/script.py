@@ -1,13 +1,13 @@
-"""Sequential clients as generator scripts, which read like the code that they model.
+"""Sequential client logic written as generators, so that it reads like the blocking code that it models.
 
-A script yields what it waits for: `Sleep(ns)` on the local clock, or `Call(to, message, timeout)`,
-whose value is the reply, or None when the time is up; `Gather` is a call to many. Example:
+A script yields what it waits for: a `Sleep`, a `Call` to one node, or a `Gather` from several nodes. The
+`yield` evaluates to the result. A `ScriptRunner` drives the script on a host. For example:
 
     def hold(host):
-        lease = yield Call("s1", Acquire(ttl), timeout_ns)
+        lease = yield Call("s1", Acquire(ttl), timeout_ns, is_grant)
         while lease is not None:
             yield Sleep(ttl // 3)
-            lease = yield Call("s1", Renew(lease.token), timeout_ns)
+            lease = yield Call("s1", Renew(lease.token), timeout_ns, is_grant)
 """
 
 from __future__ import annotations
@@ -21,10 +21,15 @@ from protocols.api import Host, NodeId
 
 @dataclass(frozen=True, slots=True)
 class Sleep:
-    """A step of a script: wait on the local clock.
+    """A step of a script that waits for a fixed time. The `yield` evaluates to None.
 
     Attributes:
-        ns: The duration in nanoseconds.
+        ns: How long to wait, in nanoseconds on the local clock.
+
+    Example:
+        >>> from leadersim.protocol import SECOND, Sleep
+        >>> def wait_a_second():
+        ...     yield Sleep(SECOND)
     """
 
     ns: int
@@ -32,15 +37,22 @@ class Sleep:
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """A step of a script: send a message and wait for its reply.
+    """A step of a script that sends a message to one node and waits for the reply.
 
-    The value of the `yield` is the reply, or None if the call timed out.
+    The `yield` evaluates to the reply, or to None after a timeout or a refused connection.
 
     Attributes:
-        to: The name of the receiver.
-        message: The request.
+        to: The node to send the message to.
+        message: The message. It is sent once and not retried.
         timeout_ns: How long to wait, in nanoseconds on the local clock.
-        matches: Given a sender and a message, returns whether it answers this call and not an earlier one.
+        matches: Called as `matches(source, reply)`. Returns whether a message is the reply to this call, and
+            not a late reply to an earlier one.
+
+    Example:
+        >>> from leadersim.protocol import SECOND, Call
+        >>> def ping():
+        ...     reply = yield Call("s1", "ping", SECOND, lambda source, reply: reply == "pong")
+        ...     return reply is not None
     """
 
     to: NodeId
@@ -51,16 +63,29 @@ class Call:
 
 @dataclass(frozen=True, slots=True)
 class Gather:
-    """A step of a script: send a message to several nodes and collect replies until there are enough.
+    """A step of a script that sends a message to several nodes and collects their replies.
 
-    The value of the `yield` is a dictionary with each node's first matching reply, also after a timeout.
+    The `yield` evaluates to a dict with the first matching reply of each node, as soon as there are enough
+    replies. After a timeout, it evaluates to the replies received so far.
 
     Attributes:
-        to: The names of the receivers.
-        message: The request.
+        to: The nodes to send the message to.
+        message: The message. It is sent once to each node and not retried.
         timeout_ns: How long to wait, in nanoseconds on the local clock.
-        matches: Given a sender and a message, returns whether it answers this call.
-        enough: Given the replies so far, returns whether to stop waiting. It is called after each reply.
+        matches: Called as `matches(source, reply)`. Returns whether a message is a reply to this step.
+        enough: Called with the replies so far, after each one. Returns whether to stop waiting.
+
+    Example:
+        >>> from leadersim.protocol import SECOND, Gather
+        >>> def ping_majority():
+        ...     replies = yield Gather(
+        ...         ("s1", "s2", "s3"),
+        ...         "ping",
+        ...         SECOND,
+        ...         matches=lambda source, reply: reply == "pong",
+        ...         enough=lambda replies: len(replies) >= 2,
+        ...     )
+        ...     return len(replies) >= 2
     """
 
     to: tuple[NodeId, ...]
@@ -71,28 +96,31 @@ class Gather:
 
 
 Script = Generator[Sleep | Call | Gather, Any, Any]
-"""What it returns is for the script that delegates to it with `yield from`."""
+"""A generator that yields `Sleep`, `Call` and `Gather`. It can call another script with `yield from`."""
 
 
 class ScriptRunner:
-    """Runs a script, which is a generator that yields `Sleep`, `Call` and `Gather`.
-
-    The process must pass every message that may be a reply to `on_reply`. `Contender` does this itself.
+    """Runs one script on a host. Pass every message that may be a reply to `on_reply`.
 
     Args:
-        host: The host of the process.
-        script: The generator.
-        name: The name of the timer that the runner uses.
+        host: The host whose timer and network the script uses.
+        script: The generator to run.
+        name: The name of the runner's timer.
+
+    Attributes:
+        done: Whether the script has returned.
 
     Example:
-        >>> from leadersim.protocol import SECOND, ScriptRunner, Sleep
+        >>> from leadersim.protocol import SECOND, Call, ScriptRunner
         >>> from leadersim.testing import RecordingHost
-        >>> def script():
-        ...     yield Sleep(SECOND)
-        >>> host = RecordingHost("n1")
-        >>> ScriptRunner(host, script()).start()
-        >>> host.effects
-        [TimerSet(name='script', after_ns=1000000000)]
+        >>> def ping():
+        ...     print((yield Call("s1", "ping", SECOND, lambda source, reply: source == "s1")))
+        >>> runner = ScriptRunner(RecordingHost("n1"), ping())
+        >>> runner.start()
+        >>> runner.on_reply("s1", "pong")
+        pong
+        >>> runner.done
+        True
     """
 
     __slots__ = ("_host", "_replies", "_script", "_timer", "_waiting", "done")
@@ -106,16 +134,11 @@ class ScriptRunner:
         self.done = False
 
     def start(self) -> None:
-        """Run up to the first wait."""
+        """Run the script up to its first `yield`."""
         self._resume(None)
 
     def on_reply(self, source: NodeId, reply: Any) -> None:
-        """Resume the script if it is waiting for this message, and ignore the message otherwise.
-
-        Args:
-            source: The sender.
-            reply: The message.
-        """
+        """Deliver `reply` from node `source` to the current `Call` or `Gather`, if it matches."""
         waiting = self._waiting
         if waiting is None or not waiting.matches(source, reply):
             return
@@ -128,11 +151,7 @@ class ScriptRunner:
         self._resume(reply)
 
     def on_refused(self, source: NodeId) -> None:
-        """End a `Call` to a node that refused the connection, as if the call had timed out.
-
-        Args:
-            source: The node whose process is not running.
-        """
+        """End a pending `Call` to `source` with None, because that node has refused the connection."""
         if isinstance(self._waiting, Call) and self._waiting.to == source:
             self.wake()
 

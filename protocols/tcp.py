@@ -1,9 +1,9 @@
-"""Connections: reliable, ordered messages over a network that loses, repeats and reorders.
+"""A simplified TCP: reliable, ordered delivery over a network that loses, duplicates and reorders messages.
 
-What TCP does for the clients of a coordination service. A connection is opened by one side, carries
-messages both ways, and ends when a side closes it, when its process ends, or when nothing is
-acknowledged for too long. Deviations from TCP: no window and no congestion control, acknowledgements
-are not delayed, and TLS and HTTP/2 cost no round trips.
+The clients of the coordination services use it. One side opens a connection, which then carries messages in
+both directions. It ends when either side closes it, when a process ends, or after too many retransmissions.
+Unlike TCP, it has no window, no congestion control and no delayed acknowledgements. TLS and HTTP/2 handshakes
+cost no round trips.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from protocols.api import MS, Handler, Host, NodeId, Refused, message
 
 @message
 class Open:
-    """Asks for a connection to a service (a port); `connection` is unique for the sender (SYN)."""
+    """Requests a connection to a service, which acts as the port (SYN). `connection` is unique per sender."""
 
     connection: int
     service: str = ""
@@ -26,7 +26,7 @@ class Open:
 
 @message
 class Opened:
-    """It is open (SYN-ACK)."""
+    """Accepts a connection (SYN-ACK)."""
 
     connection: int
 
@@ -42,7 +42,7 @@ class Segment:
 
     @property
     def carried(self) -> Any:
-        """Return what a reader of a trace wants to see in its place."""
+        """The payload, which traces show instead of the segment."""
         return self.payload
 
 
@@ -57,7 +57,7 @@ class Acknowledged:
 
 @message
 class Reset:
-    """There is no such connection here (RST)."""
+    """The sender does not know this connection (RST)."""
 
     connection: int
     from_opener: bool
@@ -65,7 +65,7 @@ class Reset:
 
 @message
 class Close:
-    """The connection is over on this side (FIN)."""
+    """The sender has closed the connection (FIN)."""
 
     connection: int
     from_opener: bool
@@ -73,7 +73,7 @@ class Close:
 
 @message
 class Closed:
-    """The other side knows that it is over (ACK of FIN); `from_opener` is that of its `Close`."""
+    """Acknowledges a `Close` (ACK of FIN). `from_opener` is copied from that `Close`."""
 
     connection: int
     from_opener: bool
@@ -86,15 +86,31 @@ FIRST_RTO = 1000 * MS  # RFC 6298 (2.1): before any round trip was measured
 MINIMUM_RTO = 200 * MS  # Linux, TCP_RTO_MIN
 MAXIMUM_RTO = 120_000 * MS  # Linux, TCP_RTO_MAX
 RETRIES = 15  # Linux, net.ipv4.tcp_retries2
-CLOSE_RETRIES = 8  # Linux, net.ipv4.tcp_orphan_retries: what 0 stands for
+CLOSE_RETRIES = 8  # Linux, net.ipv4.tcp_orphan_retries: its default of 0 means 8
 
 
 class Connection:
     """One end of a connection; `opened` is false until the other side has agreed."""
 
     __slots__ = (
-        "_ahead", "_expected", "_number", "_resent", "_rto", "_sent_at", "_unacknowledged", "deadline",
-        "ends", "heard_at", "id", "is_open", "leaving", "opened", "opener", "owner", "peer", "service",
+        "_expected",
+        "_number",
+        "_out_of_order",
+        "_retransmissions",
+        "_rto",
+        "_sent_at",
+        "_unacknowledged",
+        "closing",
+        "deadline",
+        "ends",
+        "heard_at",
+        "id",
+        "is_open",
+        "opened",
+        "opener",
+        "owner",
+        "peer",
+        "service",
     )  # fmt: skip
 
     def __init__(self, ends: Connections, peer: NodeId, id: int, opener: bool, service: str) -> None:
@@ -103,28 +119,28 @@ class Connection:
         self.id = id
         self.opener = opener
         self.service = service
-        self.owner: Any = None  # whatever the process wants to find again
+        self.owner: Any = None  # for the process to attach its own data
         self.is_open = True
-        self.leaving = False  # closed here, and the peer has not said that it knows
+        self.closing = False  # closed on this side, but not yet acknowledged
         self.opened = not opener
-        self.heard_at = ends.host.now()  # when the peer last said anything, on the local clock
+        self.heard_at = ends.host.now()  # when the last message arrived, on the local clock
         self._number = 0  # of the next segment
         self._unacknowledged: dict[int, Any] = {}
         self._expected = 0
-        self._ahead: dict[int, Any] = {}  # segments that came before their turn
+        self._out_of_order: dict[int, Any] = {}  # segments waiting for an earlier one
         self._rto = FIRST_RTO
         self._sent_at = 0
-        self.deadline = 0  # when to send again, on the local clock
-        self._resent = 0  # how often, since something was acknowledged
+        self.deadline = 0  # when to retransmit, on the local clock
+        self._retransmissions = 0  # since the last acknowledgement
 
     def send(self, payload: Any) -> None:
-        """Send a message; it arrives once and in order, or the connection ends (or has ended)."""
+        """Send a message. It is delivered once and in order, unless the connection ends first."""
         if not self.is_open:
             return
         number = self._number
         self._number += 1
         if not self._unacknowledged:
-            self._restart()
+            self._restart_timeout()
         self._unacknowledged[number] = payload
         if self.opened:
             self.ends.host.send(self.peer, Segment(self.id, self.opener, number, payload))
@@ -135,83 +151,84 @@ class Connection:
         return len(self._unacknowledged)
 
     def open(self) -> None:
-        """Ask for the connection."""
-        self._restart()
+        """Send the request to open the connection."""
+        self._restart_timeout()
         self.ends.host.send(self.peer, Open(self.id, self.service))
 
-    def leave(self) -> None:
-        """Say that it is over, until the peer knows."""
-        self.leaving = True
-        self._restart()
+    def begin_close(self) -> None:
+        """Send `Close`, and retransmit it until the peer acknowledges it."""
+        self.closing = True
+        self._restart_timeout()
         self.ends.host.send(self.peer, Close(self.id, self.opener))
 
     def on_opened(self) -> None:
-        """Send what waited for the connection."""
+        """Mark the connection as established, and send the queued messages."""
         if self.opened:
             return
         self.opened = True
-        self._measure()
+        self._update_rto()
         if self._unacknowledged:
-            self._restart()
+            self._restart_timeout()
         else:
-            self.ends.rest(self)
+            self.ends.cancel_retransmission(self)
         for number, payload in self._unacknowledged.items():
             self.ends.host.send(self.peer, Segment(self.id, self.opener, number, payload))
 
     def is_next(self, number: int) -> bool:
-        """Return whether a segment is the next, and no later one is here; then acknowledge it."""
-        if number != self._expected or self._ahead:
+        """The fast path: if this segment is next and none is buffered, acknowledge it and return True."""
+        if number != self._expected or self._out_of_order:
             return False
         self._expected = number + 1
         self.ends.host.send(self.peer, Acknowledged(self.id, self.opener, number + 1))
         return True
 
     def on_segment(self, number: int, payload: Any) -> list[Any]:
-        """Return what can be delivered now, in order, and acknowledge it."""
+        """Buffer and acknowledge a segment. Return the payloads that can now be delivered, in order."""
         if number >= self._expected:
-            self._ahead[number] = payload
+            self._out_of_order[number] = payload
         ready = []
-        while self._expected in self._ahead:
-            ready.append(self._ahead.pop(self._expected))
+        while self._expected in self._out_of_order:
+            ready.append(self._out_of_order.pop(self._expected))
             self._expected += 1
         self.ends.host.send(self.peer, Acknowledged(self.id, self.opener, self._expected))
         return ready
 
-    def has_begun_again(self) -> bool:
-        """Return whether the peer, to which nothing has arrived, acknowledged something before.
+    def peer_lost_state(self) -> bool:
+        """Given an acknowledgement of 0 segments, return whether the peer had acknowledged more before.
 
-        Then a late copy of `Open` has made another connection of this one. TCP tells by the initial sequence
-        number. Here the answer to what was sent again tells. A very late one from the beginning would
-        mislead, and cost a healthy connection.
+        In that case, a delayed duplicate of `Open` has made the peer create a new connection with the same
+        id. TCP detects this by the initial sequence number; this model detects it by the reply to a
+        retransmission. A very late acknowledgement from the start of the connection would be misread, and
+        reset a healthy connection.
         """
         waiting = self._unacknowledged
-        return self._resent > 0 and bool(waiting) and 0 not in waiting
+        return self._retransmissions > 0 and bool(waiting) and 0 not in waiting
 
     def on_acknowledged(self, number: int) -> None:
-        """Forget what arrived."""
+        """Discard the segments below `number`, which the peer has received."""
         waiting = self._unacknowledged
         if self._number == number and waiting:  # nearly always: everything that was sent
             waiting.clear()
         else:
-            arrived = [each for each in waiting if each < number]
+            arrived = [sent for sent in waiting if sent < number]
             if not arrived:
                 return
-            for each in arrived:
-                del waiting[each]
-        self._measure()
+            for sent in arrived:
+                del waiting[sent]
+        self._update_rto()
         if waiting:
-            self._restart()
+            self._restart_timeout()
         else:
-            self.ends.rest(self)
+            self.ends.cancel_retransmission(self)
 
-    def send_again(self) -> bool:
-        """Send all that was not acknowledged; return False when it was done too often."""
-        self._resent += 1
-        if self._resent > (CLOSE_RETRIES if self.leaving else RETRIES):
+    def retransmit(self) -> bool:
+        """Retransmit everything unacknowledged, and back off. Return False if the retry limit is exceeded."""
+        self._retransmissions += 1
+        if self._retransmissions > (CLOSE_RETRIES if self.closing else RETRIES):
             return False
         self._rto = min(2 * self._rto, MAXIMUM_RTO)
         self.deadline = self.ends.host.now() + self._rto
-        if self.leaving:
+        if self.closing:
             self.ends.host.send(self.peer, Close(self.id, self.opener))
             return True
         if not self.opened:
@@ -221,16 +238,16 @@ class Connection:
             self.ends.host.send(self.peer, Segment(self.id, self.opener, number, payload))
         return True
 
-    def _restart(self) -> None:
-        self._resent = 0
+    def _restart_timeout(self) -> None:
+        self._retransmissions = 0
         self._sent_at = self.ends.host.now()
         self.deadline = self._sent_at + self._rto
-        self.ends.expect(self)
+        self.ends.schedule_retransmission(self)
 
-    def _measure(self) -> None:
-        # One sample at a time, and none from what was sent twice (RFC 6298 (3)): the first one makes
-        # SRTT + 4 RTTVAR = 3 R (2.2), and so does each later one here.
-        if not self._resent:
+    def _update_rto(self) -> None:
+        # Retransmitted segments give no sample (RFC 6298 (3)). Every sample R is treated like the first, for
+        # which RTO = SRTT + 4 RTTVAR = 3 R (2.2).
+        if not self._retransmissions:
             self._rto = max(MINIMUM_RTO, 3 * (self.ends.host.now() - self._sent_at))
 
 
@@ -238,14 +255,14 @@ class Connection:
 
 
 class Connections:
-    """All connections of one process; `handlers` are to be among those of the process."""
+    """All connections of one process. The process must include `handlers` among its own handlers."""
 
     __slots__ = (
         "_accepted",
         "_closed",
+        "_closing",
         "_delivered",
         "_last_id",
-        "_leaving",
         "_offers",
         "_open",
         "_timer",
@@ -263,14 +280,14 @@ class Connections:
         offers: Callable[[str], bool] = lambda service: True,
     ) -> None:
         self.host = host
-        self._offers = offers  # whether connections to that service are taken just now
+        self._offers = offers  # whether a service currently accepts connections
         self._delivered = delivered
         self._closed = closed
-        # By peer and number; those that the peer opened apart from our own.
+        # Keyed by (peer, id). `_open` has the connections opened here, `_accepted` those opened by peers.
         self._open: dict[tuple[NodeId, int], Connection] = {}
         self._accepted: dict[tuple[NodeId, int], Connection] = {}
-        self._waiting: dict[Connection, None] = {}  # something is to be sent again if nothing comes
-        self._leaving: dict[tuple[NodeId, int, bool], Connection] = {}
+        self._waiting: dict[Connection, None] = {}  # connections with a pending retransmission
+        self._closing: dict[tuple[NodeId, int, bool], Connection] = {}
         self._last_id = 0
         self._timer = host.timer("retransmission", self._on_timer)
         self._timer_at = 0  # 0: not set
@@ -286,12 +303,12 @@ class Connections:
         }
 
     def __iter__(self) -> Any:
-        """Iterate over the connections, the oldest first."""
+        """Iterate over the connections opened here and then the accepted ones, each oldest first."""
         return iter([*self._open.values(), *self._accepted.values()])
 
     def open(self, peer: NodeId, service: str = "") -> Connection:
-        """Return a new connection to `peer`; what is sent on it waits until the peer agrees."""
-        # Unique in all incarnations of this process: its clock goes on.
+        """Return a new connection to `peer`. Messages sent on it are queued until the peer accepts it."""
+        # The id is unique across incarnations, because the clock keeps running through a restart.
         self._last_id = max(self._last_id + 1, self.host.now())
         connection = Connection(self, peer, self._last_id, True, service)
         self._open[peer, self._last_id] = connection
@@ -304,31 +321,31 @@ class Connections:
         if connection.is_open:
             self._forget(connection)
             if connection.opened:
-                self._leaving[connection.peer, connection.id, connection.opener] = connection
-                connection.leave()
+                self._closing[connection.peer, connection.id, connection.opener] = connection
+                connection.begin_close()
             else:
                 self.host.send(connection.peer, Reset(connection.id, connection.opener))
 
-    def expect(self, connection: Connection) -> None:
-        """Send again at its deadline, unless it is acknowledged by then."""
+    def schedule_retransmission(self, connection: Connection) -> None:
+        """Retransmit at the connection's deadline, unless an acknowledgement arrives first."""
         self._waiting[connection] = None
         deadline = connection.deadline
         if not self._timer_at or deadline < self._timer_at:
-            self._look_at(deadline)
+            self._set_timer(deadline)
 
-    def rest(self, connection: Connection) -> None:
-        """Everything is acknowledged, or does not matter any more."""
+    def cancel_retransmission(self, connection: Connection) -> None:
+        """Stop retransmitting on a connection that is fully acknowledged or has ended."""
         self._waiting.pop(connection, None)
         if not self._waiting and self._timer_at:
             self._timer_at = 0
             self._timer.cancel()
 
-    def _look_at(self, deadline: int) -> None:
+    def _set_timer(self, deadline: int) -> None:
         self._timer_at = deadline
         self._timer.set(max(0, deadline - self.host.now()))
 
     def on_open(self, source: NodeId, message: Open) -> None:
-        """Agree to a connection, or refuse it."""
+        """Accept or refuse a connection."""
         key = source, message.connection
         if key not in self._accepted:
             if not self._offers(message.service):
@@ -339,13 +356,13 @@ class Connections:
         self.host.send(source, Opened(message.connection))
 
     def on_opened(self, source: NodeId, message: Opened) -> None:
-        """Begin to use a connection."""
+        """Establish a connection that the peer has accepted."""
         connection = self._find(source, message.connection, False)
         if connection is not None:
             connection.on_opened()
 
     def on_segment(self, source: NodeId, message: Segment) -> None:
-        """Deliver what is in order."""
+        """Deliver the payloads that are now in order."""
         connection = self._find(source, message.connection, message.from_opener)
         if connection is None:
             return
@@ -357,42 +374,42 @@ class Connections:
                 self._delivered(connection, payload)
 
     def on_acknowledged(self, source: NodeId, message: Acknowledged) -> None:
-        """Forget what arrived."""
+        """Handle an acknowledgement. Reset the connection if the peer has lost its state."""
         connection = self._find(source, message.connection, message.from_opener)
         if connection is None:
             return
-        if not message.number and connection.has_begun_again():
+        if not message.number and connection.peer_lost_state():
             self.host.send(source, Reset(connection.id, connection.opener))
             self._end(connection)
         else:
             connection.on_acknowledged(message.number)
 
     def on_close(self, source: NodeId, message: Close) -> None:
-        """End a connection that the peer has closed, and say so: also when its word comes again."""
+        """End a connection that the peer has closed. Acknowledge every `Close`, including duplicates."""
         self.host.send(source, Closed(message.connection, message.from_opener))
-        connection = self._tables(not message.from_opener).get((source, message.connection))
+        connection = self._table(not message.from_opener).get((source, message.connection))
         if connection is not None:
             self._end(connection)
 
     def on_closed(self, source: NodeId, message: Closed) -> None:
-        """Forget a connection of which the peer knows that it is over."""
-        connection = self._leaving.pop((source, message.connection, message.from_opener), None)
+        """Forget a closed connection once the peer has acknowledged the `Close`."""
+        connection = self._closing.pop((source, message.connection, message.from_opener), None)
         if connection is not None:
-            self.rest(connection)
+            self.cancel_retransmission(connection)
 
     def on_reset(self, source: NodeId, message: Reset) -> None:
         """End a connection that the peer does not have."""
-        connection = self._tables(not message.from_opener).get((source, message.connection))
+        connection = self._table(not message.from_opener).get((source, message.connection))
         if connection is not None:
             self._end(connection)
 
     def on_refused(self, source: NodeId, refused: Refused) -> None:
         """End all connections with a process that is gone."""
-        for connection in [each for each in self if each.peer == source]:
+        for connection in [connection for connection in self if connection.peer == source]:
             if connection.is_open:
                 self._end(connection)
-        for key in [key for key in self._leaving if key[0] == source]:
-            self.rest(self._leaving.pop(key))
+        for key in [key for key in self._closing if key[0] == source]:
+            self.cancel_retransmission(self._closing.pop(key))
 
     def _end(self, connection: Connection) -> None:
         self._forget(connection)
@@ -400,10 +417,10 @@ class Connections:
 
     def _forget(self, connection: Connection) -> None:
         connection.is_open = False
-        self.rest(connection)
-        self._tables(connection.opener).pop((connection.peer, connection.id), None)
+        self.cancel_retransmission(connection)
+        self._table(connection.opener).pop((connection.peer, connection.id), None)
 
-    def _tables(self, opener: bool) -> dict[tuple[NodeId, int], Connection]:
+    def _table(self, opener: bool) -> dict[tuple[NodeId, int], Connection]:
         return self._open if opener else self._accepted
 
     def _find(self, source: NodeId, id: int, from_opener: bool) -> Connection | None:
@@ -418,11 +435,11 @@ class Connections:
         now, self._timer_at = self.host.now(), 0
         waiting = self._waiting
         for connection in tuple(waiting):
-            if connection in waiting and connection.deadline <= now and not connection.send_again():
-                if connection.leaving:
-                    del self._leaving[connection.peer, connection.id, connection.opener]
-                    self.rest(connection)
+            if connection in waiting and connection.deadline <= now and not connection.retransmit():
+                if connection.closing:
+                    del self._closing[connection.peer, connection.id, connection.opener]
+                    self.cancel_retransmission(connection)
                 else:
                     self._end(connection)
         if waiting:
-            self._look_at(min(each.deadline for each in waiting))
+            self._set_timer(min(connection.deadline for connection in waiting))

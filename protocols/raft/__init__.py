@@ -30,14 +30,15 @@ def server_role(
     contend: bool = True,
     process: Callable[..., Raft] = Raft,
 ) -> Role:
-    """Return the role of Raft's servers: contenders n1, n2 ..., or servers s1, s2 ... beside others.
+    """Return the role of Raft's servers: either the contenders n1, n2, ... or the servers s1, s2, ...
 
     Args:
-        machine: makes the state machine that each server replicates; None: a key-value store.
-        service: makes what runs beside it, from a server and the parameters of the cluster.
-        count: how many servers there are, from the parameters, which are `RaftParameters` or more.
-        contend: whether leading among the servers is the leadership that the scenario is about.
-        process: makes a server, as `Raft` does.
+        machine: Creates the state machine that each server replicates. None uses a key-value store.
+        service: Creates the service that runs next to it, given the server and the cluster's parameters.
+        count: Returns the number of servers, given the parameters (`RaftParameters` or a subclass).
+        contend: Whether the Raft leader is the leader that the scenario measures. Pass False if the protocol
+            has separate contenders.
+        process: Creates a server. It takes the same arguments as `Raft`.
     """
     create = partial(process, machine=with_sessions(machine) if machine else KeyValue, service=service)
     return Role("contender" if contend else "server", "n" if contend else "s", count, create, RaftStorage)

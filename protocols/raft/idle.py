@@ -1,9 +1,9 @@
-"""Connections that are given up when nothing came over them for a while, as in PySyncObj.
+"""Connections that time out when they are idle, as in PySyncObj.
 
-Followers of one leader have nothing to say to each other. So the first request for a vote often finds a
-connection that counts as dead: it is lost, and the two connect anew.
+Followers do not send messages to each other. The first vote request therefore often finds that its connection
+has timed out. The request is lost, and the two servers reconnect.
 
-Source: PySyncObj 0.3.17, `TcpConnection.send`, which looks at the age of the last byte that was read.
+Source: PySyncObj 0.3.17, `TcpConnection.send`, which checks the time since the last byte was read.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ class Connected:
 
 
 class IdleConnections:
-    """Knows when something last came from each of the other servers, as far as requests for votes need it."""
+    """Tracks when each peer was last heard from, only as precisely as vote requests require."""
 
     __slots__ = ("_heard_at", "_server", "_timeout_ns", "handlers")
 
@@ -39,14 +39,14 @@ class IdleConnections:
             self._connect(peer)
 
     def stopped_leading(self) -> None:
-        """Who led has heard all others just now."""
+        """Mark all connections as active, because a leader has been exchanging messages with every peer."""
         self._heard_at = dict.fromkeys(self._server.peers, self._server.host.now())
 
     def gets_through(self, peer: NodeId) -> bool:
-        """Return whether what is sent to a peer now arrives; if not, connect anew."""
+        """Return whether a message sent to `peer` now would arrive. If not, reconnect."""
         now = self._server.host.now()
         if now - self._heard_at.get(peer, now) < self._timeout_ns:
-            self._heard_at[peer] = now  # it answers
+            self._heard_at[peer] = now  # the peer will reply
             return True
         self._connect(peer)
         return False

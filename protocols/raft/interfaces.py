@@ -1,7 +1,7 @@
-"""What a server and the objects that it owns know of each other.
+"""The interfaces between a Raft server and its components.
 
-The objects are the timers, `Membership`, `Reads`, `Transfer` and `Pipeline`. `server.Raft` owns them and is
-their `Owner`.
+The components are the timers, `Membership`, `Reads`, `Transfer`, `Pipeline` and `IdleConnections`.
+`server.Raft` creates them and is their `Owner`.
 """
 
 from __future__ import annotations
@@ -19,18 +19,18 @@ Role = Literal["follower", "pre_candidate", "candidate", "leader"]
 
 
 class Part(Protocol):
-    """An object that takes messages for its server, and hears of the end of a leadership."""
+    """A component that handles some messages for its server, and is notified when leadership ends."""
 
     @property
     def handlers(self) -> Mapping[type, Handler]:
-        """For each class of message that the server leaves to it: what to call."""
+        """The handler for each message class that the server delegates to this component."""
 
     def stopped_leading(self) -> None:
-        """Hear that the server leads no more."""
+        """Called when the server stops being the leader."""
 
 
 class Owner(Protocol):
-    """The server, as the objects that it owns see it."""
+    """The part of the server that its components may use."""
 
     host: Host
     id: NodeId
@@ -44,14 +44,14 @@ class Owner(Protocol):
     log: Log
     commit_index: int
     last_applied: int
-    peers: tuple[NodeId, ...]  # the other members, with or without a vote
+    peers: tuple[NodeId, ...]  # the other members, both voters and learners
 
     # Only a leader keeps these up to date.
     next_index: dict[NodeId, int]  # the next entry to send to each follower
-    match_index: dict[NodeId, int]  # how far each server has the log, durably
-    in_flight: dict[NodeId, int]  # the last index that was sent and not answered; 0: none
-    snapshot_sent_at: dict[NodeId, int]  # for each follower that has not answered a snapshot
-    transferee: NodeId | None  # the follower that is to take the leadership over
+    match_index: dict[NodeId, int]  # the highest index that is durable on each server
+    in_flight: dict[NodeId, int]  # the last index sent but not acknowledged, or 0
+    snapshot_sent_at: dict[NodeId, int]  # the send time of each unacknowledged snapshot
+    transferee: NodeId | None  # the target of the leadership transfer in progress
 
     # Elections and terms
 
@@ -62,19 +62,19 @@ class Owner(Protocol):
         """Return the other servers that have a vote."""
 
     def may_campaign(self) -> bool:
-        """Return whether this server may lead at all."""
+        """Return whether this server is eligible to become the leader."""
 
     def become_candidate(self, request: type[RequestVote] = ...) -> None:
-        """Start an election with that class of request."""
+        """Start an election, using `request` as the class of the vote requests."""
 
     def become_follower(self, term: int, reason: str) -> None:
-        """Follow in `term`; `reason` says why a leader stops to lead."""
+        """Become a follower in `term`. If this server was the leader, `reason` is why it steps down."""
 
     def update_term(self, term: int) -> None:
         """Become a follower if `term` is higher than the current one."""
 
     def follow(self, source: NodeId, term: int) -> bool:
-        """Follow `source` if it leads in `term`, and return whether it does."""
+        """Accept `source` as the leader of `term` if that is valid, and return whether it was accepted."""
 
     # The log
 
@@ -82,25 +82,25 @@ class Owner(Protocol):
         """Commit and apply up to `index`."""
 
     def has_committed_in_term(self) -> bool:
-        """Return whether an entry of the current term is committed: then a leader knows all commits."""
+        """Return whether an entry of the current term is committed, making the commit index current."""
 
     def replicate(self, command: object) -> None:
         """Append an entry to the log of this leader, and send it to the followers."""
 
     def begin_replication(self, peer: NodeId) -> None:
-        """Begin to send the log to a follower of which nothing is known."""
+        """Initialize the replication state of a follower whose log is unknown."""
 
     def send_entries(self, peers: Iterable[NodeId], beat: bool = False) -> None:
-        """Send to each follower what its log lacks; with `beat`, a heartbeat where that is nothing."""
+        """Send each follower its missing entries. With `beat`, send a heartbeat if it is missing none."""
 
     def entries_from(self, index: int) -> AppendEntries:
         """Return the message with the entries from `index` on."""
 
     def send_and_save(self, prev_index: int, entries: tuple[Entry, ...]) -> None:
-        """Send the newest entries, and write them at the same time."""
+        """Send the newest entries to the followers, and write them to disk in parallel."""
 
     def send_snapshot(self, peer: NodeId) -> None:
-        """Send the snapshot to a follower that lacks entries which the log no longer has."""
+        """Send the snapshot to a follower that needs entries which have been compacted."""
 
     # Clients and services
 

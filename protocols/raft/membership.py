@@ -1,4 +1,4 @@
-"""Who the members are, and how they change: one server at a time, or jointly.
+"""Cluster membership and its changes, either one server at a time or by joint consensus.
 
 Sources: Raft §6 (joint consensus), Dissertation §4.1 (one server at a time), §4.2.1 (learners).
 """
@@ -17,10 +17,10 @@ from protocols.raft.parameters import RaftParameters
 
 @record
 class Configuration:
-    """The members of a cluster; also the command of an entry that changes them.
+    """The members of a cluster. It is also the command of a log entry that changes them.
 
-    `outgoing` are the old voters while a joint change is under way: then both sets decide. Learners get
-    entries and have no vote.
+    During a joint change, `outgoing` holds the old voters, and a quorum needs a majority of both sets.
+    Learners receive entries but do not vote.
     """
 
     voters: tuple[NodeId, ...]
@@ -29,20 +29,20 @@ class Configuration:
 
     @property
     def deciding(self) -> tuple[NodeId, ...]:
-        """Return every server that has a vote, once."""
+        """The old and new voters, without duplicates."""
         return tuple(dict.fromkeys((*self.voters, *self.outgoing)))
 
     @property
     def members(self) -> tuple[NodeId, ...]:
-        """Return every server that gets entries, once."""
+        """All voters and learners, without duplicates."""
         return tuple(dict.fromkeys((*self.voters, *self.outgoing, *self.learners)))
 
     def is_quorum(self, acks: Container[NodeId]) -> bool:
-        """Return whether `acks` hold a majority of the voters, and while joint one of the old voters too."""
+        """Return whether `acks` has a majority of the voters and, in a joint change, of the old voters."""
         return has_majority(self.voters, acks) and (not self.outgoing or has_majority(self.outgoing, acks))
 
     def committed_index(self, match_index: Mapping[NodeId, int]) -> int:
-        """Return the largest index that such a quorum has reached."""
+        """Return the highest index that a quorum has replicated."""
         sets = (self.voters, self.outgoing) if self.outgoing else (self.voters,)
         return min(committed_index(match_index.get(node, 0) for node in voters) for voters in sets)
 
@@ -60,120 +60,122 @@ class ConfiguredState:
 
 
 def first_configuration(parameters: RaftParameters, servers: tuple[NodeId, ...]) -> Configuration:
-    """Return who the members are at the beginning; the other servers wait to be added."""
+    """Return the initial configuration. Servers that are not in it wait to be added."""
     voters = parameters.voters or len(servers) - parameters.learners
     return Configuration(servers[:voters], servers[voters : voters + parameters.learners])
 
 
-def changed(now: Configuration, change: ChangeMembers) -> Configuration:
-    """Return the configuration that `change` asks for, from one that is not joint.
+def changed(current: Configuration, change: ChangeMembers) -> Configuration:
+    """Return the result of applying `change` to a configuration that is not joint.
 
-    No server is in it twice. A change that would leave no voter changes nothing.
+    The result lists no server twice. A change that would remove all voters is ignored.
     """
-    gone = {*change.removed, *change.learners}
-    voters = tuple(dict.fromkeys(node for node in (*now.voters, *change.voters) if node not in gone))
+    not_voting = {*change.removed, *change.learners}
+    voters = tuple(
+        dict.fromkeys(node for node in (*current.voters, *change.voters) if node not in not_voting)
+    )
     others = {*voters, *change.removed}
-    learners = tuple(dict.fromkeys(n for n in (*now.learners, *change.learners) if n not in others))
-    return Configuration(voters, learners) if voters else now
+    learners = tuple(dict.fromkeys(n for n in (*current.learners, *change.learners) if n not in others))
+    return Configuration(voters, learners) if voters else current
 
 
-def one_step(now: Configuration, wanted: Configuration) -> Configuration:
-    """Return the next configuration on the way from `now` to `wanted` in which one voter is different.
+def one_step(current: Configuration, wanted: Configuration) -> Configuration:
+    """Return the next configuration from `current` towards `wanted`, changing at most one voter.
 
-    Majorities of neighbours overlap then (Dissertation §4.1). New voters come before old ones go. All
-    learners change at once.
+    This guarantees that the majorities of consecutive configurations overlap (Dissertation §4.1). New voters
+    are added before old ones are removed. All learners change in one step.
     """
     for node in wanted.voters:
-        if node not in now.voters:
-            return Configuration((*now.voters, node), tuple(n for n in now.learners if n != node))
-    for node in now.voters:
+        if node not in current.voters:
+            return Configuration((*current.voters, node), tuple(n for n in current.learners if n != node))
+    for node in current.voters:
         if node not in wanted.voters:
-            left = tuple(n for n in now.voters if n != node)
-            return Configuration(left, wanted.learners if node in wanted.learners else now.learners)
+            remaining = tuple(n for n in current.voters if n != node)
+            return Configuration(remaining, wanted.learners if node in wanted.learners else current.learners)
     return wanted
 
 
 class Membership:
-    """Keeps the configuration of a server up to date, and leads changes of it.
+    """Tracks a server's current configuration and, on the leader, carries out membership changes.
 
-    A configuration is in force as soon as it is in the log, committed or not. When it is truncated, the one
-    before it is in force again.
+    A configuration takes effect as soon as it is in the log, even before it is committed. If its entry is
+    truncated, the previous configuration takes effect again.
     """
 
-    __slots__ = ("_joint", "_known", "_put_in_force", "_server", "_wanted", "handlers")
+    __slots__ = ("_joint", "_known", "_server", "_set_configuration", "_wanted", "handlers")
 
     def __init__(
-        self, server: Owner, first: Configuration, put_in_force: Callable[[Configuration], None]
+        self, server: Owner, first: Configuration, set_configuration: Callable[[Configuration], None]
     ) -> None:
-        self._server, self._put_in_force = server, put_in_force
+        self._server, self._set_configuration = server, set_configuration
         self._joint = server.parameters.membership == "joint"
-        self._wanted: Configuration | None = None  # what this leader was ordered to get to
+        self._wanted: Configuration | None = None  # the target of the pending admin commands
         # The configurations in the log with their indices. The first one is that of the snapshot.
         self._known: list[tuple[int, Configuration]] = []
-        self._begin_with(0, first)
+        self._reset_to(0, first)
         self.handlers: Mapping[type, Handler] = {ChangeMembers: self.on_change_members}
 
-    # Which configuration is in force ------------------------------------------------------------
+    # The current configuration ------------------------------------------------------------------
 
     @property
     def _newest(self) -> Configuration:
         return self._known[-1][1]
 
     def appended(self, first_index: int, entries: tuple[Entry, ...]) -> None:
-        """Follow what the leader appended to the log."""
-        found = _configurations(first_index, entries)
-        if found:
-            self._known += found
+        """Adopt any configurations among the entries that were just appended."""
+        configurations = _configurations(first_index, entries)
+        if configurations:
+            self._known += configurations
             self._change()
 
     def truncated(self, index: int) -> None:
         """Return to the newest configuration before `index`."""
         if self._known[-1][0] >= index:
-            self._known = [each for each in self._known if each[0] < index]
+            self._known = [known for known in self._known if known[0] < index]
             self._change()
 
     def snapshot(self, state: Any) -> ConfiguredState:
         """Return a snapshot's state with the configuration as of the last applied entry (§7)."""
-        applied = [each for each in self._known if each[0] <= self._server.last_applied]
+        applied = [known for known in self._known if known[0] <= self._server.last_applied]
         self._known = self._known[len(applied) - 1 :]
         return ConfiguredState(applied[-1][1], state)
 
     def restore(self, state: ConfiguredState, index: int) -> Any:
-        """Take over the configuration of a snapshot up to `index`, and return the rest of its state."""
-        self._begin_with(index, state.configuration)
+        """Adopt the configuration of a snapshot that ends at `index`, and return the machine's state."""
+        self._reset_to(index, state.configuration)
         return state.state
 
-    def _begin_with(self, index: int, configuration: Configuration) -> None:
+    def _reset_to(self, index: int, configuration: Configuration) -> None:
         """Start from the configuration at `index`, and add those that follow in the log."""
         log = self._server.log
         later = _configurations(log.first_index, log.slice(log.first_index, log.last_index))
         self._known = [(index, configuration), *later]
-        self._take_force()
+        self._activate_newest()
 
-    def _take_force(self) -> None:
+    def _activate_newest(self) -> None:
         server, old_peers = self._server, self._server.peers
-        self._put_in_force(self._newest)
+        self._set_configuration(self._newest)
         if server.role == "leader":
             for peer in server.peers:
                 if peer not in old_peers:
                     server.begin_replication(peer)
 
     def _change(self) -> None:
-        self._take_force()
-        self.tell()
+        self._activate_newest()
+        self.trace_members()
 
-    def tell(self) -> None:
-        """Report the members, for traces and checkers."""
-        now = self._newest
-        self._server.host.note("membership", now.voters, now.outgoing, now.learners)
+    def trace_members(self) -> None:
+        """Emit the current members as a trace event, for the invariants and the analysis."""
+        current = self._newest
+        self._server.host.note("membership", current.voters, current.outgoing, current.learners)
 
     # Changes ------------------------------------------------------------------------------------
 
     def may_campaign(self) -> bool:
-        """Return whether this server has a vote: learners and strangers do not campaign (etcd db54973).
+        """Return whether this server is a voter. Learners and non-members do not campaign (etcd db54973).
 
-        A removed server campaigns until its removal is committed, since it may be the only one that has the
-        entry. Its own vote does not count (Dissertation §4.2.2).
+        A removed server may campaign until its removal is committed, because it may be the only one that has
+        that entry. Its own vote does not count (Dissertation §4.2.2).
         """
         me = self._server.id
         if me in self._newest.deciding:
@@ -182,23 +184,23 @@ class Membership:
         return len(last) == 2 and last[1][0] > self._server.commit_index and me in last[0][1].deciding
 
     def stopped_leading(self) -> None:
-        """Forget the orders: the next leader does not know them."""
+        """Drop the pending admin commands. They are not passed on to the next leader."""
         self._wanted = None
 
-    def on_change_members(self, source: NodeId, order: ChangeMembers) -> None:
-        """Change the members as soon as the change under way is over; a follower asks the leader to."""
+    def on_change_members(self, source: NodeId, command: ChangeMembers) -> None:
+        """Queue a membership change behind any that is in progress. A follower forwards it to the leader."""
         server = self._server
         if server.role == "leader":
-            self._wanted = changed(self._wanted or self._newest.left(), order)
-            self._go_on()
+            self._wanted = changed(self._wanted or self._newest.left(), command)
+            self._advance_change()
         elif server.leader_id is not None and source == server.id:
-            server.host.send(server.leader_id, order)
+            server.host.send(server.leader_id, command)
 
     def committed(self) -> None:
-        """Go on with a change. Step down if the committed configuration has no vote for this server (§6)."""
+        """Continue a pending change. A leader steps down once its removal as a voter is committed (§6)."""
         server = self._server
         if server.role == "leader":
-            self._go_on()
+            self._advance_change()
         index, configuration = self._known[-1]
         if (
             server.role == "leader"
@@ -208,31 +210,31 @@ class Membership:
             server.leader_id = None
             server.become_follower(server.current_term, "removed")
 
-    def _go_on(self) -> None:
-        """Append the next configuration on the way to the one that is wanted, if that may be done now.
+    def _advance_change(self) -> None:
+        """Append the next configuration towards the target, if that is allowed now.
 
-        It may not while another change is under way, nor before an entry of this term is committed
-        (Ongaro's correction of 2015).
+        The leader must wait until the previous change and an entry of its own term are committed (Ongaro's
+        correction of 2015), and until a leadership transfer has ended.
         """
         server = self._server
-        under_way = self._known[-1][0] > server.commit_index
-        if under_way or server.transferee is not None or not server.has_committed_in_term():
+        in_progress = self._known[-1][0] > server.commit_index
+        if in_progress or server.transferee is not None or not server.has_committed_in_term():
             return
-        now, wanted = self._newest, self._wanted
-        if now.outgoing:
-            self._append(now.left())  # also after an earlier leader's joint configuration
-        elif wanted is None or wanted == now:
+        current, wanted = self._newest, self._wanted
+        if current.outgoing:
+            self._append(current.left())  # this also completes a joint change that an earlier leader began
+        elif wanted is None or wanted == current:
             self._wanted = None
         else:
-            self._append(self._next(now, wanted))
+            self._append(self._next(current, wanted))
 
-    def _next(self, now: Configuration, wanted: Configuration) -> Configuration:
-        if self._joint and set(wanted.voters) != set(now.voters):
-            return replace(wanted, outgoing=now.voters)
-        return one_step(now, wanted)
+    def _next(self, current: Configuration, wanted: Configuration) -> Configuration:
+        if self._joint and set(wanted.voters) != set(current.voters):
+            return replace(wanted, outgoing=current.voters)
+        return one_step(current, wanted)
 
     def _append(self, configuration: Configuration) -> None:
-        # In force before it is sent: new members get it, and removed ones do not.
+        # Activate it before sending, so that new members receive it and removed ones do not.
         self._known.append((self._server.log.last_index + 1, configuration))
         self._change()
         self._server.replicate(configuration)

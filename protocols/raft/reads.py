@@ -1,8 +1,8 @@
-"""Reads without the log: ReadIndex and leader leases (Dissertation §6.4; etcd/raft `read_only.go`).
+"""Reads that bypass the log: ReadIndex and leader leases (Dissertation §6.4; etcd/raft `read_only.go`).
 
-To confirm that it still leads, a leader sends a round of heartbeats with a number of its own. It waits until
-a majority has answered that round or a later one. Such a round also gives a lease: until the shortest
-election timeout after it was *sent*, no voter that answered elects another leader.
+To confirm that it still leads, a leader sends a numbered round of heartbeats, and waits until a majority has
+acknowledged that round or a later one. A confirmed round also grants a lease: a voter that acknowledged it
+will not elect another leader within the minimum election timeout after the round was *sent*.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from protocols.raft.messages import (
 from protocols.raft.timers import NEVER, CheckQuorum, ElectionTimer
 
 Confirmed = Callable[[int | None], None]
-"""Called with the index up to which a read must have been applied; None: leadership was lost."""
+"""Called with the index that must be applied before the read, or with None if leadership was lost."""
 MayRead = Callable[[bool], None]
 """Called with whether a read on this server is linearizable now."""
 
@@ -31,9 +31,22 @@ class Reads:
     """Confirms that its server leads, and lets clients and services read the state machine."""
 
     __slots__ = (
-        "_acked", "_asked", "_check_quorum", "_confirmed", "_early", "_election_timer", "_lease_barred",
-        "_mode", "_sent", "_server", "_unapplied", "_waiting", "handlers", "lease_length",
-        "lease_until", "round",
+        "_acked",
+        "_check_quorum",
+        "_confirmed",
+        "_early",
+        "_election_timer",
+        "_forwarded",
+        "_lease_revoked",
+        "_mode",
+        "_sent",
+        "_server",
+        "_unapplied",
+        "_waiting",
+        "handlers",
+        "lease_length",
+        "lease_until",
+        "round",
     )  # fmt: skip
 
     def __init__(
@@ -42,10 +55,10 @@ class Reads:
         parameters = server.parameters
         self._server, self._election_timer, self._check_quorum = server, election_timer, check_quorum
         self._mode = parameters.reads
-        # In ticks a voter may have waited for one less than it has counted.
+        # A voter that has counted n ticks may have waited only n - 1, so subtract one tick.
         self.lease_length = int((election_timer.shortest - parameters.tick) / parameters.clock_drift_bound)
         self.round = 0  # the newest round of heartbeats; no number is used twice
-        self._asked: dict[int, tuple[MayRead, NodeId]] = {}  # reads that wait for the answer of a leader
+        self._forwarded: dict[int, tuple[MayRead, NodeId]] = {}  # reads that wait for the leader's reply
         self._unapplied: list[tuple[int, int, MayRead]] = []  # (index, number, then) of answered reads
         self._forget_rounds()
         self.handlers: Mapping[type, Handler] = {
@@ -62,17 +75,17 @@ class Reads:
         self._early: list[Confirmed] = []  # reads that came before an entry of the term was committed
         self._sent: deque[tuple[int, int]] = deque()  # rounds that may give a lease: (round, time)
         self.lease_until = NEVER
-        self._lease_barred = False
+        self._lease_revoked = False
 
     def stopped_leading(self) -> None:
-        """Tell those who wait that leadership was lost."""
+        """Fail all reads that are waiting for confirmation."""
         lost = [*(then for _, _, then in self._waiting), *self._early]
         self._forget_rounds()
         for then in lost:
             then(None)
 
     def committed(self) -> None:
-        """Go on with reads that waited for a commit."""
+        """Resume the reads that were waiting for a commit."""
         if self._early and self._server.has_committed_in_term():
             early, self._early = self._early, []
             for confirmed in early:
@@ -87,7 +100,7 @@ class Reads:
     # Clients and services -----------------------------------------------------------------------
 
     def answer(self, source: NodeId, request: Request) -> None:
-        """Answer a client's command that only reads, without an entry in the log."""
+        """Answer a client's read-only command without appending it to the log."""
         server = self._server
 
         def then(index: int | None) -> None:
@@ -107,27 +120,28 @@ class Reads:
         elif leader == server.id:
             self._confirm(lambda index: then(index is not None))
         else:
-            self._asked[number] = then, leader
+            self._forwarded[number] = then, leader
             server.host.send(leader, ReadIndex(number))
         return number
 
     def abandon(self, number: int) -> None:
-        """Do not call back any more for that read."""
-        self._asked.pop(number, None)
+        """Cancel the callback of a read."""
+        self._forwarded.pop(number, None)
         self._unapplied = [read for read in self._unapplied if read[1] != number]
 
     def give_up(self, leader: NodeId | None) -> None:
-        """Give up the reads that another leader than `leader` was asked for."""
-        for number in [n for n, (_, asked) in self._asked.items() if asked != leader]:
-            then, _ = self._asked.pop(number)
+        """Fail the reads that were forwarded to any server other than `leader`."""
+        for number in [n for n, (_, asked) in self._forwarded.items() if asked != leader]:
+            then, _ = self._forwarded.pop(number)
             then(False)
 
     # The leader ---------------------------------------------------------------------------------
 
     def _confirm(self, then: Confirmed) -> None:
-        """Find out whether this server still leads, and how far a read must have been applied.
+        """Confirm that this server still leads, and call `then` with the read index.
 
-        Before an entry of its term is committed, a leader may not know of all commits (§6.4).
+        A leader's commit index may be out of date until it has committed an entry of its own term (§6.4), so
+        earlier reads wait for that.
         """
         index = self._server.commit_index
         if not self._server.has_committed_in_term():
@@ -140,19 +154,19 @@ class Reads:
             self._count_round()
 
     def lease_holds(self) -> bool:
-        """Return whether no other server can have been elected.
+        """Return whether the lease is valid, so that no other server can have been elected.
 
-        `unsafe_lease` asks no clock. It holds until CheckQuorum ends the leadership (ReadOnlyLeaseBased).
+        `unsafe_lease` checks no clock. It holds until CheckQuorum ends the leadership (ReadOnlyLeaseBased).
         """
         if self._mode == "unsafe_lease":
             return True
         return self._mode == "lease" and self._server.host.now() < self.lease_until
 
     def beat(self) -> None:
-        """Send the heartbeats that are due, and a round of them where one is needed."""
+        """Send the periodic heartbeats, and start a confirmation round if one is needed."""
         server = self._server
         if self._mode == "lease":
-            # The round is the heartbeat and renews the lease: entries go only to those who lack some.
+            # The round serves as the heartbeat and renews the lease, so only lagging followers get entries.
             last_index = server.log.last_index
             lagging = [peer for peer in server.peers if server.match_index[peer] < last_index]
             server.send_entries(lagging, beat=True)
@@ -160,10 +174,11 @@ class Reads:
         else:
             server.send_entries(server.peers, beat=True)
             if self._waiting:
-                self._begin_round()  # answers to the old round may be older than the reads
+                # The previous round may have been lost; a later one also confirms the reads.
+                self._begin_round()
 
     def _begin_round(self) -> None:
-        """Send a round of heartbeats, each with the commit index as far as its receiver has the log."""
+        """Send a new round of heartbeats. Each has the commit index, capped at the receiver's match index."""
         server = self._server
         self.round += 1
         if self._mode == "lease":
@@ -208,19 +223,20 @@ class Reads:
         return 0
 
     def _extend_lease(self, sent_at: int) -> None:
-        if not self._lease_barred:
+        if not self._lease_revoked:
             self.lease_until = sent_at + self.lease_length
 
-    def bar_lease(self) -> None:
-        """Give the lease up for the rest of this leadership: another server was told to campaign (§6.4.1).
+    def revoke_lease(self) -> None:
+        """Give up the lease for the rest of this term, because a leadership transfer has begun (§6.4.1).
 
-        Its requests for votes may arrive late, and voters obey them.
+        The target's vote requests override voter stickiness, and may arrive even after the transfer is
+        aborted.
         """
-        self._lease_barred = True
+        self._lease_revoked = True
         self.lease_until = NEVER
 
     def on_read_index(self, source: NodeId, message: ReadIndex) -> None:
-        """Tell another server how far it must have applied for its read (etcd: MsgReadIndex)."""
+        """Reply to a follower with the index that it must apply before it reads (etcd: MsgReadIndex)."""
         number, host = message.number, self._server.host
 
         def answer(index: int | None) -> None:
@@ -234,7 +250,7 @@ class Reads:
     # Followers ----------------------------------------------------------------------------------
 
     def on_heartbeat(self, source: NodeId, message: Heartbeat) -> None:
-        """Handle a heartbeat with a round: an AppendEntries without entries and without a look at the log."""
+        """Handle a `Heartbeat` like an empty AppendEntries, but without the log consistency check."""
         server, term = self._server, message.term
         if not server.follow(source, term):
             if term < server.current_term:
@@ -248,11 +264,11 @@ class Reads:
         server.host.send(source, HeartbeatReply(term, message.round))
 
     def on_read_index_reply(self, source: NodeId, message: ReadIndexReply) -> None:
-        """Read once enough is applied here."""
-        asked = self._asked.pop(message.number, None)
-        if asked is None:
+        """Complete a forwarded read as soon as this server has applied up to the read index."""
+        if message.number not in self._forwarded:
             return
+        then, _ = self._forwarded.pop(message.number)
         if message.index is None or message.index <= self._server.last_applied:
-            asked[0](message.index is not None)
+            then(message.index is not None)
         else:
-            self._unapplied.append((message.index, message.number, asked[0]))
+            self._unapplied.append((message.index, message.number, then))

@@ -1,10 +1,10 @@
 """One Raft server, in the order of Figure 2 of the paper, with the switches that real systems add.
 
-A switch is a condition in the rule that it changes. Where it needs a state of its own, the server owns an
-object, which is None while the switch is off: `membership`, `check_quorum`, `reads`, `transfer`, `pipeline`.
+A switch is an optional feature, written as a condition in the rule that it changes. If it needs state, it has
+a component, which is None while it is off: `membership`, `check_quorum`, `reads`, `transfer`, `pipeline`.
 
 An election begins in `_on_election_timer`, and each voter decides in `reason_to_refuse`. With `pre_vote` a
-server first asks which others would vote for it: `_become_pre_candidate`. Only a majority lets it go on.
+server first asks who would vote for it (`_become_pre_candidate`), and campaigns only if a majority would.
 
 § is a section of Ongaro and Ousterhout, USENIX ATC 2014, and "Dissertation" is Ongaro, 2014.
 """
@@ -44,17 +44,60 @@ from protocols.raft.transfer import Transfer
 class Raft:
     """One incarnation of one server; implements `protocols.api.Process` and `protocols.raft.service.Member`.
 
-    It keeps and changes `storage`, so that it must be a fresh one or a copy.
+    The server keeps and mutates `storage`, so pass a new object or a copy.
     """
 
     __slots__ = (
-        "_ack", "_announced", "_has_service", "_heartbeat_timer", "_heeds_answers", "_heeds_commits",
-        "_heeds_progress", "_median", "_note_appended", "_note_applied", "_note_committed", "_number",
-        "_parts", "_proposed", "_taken", "accepted", "check_quorum", "commit_index", "configuration",
-        "current_term", "election_timer", "handlers", "host", "id", "idle", "in_flight", "last_applied",
-        "leader_id", "log", "machine", "match_index", "members", "membership", "next_index", "parameters",
-        "peers", "pipeline", "pre_votes", "priorities", "reads", "role", "service", "snapshot",
-        "snapshot_sent_at", "started_at", "transfer", "transferee", "voted_for", "votes", "waiting",
+        "_ack",
+        "_announced",
+        "_has_ack_hooks",
+        "_has_commit_hooks",
+        "_has_service",
+        "_heartbeat_timer",
+        "_median",
+        "_note_appended",
+        "_note_applied",
+        "_note_committed",
+        "_number",
+        "_parts",
+        "_proposed",
+        "_taken",
+        "_tracks_replies",
+        "accepted",
+        "check_quorum",
+        "commit_index",
+        "configuration",
+        "current_term",
+        "election_timer",
+        "handlers",
+        "host",
+        "id",
+        "idle",
+        "in_flight",
+        "last_applied",
+        "leader_id",
+        "log",
+        "machine",
+        "match_index",
+        "members",
+        "membership",
+        "next_index",
+        "parameters",
+        "peers",
+        "pipeline",
+        "pre_votes",
+        "priorities",
+        "reads",
+        "role",
+        "service",
+        "snapshot",
+        "snapshot_sent_at",
+        "started_at",
+        "transfer",
+        "transferee",
+        "voted_for",
+        "votes",
+        "waiting",
     )  # fmt: skip
 
     # State --------------------------------------------------------------------------------------
@@ -82,16 +125,16 @@ class Raft:
         self.pre_votes: set[NodeId] = set()  # the servers that would vote for it in the next term
         # The last answer to a leader. It is sent again as long as nothing changes.
         self._ack = AppendEntriesReply(self.current_term, True, -1, 0, 0)
-        # Volatile state on leaders, made anew at each election. `match_index` includes the leader: its own
-        # copy of an entry counts when it is durable.
+        # Volatile state on leaders, reinitialized after each election. `match_index` includes the leader,
+        # whose own copy of an entry counts once it is durable.
         self.next_index: dict[NodeId, int] = {}
         self.match_index: dict[NodeId, int] = {}
-        self.in_flight: dict[NodeId, int] = {}  # the last index that was sent and not answered; 0: none
-        self.snapshot_sent_at: dict[NodeId, int] = {}  # for each follower that has not answered a snapshot
+        self.in_flight: dict[NodeId, int] = {}  # the last index sent but not acknowledged, or 0
+        self.snapshot_sent_at: dict[NodeId, int] = {}  # the send time of each unacknowledged snapshot
         self.accepted: dict[tuple[NodeId, int], int] = {}  # the index of each request that is not applied yet
         self.waiting: dict[int, NodeId] = {}  # the client that waits for the entry at an index
-        self.transferee: NodeId | None = None  # the follower that is to take the leadership over
-        self._announced: dict[NodeId, int] = {}  # the commit index that each follower was told at once
+        self.transferee: NodeId | None = None  # the target of the leadership transfer in progress
+        self._announced: dict[NodeId, int] = {}  # the last commit index announced to each follower
         # The members come before the state machine: a snapshot holds both.
         self.peers: tuple[NodeId, ...] = ()
         first = first_configuration(parameters, group.servers)
@@ -101,9 +144,9 @@ class Raft:
         self.machine = machine()
         if self.snapshot is not None:
             self._load(self.snapshot)
-        # The service, and its proposals by number: what to call, and the leader that was asked.
+        # The service's pending proposals, by number: (callback, the leader that it was sent to).
         self._proposed: dict[int, tuple[Proposed, NodeId]] = {}
-        self._taken: set[tuple[NodeId, int]] = set()  # what others proposed to this leader, in this term
+        self._taken: set[tuple[NodeId, int]] = set()  # the forwarded proposals appended in this term
         self._number = 0
         self.service = service(self, parameters)
         self._has_service = service is not NoService
@@ -111,7 +154,7 @@ class Raft:
         self._make_parts()
 
     def _make_parts(self) -> None:
-        """Make the timers, the objects of the switches, and the table of handlers."""
+        """Create the timers, the components of the enabled switches, and the table of handlers."""
         host, parameters = self.host, self.parameters
         self._note_appended = host.noter("appended")
         self._note_committed = host.noter("committed")
@@ -136,14 +179,16 @@ class Raft:
             Request: self.on_request,
             Propose: self.on_propose,
         }
-        self._heeds_answers = self.check_quorum is not None or self.membership is not None
-        self._heeds_progress = parameters.announce_commits or parameters.leadership_transfer
-        heeding = (self.reads, self.membership)
-        self._heeds_commits = parameters.announce_commits or any(part is not None for part in heeding)
+        self._tracks_replies = self.check_quorum is not None or self.membership is not None
+        self._has_ack_hooks = parameters.announce_commits or parameters.leadership_transfer
+        commit_listeners = (self.reads, self.membership)
+        self._has_commit_hooks = parameters.announce_commits or any(
+            part is not None for part in commit_listeners
+        )
         parts = (self.service, self.check_quorum, self.membership, self.reads, self.transfer, self.idle)
         self._parts: list[Part] = [part for part in parts if part is not None]
         for part in self._parts:
-            self.handlers.update(part.handlers)  # a service may take a message from Raft
+            self.handlers.update(part.handlers)  # a service may override Raft's handlers
 
     def start(self) -> None:
         """Begin as a follower (§5.2), in the term and with the log that the disk remembers."""
@@ -156,20 +201,20 @@ class Raft:
             self.idle.start()
         self.service.start()
         if self.membership is not None:
-            self.membership.tell()
+            self.membership.trace_members()
 
     # AppendEntries RPC --------------------------------------------------------------------------
 
     def on_append_entries(self, source: NodeId, message: AppendEntries) -> None:
         """Handle AppendEntries (Figure 2, receiver implementation 1-5)."""
-        # This path is the busiest one, with each command on each follower: it makes few calls.
+        # This is the hottest path (once per command and follower), so it avoids function calls.
         term = message.term
         if (term != self.current_term or source != self.leader_id) and not self.follow(source, term):
             if term < self.current_term:
                 self.host.send(source, AppendEntriesReply(self.current_term, False, 0, 0, 0))
             return
         timer, log = self.election_timer, self.log
-        draw, contact = timer.draw, timer.contact  # `timer.draw()` would look for a method first
+        draw, contact = timer.draw, timer.contact  # avoids the slower method lookup of `timer.draw()`
         contact(draw(timer.shortest, timer.longest))
         match = message.prev_log_index
         if (match != log.last_index or message.prev_log_term != log.last_term) and not self._agrees(message):
@@ -182,7 +227,7 @@ class Raft:
             else:
                 self._store_overlap(match, entries)
             match += len(entries)
-        # Commit what the leader has, as far as this log certainly agrees with it (receiver 5).
+        # Adopt the leader's commit index, up to the last entry known to match (receiver 5).
         commit = message.leader_commit
         if commit > match:
             commit = match
@@ -194,7 +239,7 @@ class Raft:
         self.host.send(source, ack)
 
     def follow(self, source: NodeId, term: int) -> bool:
-        """Follow `source` if it leads in `term`, and return whether it does (receiver 1)."""
+        """Accept `source` as the leader of `term` if that is valid, and return whether it is (receiver 1)."""
         if term < self.current_term:
             return False
         if term == self.current_term and source == self.leader_id:
@@ -202,8 +247,8 @@ class Raft:
         if term > self.current_term or self.role == "candidate":
             self.become_follower(term, "higher_term")
         elif self.role == "leader":
-            # Two leaders in one term: a disk has lied. Raft does not say what to do. This leader does not
-            # help the other one, and the invariants report it.
+            # Two leaders in one term are possible only if a disk lost synced writes. Raft does not specify
+            # this case. This leader ignores the other one, and the invariants report the violation.
             return False
         self.role = "follower"
         self.leader_id = source
@@ -213,12 +258,12 @@ class Raft:
 
     def _agrees(self, message: AppendEntries) -> bool:
         """Return whether the log agrees with the leader's at prev_log_index (receiver 2)."""
-        # What the snapshot covers is committed, so that the leader's log has the same there.
+        # Entries in the snapshot are committed, so they match the leader's log.
         index = message.prev_log_index
         return index < self.log.snapshot_index or self.log.has(index, message.prev_log_term)
 
     def _refuse(self, source: NodeId, prev_log_index: int) -> None:
-        """Say where the leader should try next: at the first entry of the conflicting term (§5.3)."""
+        """Reject an AppendEntries, with the first index of the conflicting term as a hint (§5.3)."""
         if prev_log_index > self.log.last_index:
             index, term = self.log.last_index + 1, 0
         else:
@@ -281,9 +326,9 @@ class Raft:
     def _is_sticky(self, message: RequestVote) -> bool:
         """Return whether this server ignores the candidate while it hears a leader (Dissertation §4.2.3).
 
-        It does so with `voter_stickiness`, unless the leader itself asked for the campaign. With
-        `reads: lease` it does so in the current term too: it may have heard of that term from others, while
-        the leader of an earlier one counts on its vote.
+        It does so with `voter_stickiness`, except during a leadership transfer. With `reads: lease` it also
+        ignores candidates of its current term: it may have learned of that term from other servers, while the
+        lease of an earlier leader still relies on it.
         """
         is_new = message.term > self.current_term or self.parameters.reads == "lease"
         return self.parameters.voter_stickiness and is_new and type(message) is not TransferRequestVote
@@ -291,8 +336,8 @@ class Raft:
     def _hears_leader(self) -> bool:
         """Return whether this server leads, or heard a leader within the shortest election timeout.
 
-        A leader's lease counts on its voters. With `reads: lease` they therefore also wait in later terms,
-        and for one timeout after a start.
+        A leader's lease relies on this. With `reads: lease` the result therefore stays true after a change of
+        term, and is also true for one timeout after a restart.
         """
         if self.role == "leader":
             return True
@@ -321,9 +366,9 @@ class Raft:
         self.host.send(source, RequestVoteReply(self.current_term, not reason))
 
     def on_pre_vote(self, source: NodeId, message: PreVote) -> None:
-        """Say whether the candidate would get this server's vote in its next term (Dissertation §9.6).
+        """Reply whether the candidate would get this server's vote in its next term (Dissertation §9.6).
 
-        Nothing changes here, neither term, vote nor timer. A grant carries the term of the question. A
+        This changes neither the term, the vote nor the timer. A grant carries the requested term. A
         refusal carries this server's term, so that the candidate can catch up.
         """
         reason = self.reason_to_refuse(message)
@@ -339,7 +384,7 @@ class Raft:
         first_index, log = self.last_applied + 1, self.log
         self.commit_index = index
         self._note_committed(index, self.current_term)
-        if index == first_index:  # mostly; a slice would cost more than applying the entry
+        if index == first_index:  # the common case; a slice would cost more than applying the entry
             entries: tuple[Entry, ...] = (log.entries[index - log.first_index],)
         else:
             entries = log.slice(first_index, index)
@@ -354,11 +399,11 @@ class Raft:
         limit = self.parameters.snapshot_entries
         if limit and index - log.snapshot_index >= limit:
             self._take_snapshot()
-        if self._heeds_commits:
-            self._heed_commit()
+        if self._has_commit_hooks:
+            self._run_commit_hooks()
 
-    def _heed_commit(self) -> None:
-        """Do what the switches want after each commit."""
+    def _run_commit_hooks(self) -> None:
+        """Notify the enabled switches of a commit."""
         if self.parameters.announce_commits and self.role == "leader":
             self._announce(self.peers)
         if self.reads is not None:
@@ -400,7 +445,7 @@ class Raft:
         self.host.save(HardState(self.current_term, self.voted_for))
 
     def set_configuration(self, configuration: Configuration) -> None:
-        """Let these members decide from now on."""
+        """Make `configuration` the current membership."""
         self.configuration = configuration
         self.members = configuration.members
         self.peers = tuple(node for node in self.members if node != self.id)
@@ -417,24 +462,24 @@ class Raft:
     # Followers ----------------------------------------------------------------------------------
 
     def _on_election_timer(self) -> None:
-        """Campaign: no server leads, or none won (followers 2, candidates 4)."""
+        """Start an election, because no leader was heard or no candidate won (followers 2, candidates 4)."""
         if self.parameters.polled_contact and self.election_timer.has_heard_leader():
             self.election_timer.reset()
         elif self.priorities[self.id] > 0 and self.may_campaign():
             self._campaign()
         else:
-            # It waits for others, but sends clients to no leader that it has not heard for so long.
+            # This server cannot campaign. It forgets the silent leader, so as not to redirect clients to it.
             self.leader_id = None
             self.election_timer.reset()
 
     def become_follower(self, term: int, reason: str, voted_for: NodeId | None = None) -> None:
-        """Follow in `term`, the current one or a later one, in which the vote goes to `voted_for`.
+        """Become a follower in `term`. If that is a later term, record a vote for `voted_for` in it.
 
-        In the current term the vote stays what it was: it could otherwise be given twice.
+        In the current term the vote is kept, because the server could otherwise vote twice.
         """
         led = self.role == "leader"
         if led and self.pipeline is not None:
-            self.pipeline.send_batch()  # all that is in the log must be saved before anything follows it
+            self.pipeline.send_batch()  # save the pending batch before any later record
         self.role = "follower"
         if term > self.current_term:
             self._set_term(term, voted_for)
@@ -444,10 +489,11 @@ class Raft:
 
     def _stop_leading(self, reason: str) -> None:
         self._heartbeat_timer.cancel()
-        # A leader has no election timer running. Others keep theirs, which only a leader or a vote moves.
+        # Only a leader needs to start its timer here. For other roles it is already running, and only a
+        # leader's message or a granted vote may reset it.
         self.election_timer.reset()
         self.host.follow(reason)
-        # This server can no longer say what becomes of the requests in its log.
+        # The outcome of the pending requests is now unknown to this server.
         for index, source in self.waiting.items():
             self.reply(source, self.log.entry(index).command, "unknown", None)
         self.waiting.clear()
@@ -460,14 +506,14 @@ class Raft:
     def campaign(self) -> None:
         """Stand for election at once, as if the election timer had fired (etcd: `Campaign`).
 
-        With `reads: lease` that is refused while a leader may count on this server's vote.
+        With `reads: lease` that is refused while a leader's lease may rely on this server.
         """
-        promised = self.parameters.reads == "lease" and self._hears_leader()
-        if self.role != "leader" and self.may_campaign() and not promised:
+        in_lease = self.parameters.reads == "lease" and self._hears_leader()
+        if self.role != "leader" and self.may_campaign() and not in_lease:
             self._campaign()
 
     def may_campaign(self) -> bool:
-        """Return whether this server may lead at all (etcd: `promotable`)."""
+        """Return whether this server is eligible to become the leader (etcd: `promotable`)."""
         return self.membership is None or self.membership.may_campaign()
 
     def _campaign(self) -> None:
@@ -480,7 +526,7 @@ class Raft:
     def _become_pre_candidate(self) -> None:
         """Ask which servers would vote for this one in the next term (Dissertation §9.6).
 
-        Term and vote stay what they are.
+        The term and the vote do not change.
         """
         if self.role != "pre_candidate":
             self.role = "pre_candidate"
@@ -504,10 +550,10 @@ class Raft:
     def become_candidate(self, request: type[RequestVote] = RequestVote) -> None:
         """Start an election (candidates 1).
 
-        With `overlap_own_vote` the requests leave before the own vote is durable. They still wait for what
-        was saved before, such as the log that they describe. After a crash this server may have forgotten the
-        campaign, and vote for another candidate of that term. That is safe: its own vote counts only when it
-        is durable, and what a leader sends waits for the same (README.md).
+        With `overlap_own_vote`, the requests are sent before the candidate's own vote is durable. They still
+        wait for earlier writes, such as the log that they describe. After a crash, this server may have
+        forgotten the campaign and vote for another candidate in the same term. That is safe, because it
+        cannot become the leader until its own vote is durable (see README.md).
         """
         self.role = "candidate"
         self.votes = set()
@@ -530,9 +576,10 @@ class Raft:
                 self.host.send(peer, message)
 
     def on_request_vote_reply(self, source: NodeId, message: RequestVoteReply) -> None:
-        """Count a vote of the current term (candidates 2); the own one arrives here once it is durable.
+        """Count a vote of the current term (candidates 2). The server's own vote arrives once it is durable.
 
-        Nobody leads without it: after a crash it could lead in that term again, with other entries.
+        The own vote is required. Otherwise the server could crash, forget the term, and lead in it again with
+        different entries.
         """
         if message.term != self.current_term:
             self.update_term(message.term)
@@ -558,7 +605,7 @@ class Raft:
                 self.accepted[entry.command.client, entry.command.serial] = index
         self.host.lead(self.current_term)
         self.host.note("leader_known", self.id, self.current_term)
-        # Without an entry of its own term it could commit nothing that earlier leaders left (§5.4.2, §8).
+        # A leader can commit entries of earlier terms only through one of its own term (§5.4.2, §8).
         self.replicate(NOOP)
         self._heartbeat_timer.set(heartbeat(self.parameters))
         self._give_up_proposals(self.id)
@@ -567,7 +614,7 @@ class Raft:
             self.check_quorum.became_leader()
 
     def begin_replication(self, peer: NodeId) -> None:
-        """Begin to send the log to a follower of which nothing is known."""
+        """Initialize the replication state of a follower whose log is unknown."""
         self.next_index[peer] = self.log.last_index + 1
         self.match_index[peer] = self.in_flight[peer] = 0
         self.snapshot_sent_at.pop(peer, None)
@@ -577,7 +624,7 @@ class Raft:
             self.check_quorum.begin_with(peer)
 
     def on_request(self, source: NodeId, request: Request) -> None:
-        """Append a client's command (leaders 2), unless that was done before (§8) or it only reads."""
+        """Append a client's command (leaders 2), unless it is a duplicate (§8) or a read without the log."""
         if self.role != "leader" or self.transferee is not None:
             self.reply(source, request, "not_leader", None)
             return
@@ -610,16 +657,16 @@ class Raft:
     def send_and_save(self, prev_index: int, entries: tuple[Entry, ...]) -> None:
         """Write the newest entries while they are on their way to the followers (Dissertation §10.2.1).
 
-        The message to this server itself arrives when they are durable: only then its own copy counts.
+        The leader's acknowledgement to itself arrives once they are durable. Only then does its copy count.
         """
-        # Where older entries are under way, the new ones wait for the answer.
+        # A follower with entries in flight receives the new ones after it has replied.
         self.send_entries(filterfalse(self.in_flight.get, self.peers))
         self.host.save(Appended(prev_index, entries))
         last_index = prev_index + len(entries)
         self.host.send(self.id, AppendEntriesReply(self.current_term, True, last_index, 0, 0))
 
     def _on_heartbeat_timer(self) -> None:
-        """Send heartbeats (leaders 1), and again all that was not answered since the last ones."""
+        """Send heartbeats (leaders 1), which also retransmit all unacknowledged entries."""
         self._heartbeat_timer.set(heartbeat(self.parameters))
         if self.pipeline is not None:
             self.pipeline.forget_all()
@@ -629,10 +676,10 @@ class Raft:
             self.reads.beat()
 
     def send_entries(self, peers: Iterable[NodeId], beat: bool = False) -> None:
-        """Send to each follower what its log lacks, as far as is known (leaders 3).
+        """Send each follower the entries from its next_index on (leaders 3).
 
-        Where that is nothing, the message is a heartbeat. Followers with the same next_index get the very
-        same message.
+        If there are none, the message is a heartbeat. Consecutive followers with the same next_index share
+        one message object.
         """
         if self.pipeline is not None and self.pipeline.window > 1:
             self.pipeline.send(peers, beat)
@@ -650,11 +697,11 @@ class Raft:
             self.host.send(peer, message)
 
     def entries_from(self, index: int) -> AppendEntries:
-        """Return the message with the entries from `index` on, as many as one may have."""
+        """Return an AppendEntries with up to `max_entries_per_message` entries, starting at `index`."""
         log, prev_index = self.log, index - 1
         if prev_index == log.last_index:
             return AppendEntries(self.current_term, prev_index, log.last_term, (), self.commit_index)
-        if index == log.last_index:  # mostly
+        if index == log.last_index:  # the common case
             entries: tuple[Entry, ...] = (log.entries[-1],)
         else:
             entries = log.slice(index, prev_index + self.parameters.max_entries_per_message)
@@ -663,30 +710,30 @@ class Raft:
         )
 
     def on_append_entries_reply(self, source: NodeId, message: AppendEntriesReply) -> None:
-        """Handle the answer of a follower, or the news that the entries are on this server's own disk."""
+        """Handle a follower's reply, or the leader's own acknowledgement that entries are on its disk."""
         if message.term != self.current_term or self.role != "leader":
             self.update_term(message.term)
             return
-        if self._heeds_answers and not self._heed_answer(source):
+        if self._tracks_replies and not self._record_reply(source):
             return
         match, last_index = message.match_index, self.log.last_index
         if not message.success:
             self._on_refusal(source, message)
         elif match != last_index or match != self.match_index[source]:  # else it answers a heartbeat
-            # More than there is: a disk lied, and this server forgot what it led to in this term.
+            # `match` exceeds the log only if this server's disk lost synced entries of this term.
             self._on_ack(source, match if match <= last_index else last_index)
 
-    def _heed_answer(self, source: NodeId) -> bool:
+    def _record_reply(self, source: NodeId) -> bool:
         """Note that `source` was heard, and return whether it is still a member."""
         if self.check_quorum is not None:
             self.check_quorum.hear(source)
         return self.membership is None or source == self.id or source in self.peers
 
     def _on_ack(self, source: NodeId, match: int) -> None:
-        """Note how far `source` has the log, durably, and send what comes next (leaders 3)."""
+        """Record that `source` has the log durably up to `match`, and send the next entries (leaders 3)."""
         if self.pipeline is not None:
             self.pipeline.on_ack(source, match)
-        # An answer may be older than one that came before it: nothing ever moves back.
+        # Replies can arrive out of order, so the indices only ever increase here.
         last_index = self.log.last_index
         if match > self.match_index[source]:
             self.match_index[source] = match
@@ -703,11 +750,11 @@ class Raft:
                 self.snapshot_sent_at.pop(source, None)
             if next_index[source] <= last_index:
                 self.send_entries((source,))
-        if self._heeds_progress:
+        if self._has_ack_hooks:
             self._follow_up(source)
 
     def _follow_up(self, source: NodeId) -> None:
-        """Tell a follower what was committed while something was under way to it, or to take over."""
+        """After an acknowledgement, send any deferred commit announcement, or TimeoutNow for a transfer."""
         if self.parameters.announce_commits and self.role == "leader":
             self._announce((source,))
         if source == self.transferee and self.match_index[source] == self.log.last_index:
@@ -716,7 +763,7 @@ class Raft:
     def _on_refusal(self, source: NodeId, message: AppendEntriesReply) -> None:
         """Back up next_index to where the logs may agree, and try again (§5.3).
 
-        A refusal that brings nothing new is older than what is known: it starts no further attempt.
+        A refusal that does not lower next_index is out of date, and triggers no retry.
         """
         index = min(self.next_index[source], self._back_up(source, message))
         index = max(index, self.match_index[source] + 1)
@@ -728,7 +775,7 @@ class Raft:
             self.send_entries((source,))
 
     def _back_up(self, source: NodeId, message: AppendEntriesReply) -> int:
-        """Return the index after the last entry of the conflicting term, or the follower's first of it."""
+        """Return the index after the leader's last entry of the conflicting term, or else the hint."""
         log = self.log
         index = self.next_index[source] - 1
         while index >= log.first_index and log.term_at(index) > message.conflict_term:
@@ -751,7 +798,7 @@ class Raft:
         return self.log.term_at(self.commit_index) == self.current_term
 
     def _announce(self, peers: Iterable[NodeId]) -> None:
-        """Say at once what is committed, where nothing is under way (etcd: bcastAppend after maybeCommit)."""
+        """Send the commit index to followers with nothing in flight (etcd: bcastAppend after maybeCommit)."""
         commit, last_index = self.commit_index, self.log.last_index
         for peer in peers:
             idle = not self.in_flight[peer] and self.next_index[peer] > last_index
@@ -778,7 +825,7 @@ class Raft:
         self.machine.restore(state)
 
     def send_snapshot(self, peer: NodeId) -> None:
-        """Send the whole snapshot. While it is under way, which may take long, send heartbeats."""
+        """Send the whole snapshot. While it is in flight, which may take long, send heartbeats instead."""
         snapshot, now, sent_at = self.snapshot, self.host.now(), self.snapshot_sent_at.get(peer)
         assert snapshot is not None, f"a log that begins at {self.log.first_index} has a snapshot"
         index, term = snapshot.last_included_index, snapshot.last_included_term
@@ -797,15 +844,15 @@ class Raft:
             return
         timer = self.election_timer
         timer.reset()
-        # An older snapshot would take the state machine back. All that it covers is committed here anyway.
+        # Skip an older snapshot: its entries are already committed here, and it would roll the state back.
         if message.last_included_index > self.commit_index:
             self._restore(message)
         self.host.send(source, InstallSnapshotReply(message.term, message.last_included_index))
-        if timer.notes_contacts:  # with a draw of its own, on which recorded runs depend
+        if timer.notes_contacts:  # recorded runs depend on this second draw
             timer.contact(timer.draw(timer.shortest, timer.longest))
 
     def _restore(self, message: InstallSnapshot) -> None:
-        """Replace the state machine and the log by the snapshot, but for entries that follow it."""
+        """Replace the state machine and the log with the snapshot, keeping matching entries after it."""
         log, index, term = self.log, message.last_included_index, message.last_included_term
         if log.last_index > self.commit_index and not log.has(index, term):
             self.host.note("truncated", self.commit_index + 1)
@@ -817,17 +864,17 @@ class Raft:
         self.host.note("restored", index, term)
         self.service.restored(index)
         if self.membership is not None:
-            self.membership.tell()
+            self.membership.trace_members()
 
     def on_install_snapshot_reply(self, source: NodeId, message: InstallSnapshotReply) -> None:
-        """Handle the answer to InstallSnapshot, which says the same as a success of AppendEntries."""
+        """Handle the reply to InstallSnapshot like a successful AppendEntries reply."""
         reply = AppendEntriesReply(message.term, True, message.match_index, 0, 0)
         self.on_append_entries_reply(source, reply)
 
     # Clients (§8) -------------------------------------------------------------------------------
 
     def _answer(self, source: NodeId, request: Request, result: Any) -> None:
-        # STALE: the client had given the request up, and what became of it is forgotten.
+        # STALE means that the client abandoned the request, and its session no longer has the result.
         if result is STALE:
             self.reply(source, request, "unknown", None)
         else:
@@ -864,7 +911,7 @@ class Raft:
         return number
 
     def on_propose(self, source: NodeId, message: Propose) -> None:
-        """Append what another server proposes to the leader of this term, once."""
+        """Append a proposal that another server forwarded in this term, unless it is a duplicate."""
         proposal = message.proposal
         is_new = message.term == self.current_term and (proposal.origin, proposal.serial) not in self._taken
         if is_new and self.role == "leader" and self.transferee is None:
@@ -879,29 +926,29 @@ class Raft:
         return self.propose(NOOP, lambda outcome, result: then(outcome == "ok"))
 
     def reads_alone(self) -> bool:
-        """Return whether a read is answered now without asking anybody."""
+        """Return whether this server can serve a read locally now, under its lease."""
         return self.role == "leader" and self.reads is not None and self.reads.lease_holds()
 
     def abandon(self, number: int) -> None:
-        """Do not call back any more for that proposal or read."""
+        """Cancel the callback of a proposal or read."""
         self._proposed.pop(number, None)
         if self.reads is not None:
             self.reads.abandon(number)
 
     def next_number(self) -> int:
-        """Return a number that no incarnation of this server has used: entries of the last one may come."""
+        """Return a number that is unique across incarnations, since the log may hold older proposals."""
         self._number = max(self._number + 1, self.host.now())
         return self._number
 
     def _give_up_proposals(self, leader: NodeId | None) -> None:
-        """Give up what another leader than `leader` was handed: it may or may not be in a log."""
-        for number in [n for n, (_, handed) in self._proposed.items() if handed != leader]:
+        """Report "unknown" for the proposals sent to any server but `leader`: they may be in its log."""
+        for number in [n for n, (_, forwarded_to) in self._proposed.items() if forwarded_to != leader]:
             then, _ = self._proposed.pop(number)
             then("unknown", None)
         if self.reads is not None:
             self.reads.give_up(leader)
 
     def resign(self) -> None:
-        """Hand the leadership to the best follower, where leadership can be handed over."""
+        """Transfer leadership to the best follower, if `leadership_transfer` is on."""
         if self.transfer is not None and self.role == "leader":
             self.transfer.begin()

@@ -1,8 +1,8 @@
-"""Timers beyond the paper's: ticks, priorities, and when another server was last heard.
+"""The election timer and CheckQuorum, with extensions of the paper: ticks, priorities, polled contact.
 
 Sources: etcd/raft (`tickElection`, `tickHeartbeat`, MsgCheckQuorum), hashicorp/raft (`runFollower`,
-`checkLeaderLease`), Raft Refloated (OSR 2015) for the candidates' own timeout. All times are nanoseconds
-on the local clock.
+`checkLeaderLease`), and Raft Refloated (OSR 2015) for the separate candidate timeout. All times are
+nanoseconds on the local clock.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from protocols.raft.parameters import NO_RANGE, is_plain, timeouts
 
 NEVER = -(1 << 62)
 SLACK_NS = 1_000
-"""A tick counts as over so much before its time: an alarm may come a rounding error early."""
+"""A tick counts as complete this long before its end, because rounding can make a timer fire early."""
 CHECK_MIN_NS = 10_000_000
 """hashicorp/raft: `minCheckInterval`."""
 
 
 class Ticks:
-    """The clock of a process that counts ticks, at a phase that never changes in its life (etcd)."""
+    """A clock that advances in whole ticks, as in etcd. Its phase is drawn once, when the process starts."""
 
     __slots__ = ("_now", "_tick_ns", "phase_ns")
 
@@ -30,12 +30,12 @@ class Ticks:
         self.phase_ns = (host.now() + host.random.randrange(0, tick_ns)) % tick_ns
 
     def now(self) -> int:
-        """Return the length of all ticks so far."""
+        """Return the local time, rounded down to a whole number of ticks."""
         return (self._now() - self.phase_ns + SLACK_NS) // self._tick_ns * self._tick_ns
 
-    def until(self, length_ns: int) -> int:
-        """Return the time until as many ticks are over as fit into `length_ns`, at least one."""
-        whole_ns = (length_ns // self._tick_ns or 1) * self._tick_ns
+    def until(self, duration_ns: int) -> int:
+        """Return the time until the n-th next tick, where n is `duration_ns` in whole ticks, at least 1."""
+        whole_ns = (duration_ns // self._tick_ns or 1) * self._tick_ns
         return self.now() + whole_ns + self.phase_ns - self._now()
 
 
@@ -49,12 +49,12 @@ class TickTimer:
         self.cancel = timer.cancel
 
     def set(self, after_ns: int) -> None:
-        """Fire at the tick at which that time is over."""
+        """Fire after the number of whole ticks in `after_ns`, at least one."""
         self._timer.set(self.ticks.until(after_ns))
 
 
 class ElectionTimer:
-    """The election timer: drawn from a range at each reset (Raft §5.2), unless a switch says otherwise."""
+    """The election timer. By default, its timeout is drawn from a range at each reset (Raft §5.2)."""
 
     __slots__ = (
         "_delay_ns",
@@ -78,10 +78,10 @@ class ElectionTimer:
         self._server = server
         self.ticks = Ticks(host, parameters.tick) if parameters.tick else None
         self._now = host.now if self.ticks is None else self.ticks.now
-        self._drawn_ns = 0  # the timeout of this term, where there are ticks
+        self._drawn_ns = 0  # the timeout of the current term, if ticks are used
         self.begin_term()
         self.shortest, longest = timeouts(parameters)
-        # A range without any width is allowed: it is how an election without randomness livelocks.
+        # A range of zero width is allowed, to show how elections livelock without randomization.
         self.longest = max(longest, self.shortest + 1)
         highest = max(server.priorities.values())
         self._delay_ns = (highest - server.priorities[server.id]) * self.shortest
@@ -89,17 +89,18 @@ class ElectionTimer:
         self._polled = parameters.polled_contact
         self._timer = self.in_ticks(host.timer("election", callback))
         self.cancel = self._timer.cancel
-        # What each message of a leader calls. Without switches it is no more than a draw and a timer.
+        # `contact` and `draw` run for every message from the leader, so plain Raft binds them directly to the
+        # timer and the rng.
         self.notes_contacts = not is_plain(parameters)
         self.contact = self._note_contact if self.notes_contacts else self._timer.set
         self.draw = self._draw if self._drawn_ns or self._delay_ns else host.random.randrange
 
     def in_ticks(self, timer: Timer) -> Timer:
-        """Return a timer that counts ticks, if this process does."""
+        """Wrap `timer` so that it counts ticks if they are enabled, or else return it unchanged."""
         return timer if self.ticks is None else TickTimer(timer, self.ticks)
 
     def reset(self) -> None:
-        """Start anew, though no leader was heard."""
+        """Restart the timer without recording a contact with the leader."""
         first, last = self.shortest, self.longest
         if self._server.role == "candidate" and self._server.parameters.candidate_timeout != NO_RANGE:
             first, last = self._server.parameters.candidate_timeout
@@ -110,66 +111,67 @@ class ElectionTimer:
         return self._now() - self._heard_at < self.shortest
 
     def begin_term(self) -> None:
-        """Draw the timeout of a term, where there are ticks (etcd: resetRandomizedElectionTimeout)."""
+        """If ticks are used, draw the timeout for a new term (etcd: resetRandomizedElectionTimeout)."""
         parameters = self._server.parameters
         if parameters.tick:
             ticks = parameters.election_ticks
             self._drawn_ns = self._server.host.random.randrange(ticks, 2 * ticks) * parameters.tick
 
     def _note_contact(self, timeout_ns: int) -> None:
-        """Start anew, since a leader was heard.
+        """Record a contact with the leader, and restart the timer.
 
-        A polled timer runs on. When it fires, the age of the last contact decides (hashicorp/raft).
+        A polled timer is not restarted. Instead, the server checks the time since the last contact when the
+        timer fires (hashicorp/raft).
         """
         self._heard_at = self._now()
         if not self._polled:
             self._timer.set(timeout_ns)
 
     def _draw(self, first: int, last: int) -> int:
-        """Return the next timeout: that of the term where there are ticks, and more for a lower priority.
+        """Return the next timeout: the term's if ticks are used, plus a delay for a lower priority.
 
-        Only a follower waits longer, by the shortest timeout per step. A server that has campaigned may be
-        the only one that can win. (NuRaft and JRaft lower the priority that servers wait for:
-        `decay_target_priority`, `decayTargetPriority`.)
+        The delay is one minimum timeout per priority step. It applies only to followers, because a server
+        that has already campaigned may be the only one that can win. (For the same reason, NuRaft and JRaft
+        lower the priority that servers wait for: `decay_target_priority`, `decayTargetPriority`.)
         """
         timeout_ns = self._drawn_ns or self._server.host.random.randrange(first, last)
         return timeout_ns + self._delay_ns if self._server.role == "follower" else timeout_ns
 
 
 class CheckQuorum:
-    """Lets a leader step down that hears no majority (Dissertation §6.2).
+    """Makes a leader step down if it does not hear from a majority (Dissertation §6.2).
 
-    As in etcd, it looks every election timeout at the servers that answered since the last look. With
-    `leader_lease_timeout` the age of each server's last answer counts, as in hashicorp/raft.
+    As in etcd, it checks once per election timeout which servers have replied since the previous check. With
+    `leader_lease_timeout` it uses the age of each server's last reply instead, as in hashicorp/raft.
     """
 
-    __slots__ = ("_every_ns", "_heard_at", "_lease_ns", "_now", "_server", "_timer")
+    __slots__ = ("_heard_at", "_interval_ns", "_lease_ns", "_now", "_server", "_timer")
 
     handlers: Mapping[type, Handler] = {}  # the answers are handled by the server itself
 
     def __init__(self, server: Owner, election_timer: ElectionTimer) -> None:
         self._server = server
         self._now = server.host.now
-        self._every_ns = election_timer.shortest  # between two looks, unless ages count
+        self._interval_ns = election_timer.shortest  # between checks, without leader_lease_timeout
         self._lease_ns = server.parameters.leader_lease_timeout
         self._heard_at: dict[NodeId, int] = {}
         self._timer = election_timer.in_ticks(server.host.timer("check quorum", self._check))
 
     def hear(self, source: NodeId) -> None:
-        """Note an answer."""
+        """Record a reply from `source`."""
         self._heard_at[source] = self._now()
 
     def begin_with(self, peer: NodeId) -> None:
-        """Count a new follower as heard, where ages count (hashicorp/raft: setLastContact)."""
+        """With `leader_lease_timeout`, count a new follower as heard (hashicorp/raft: setLastContact)."""
         if self._lease_ns:
             self.hear(peer)
 
     def became_leader(self) -> None:
-        """Start to check."""
-        self._timer.set(self._lease_ns or self._every_ns)
+        """Start the periodic checks."""
+        self._timer.set(self._lease_ns or self._interval_ns)
 
     def stopped_leading(self) -> None:
-        """Check no more, and forget who was heard."""
+        """Stop the checks, and forget the recorded replies."""
         self._timer.cancel()
         self._heard_at = {}
 
@@ -179,8 +181,8 @@ class CheckQuorum:
         if not server.is_quorum({server.id, *ages}):
             server.leader_id = None
             server.become_follower(server.current_term, "quorum_lost")
-        elif lease_ns:  # check again when the oldest answer that counts is too old
+        elif lease_ns:  # check again when the oldest valid reply expires
             self._timer.set(max(lease_ns - max(ages.values(), default=0), CHECK_MIN_NS))
         else:
             self._heard_at = {}
-            self._timer.set(self._every_ns)
+            self._timer.set(self._interval_ns)

@@ -1,4 +1,4 @@
-"""Handing leadership over (Dissertation §3.10; etcd/raft: MsgTransferLeader, MsgTimeoutNow)."""
+"""Leadership transfer (Dissertation §3.10; etcd/raft: MsgTransferLeader, MsgTimeoutNow)."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ from protocols.raft.timers import ElectionTimer
 
 
 class Transfer:
-    """Hands the leadership of a server over: on order, and before the server stops.
+    """Transfers leadership to a follower, on an admin command or before a graceful stop.
 
-    While `Owner.transferee` is set the leader takes no commands, so that the target can catch up.
+    While `Owner.transferee` is set, the leader accepts no client commands, so that the target can catch up.
     """
 
-    __slots__ = ("_done", "_longest_ns", "_reads", "_server", "_timer", "handlers")
+    __slots__ = ("_done", "_reads", "_server", "_timeout_ns", "_timer", "handlers")
 
     def __init__(self, server: Owner, election_timer: ElectionTimer, reads: Reads | None) -> None:
         self._server, self._reads = server, reads
-        self._longest_ns = election_timer.shortest  # how long a transfer may take
+        self._timeout_ns = election_timer.shortest  # how long a transfer may take
         self._timer = server.host.timer("transfer", self._abort)
         self._done: Callable[[], None] | None = None  # what to call when this server may stop
         self.handlers: Mapping[type, Handler] = {
@@ -32,26 +32,26 @@ class Transfer:
 
     # The leader ---------------------------------------------------------------------------------
 
-    def on_transfer_leadership(self, source: NodeId, order: TransferLeadership) -> None:
-        """Hand over to the server in the order, or to the best one; a follower passes the order on."""
+    def on_transfer_leadership(self, source: NodeId, command: TransferLeadership) -> None:
+        """Transfer leadership to the named server or the best follower. A follower forwards the command."""
         server = self._server
         if server.role == "leader":
-            self.begin(order.to)
+            self.begin(command.to)
         elif server.leader_id is not None and source == server.id:
-            server.host.send(server.leader_id, order)
+            server.host.send(server.leader_id, command)
 
-    def on_stop(self, source: NodeId, order: Stop) -> None:
+    def on_stop(self, source: NodeId, command: Stop) -> None:
         """Hand over before stopping (etcd: TryTransferLeadershipOnShutdown); a follower stops at once."""
-        self._done = order.done
+        self._done = command.done
         if self._server.role == "leader" and self._server.transferee is None:
             self.begin()
         if self._server.transferee is None:
             self._done()
 
     def begin(self, target: NodeId | None = None) -> None:
-        """Bring the target, or the best follower, up to date; then tell it to campaign.
+        """Bring the target, by default the best follower, up to date, and then send it TimeoutNow.
 
-        A transfer to the same server goes on. One to another server is given up (etcd).
+        As in etcd, a transfer in progress continues if it has the same target, and is replaced otherwise.
         """
         server = self._server
         target = target or self._best_follower()
@@ -59,15 +59,15 @@ class Transfer:
             return
         server.transferee = target
         if self._reads is not None:
-            self._reads.bar_lease()
-        self._timer.set(self._longest_ns)
+            self._reads.revoke_lease()
+        self._timer.set(self._timeout_ns)
         if server.match_index[target] == server.log.last_index:
             server.host.send(target, TimeoutNow(server.current_term))
         elif not server.in_flight[target]:
             server.send_entries((target,))
 
     def _abort(self) -> None:
-        """Take commands again, since the target did not take over in time; or stop, if that was ordered."""
+        """End the transfer and accept commands again. If a graceful stop is pending, complete it."""
         self._server.transferee = None
         if self._done is not None:
             self._done()
@@ -78,14 +78,14 @@ class Transfer:
         self._abort()
 
     def _best_follower(self) -> NodeId | None:
-        """Return the follower with most of the log; among equals, the one of the highest priority."""
+        """Return the voter with the highest match index, breaking ties by priority."""
         match_index, priorities = self._server.match_index, self._server.priorities
         return max(self._server.voting_peers(), key=lambda n: (match_index[n], priorities[n]), default=None)
 
     # The target ---------------------------------------------------------------------------------
 
     def on_timeout_now(self, source: NodeId, message: TimeoutNow) -> None:
-        """Campaign at once, without pre-vote; voters do not ignore this campaign."""
+        """Start an election immediately, bypassing pre-vote and voter stickiness."""
         server = self._server
         server.update_term(message.term)
         if message.term == server.current_term and server.role != "leader" and server.may_campaign():

@@ -1,7 +1,8 @@
-"""Clients of a leader: they send commands, and look for the leader themselves.
+"""Clients that send commands to the leader, and find the leader themselves.
 
-The clients of our own workloads are open-loop: commands arrive whether or not earlier ones are answered. A
-client that waits during an outage would hide it ("coordinated omission").
+The clients of the built-in workloads are open-loop: commands arrive whether or not earlier ones have been
+answered. A client that waited during an outage would hide most of it from the measurements (coordinated
+omission).
 """
 
 from __future__ import annotations
@@ -23,24 +24,43 @@ if TYPE_CHECKING:
     from sim.engine.world import World
     from sim.rng.streams import Stream
 
-SERIALS = 1_000_000_000  # so many numbers for its commands has each incarnation of a client
+SERIALS = 1_000_000_000  # the size of the range of serials reserved for each incarnation of a client
 
 
 @dataclass(frozen=True, slots=True)
 class ClientParameters:
-    """What clients do; parameters of workloads that have clients begin with these."""
+    """The parameters of the clients. Workloads that have clients extend this class."""
 
-    rate: int = parameter(10 * MS, "rate", "commands per second, of all clients together", 1)
-    clients: int = parameter(2, "count", "number of clients", 1)
-    attempt_timeout: int = parameter(300 * MS, "duration", "a request unanswered for so long is retried", 1)
-    deadline: int = parameter(1000 * MS, "duration", "a command is given up after so long", 1)
-    retry_interval: int = parameter(50 * MS, "duration", "pause after an answer that names no leader", 0)
-    arrival: str = parameter("poisson", "text", "gaps between commands: poisson or steady")
-    loyal: bool = parameter(False, "flag", "each client asks one server only, as Jepsen's do")
+    rate: int = parameter(10 * MS, "rate", "Commands per second from all clients together.", 1)
+    clients: int = parameter(2, "count", "Number of clients.", 1)
+    attempt_timeout: int = parameter(
+        300 * MS,
+        "duration",
+        "Timeout after which an unanswered request is retried. Must be at most deadline; set it above the "
+        "round-trip time.",
+        1,
+    )
+    deadline: int = parameter(
+        1000 * MS, "duration", "A client stops retrying a command this long after it first sent it.", 1
+    )
+    retry_interval: int = parameter(
+        50 * MS,
+        "duration",
+        "Delay before a retry when the server refused the request and named no leader.",
+        0,
+    )
+    arrival: str = parameter(
+        "poisson",
+        "text",
+        "Distribution of the gaps between commands: poisson (exponential) or steady (constant).",
+    )
+    loyal: bool = parameter(
+        False, "flag", "Each client stays with one server and does not follow redirects, as in Jepsen."
+    )
 
 
 def check_clients(parameters: ClientParameters) -> Iterable[str]:
-    """Return the rules that the parameters break."""
+    """Yield a message for each invalid setting."""
     if parameters.arrival not in ("poisson", "steady"):
         yield f"arrival is 'poisson' or 'steady', not {parameters.arrival!r}"
     if parameters.attempt_timeout > parameters.deadline:
@@ -54,27 +74,27 @@ def client_names(parameters: ClientParameters) -> tuple[str, ...]:
 
 Draw = Callable[["Stream", int], tuple[Any, ...]]
 """Returns the next command of a client, given its stream of choices and the serial of the command."""
-Told = Callable[[NodeId, int], None]
+OnAcknowledged = Callable[[NodeId, int], None]
 
 
 def clients(
     world: World,
     parameters: ClientParameters,
     draw: Draw,
-    told: Told | None = None,
+    on_acknowledged: OnAcknowledged | None = None,
 ) -> dict[str, ExtraNode]:
-    """Return the clients; `told` is called with each command that a client was told is done."""
+    """Return the client nodes. `on_acknowledged(client, serial)` is called for each successful command."""
     return {
-        name: ExtraNode(lambda host, image: OpenLoopClient(host, world, parameters, draw, told))
+        name: ExtraNode(lambda host, image: OpenLoopClient(host, world, parameters, draw, on_acknowledged))
         for name in client_names(parameters)
     }
 
 
 class _Command:
-    """A command on its way: what became of it so far."""
+    """The state of a command that has not completed yet."""
 
     __slots__ = (
-        "after", "attempts", "command", "doubtful", "invoked_at", "serial", "slot", "target", "waiting",
+        "after", "attempts", "command", "indeterminate", "invoked_at", "serial", "slot", "target", "waiting",
     )  # fmt: skip
 
     def __init__(
@@ -83,22 +103,26 @@ class _Command:
         self.serial = serial
         self.command = command
         self.invoked_at = invoked_at  # true time
-        self.after = after  # the newest term from which any client had an answer by then
+        self.after = after  # the highest term in any reply to any client at that time
         self.slot = slot
         self.attempts = 0
-        self.doubtful = False  # an attempt may have taken effect
+        self.indeterminate = False  # an attempt may have taken effect
         self.target = ""
-        self.waiting = False  # for the retry interval
+        self.waiting = False  # whether it is waiting for the retry interval
 
 
 class Caller:
-    """Sends commands to the server that it takes for the leader, and retries at others."""
+    """Sends commands to the server that it believes is the leader, and retries at the others."""
 
     def __init__(
-        self, host: Host, world: World, parameters: ClientParameters, told: Told | None = None
+        self,
+        host: Host,
+        world: World,
+        parameters: ClientParameters,
+        on_acknowledged: OnAcknowledged | None = None,
     ) -> None:
         self._host = host
-        self._told = told
+        self._on_acknowledged = on_acknowledged
         self._world = world
         self._kernel = world.kernel
         self._parameters = parameters
@@ -106,24 +130,24 @@ class Caller:
         self._target = self._servers[world.group.clients.index(host.id) % len(self._servers)]
         self._duplicates = world.may_duplicate(host.id)
         self._open: dict[int, _Command] = {}  # by serial, the oldest first
-        # A client that starts again must not reuse numbers: its new commands would pass for old ones.
+        # A restarted client must not reuse serials, or its new commands would be treated as duplicates.
         self._serial = world.nodes[host.id].incarnation * SERIALS
         self._timeouts = TimerQueue(host, "attempt timeout", self._on_timeout, self._is_unanswered)
         self._retries = TimerQueue(host, "retry", self._on_retry)
         self.handlers: Mapping[type, Handler] = {Reply: self.on_reply, Refused: self.on_refused}
-        # Of each incarnation: a crash of the client leaves commands open as well.
-        world.finalizers.append(self._record_what_is_open)
+        # Every incarnation registers this, because a crash of the client also leaves commands open.
+        world.finalizers.append(self._record_open_commands)
 
     def submit(self, command: tuple[Any, ...]) -> int:
         """Begin a command, and return its serial number."""
         self._serial += 1
         now: int = self._kernel._now
         world = self._world
-        begun = _Command(
+        pending = _Command(
             self._serial, command, now, world.leader_events.newest_answer, world.tally.invoked(now)
         )
-        self._open[self._serial] = begun
-        self._attempt(begun)
+        self._open[self._serial] = pending
+        self._attempt(pending)
         return self._serial
 
     def _attempt(self, command: _Command) -> None:
@@ -135,53 +159,53 @@ class Caller:
         host.send(self._target, Request(host.id, command.serial, next(iter(self._open)), command.command))
 
     def on_reply(self, source: NodeId, reply: Reply) -> None:
-        """Take an answer: done, or try elsewhere."""
+        """Complete the command if it succeeded, and otherwise retry it."""
         command = self._open.get(reply.serial)
         if command is None:
             return
         if reply.outcome == "ok":
             world = self._world
             if source != self._target:
-                self._turn_to(source)
+                self._switch_to(source)
             world.leader_events.answered(self._host.id, source, reply.term)
-            if not world.group.resources:  # of a log, and not of a store outside
+            if not world.group.resources:  # the reply comes from a replicated log, not an external store
                 for listener in world.trace.listeners["answered_client"]:
                     listener(source, reply.term, command.after)
-            if self._told is not None:
-                self._told(self._host.id, command.serial)
+            if self._on_acknowledged is not None:
+                self._on_acknowledged(self._host.id, command.serial)
             self._complete(command, "ok", reply.value, source, reply.term)
             return
-        # With duplicated messages another copy of this request may have been taken, and this one refused.
-        command.doubtful |= reply.outcome == "unknown" or self._duplicates
+        # If the network duplicates messages, another copy of this request may have been accepted.
+        command.indeterminate |= reply.outcome == "unknown" or self._duplicates
         if source != command.target or command.waiting:
             return
-        if reply.leader is not None and reply.leader != source and self._turn_to(reply.leader):
+        if reply.leader is not None and reply.leader != source and self._switch_to(reply.leader):
             self._attempt(command)
         else:
             self._wait(command, source)
 
     def on_refused(self, source: NodeId, refused: Refused) -> None:
-        """Nobody listens there: try the next server.
+        """Retry at the next server, because `source` has refused the connection.
 
-        This says of one attempt that it had no effect, but not of which: others may have arrived
-        before the process died.
+        The refused attempt had no effect, but the client cannot tell which one that was. Other attempts may
+        have arrived before the process crashed.
         """
         for command in [c for c in self._open.values() if c.target == source and not c.waiting]:
-            command.doubtful = True
+            command.indeterminate = True
             self._wait(command, source)
 
     def _wait(self, command: _Command, failed: NodeId) -> None:
         """Try the next server after the retry interval."""
-        self._turn_from(failed)
+        self._switch_from(failed)
         command.waiting = True
         self._retries.add(self._parameters.retry_interval, command)
 
-    def _turn_from(self, failed: NodeId) -> None:
+    def _switch_from(self, failed: NodeId) -> None:
         if self._target == failed:
-            self._turn_to(self._servers[(self._servers.index(failed) + 1) % len(self._servers)])
+            self._switch_to(self._servers[(self._servers.index(failed) + 1) % len(self._servers)])
 
-    def _turn_to(self, server: NodeId) -> bool:
-        """Ask that server from now on, and return whether this client does."""
+    def _switch_to(self, server: NodeId) -> bool:
+        """Make `server` the target, unless the client is `loyal`. Return whether it is now the target."""
         if not self._parameters.loyal:
             self._target = server
         return self._target == server
@@ -196,8 +220,8 @@ class Caller:
 
     def _on_timeout(self, attempt: tuple[_Command, int]) -> None:
         command, _ = attempt
-        command.doubtful = True
-        self._turn_from(command.target)
+        command.indeterminate = True
+        self._switch_from(command.target)
         self._attempt_or_give_up(command)
 
     def _attempt_or_give_up(self, command: _Command) -> None:
@@ -207,8 +231,8 @@ class Caller:
             self._attempt(command)
 
     def _give_up(self, command: _Command) -> None:
-        # A read that was not answered has no effect: it failed for certain.
-        certain = not command.doubtful or command.command[0] == "get"
+        # A read has no effect, so an unanswered one can be reported as a definite failure.
+        certain = not command.indeterminate or command.command[0] == "get"
         self._complete(command, "fail" if certain else "info", None, "", -1)
 
     def _complete(self, command: _Command, outcome: Any, value: Any, node: str, term: int) -> None:
@@ -220,19 +244,19 @@ class Caller:
         if world.trace.details is not None:
             self._record(command, now, outcome, value, node, term)
 
-    def _record_what_is_open(self) -> None:
-        """Record, at the end of the run, what was never completed: it may have taken effect, or not."""
+    def _record_open_commands(self) -> None:
+        """At the end of the run, record the commands that never completed. Their outcome is unknown."""
         for command in self._open.values():
             self._record(command, -1, "info", None, "", -1)
 
     def _record(
         self, command: _Command, completed_at: int, outcome: Any, value: Any, node: str, term: int
     ) -> None:
-        done = Operation(
+        operation = Operation(
             command.invoked_at, completed_at, self._host.id, command.serial, command.command,
             outcome, value, command.attempts, node, term,
         )  # fmt: skip
-        self._world.trace.detail(done)
+        self._world.trace.detail(operation)
 
 
 class OpenLoopClient(Caller):
@@ -244,9 +268,9 @@ class OpenLoopClient(Caller):
         world: World,
         parameters: ClientParameters,
         draw: Draw,
-        told: Told | None,
+        on_acknowledged: OnAcknowledged | None,
     ) -> None:
-        super().__init__(host, world, parameters, told)
+        super().__init__(host, world, parameters, on_acknowledged)
         self._draw = draw
         mean = parameters.rate * parameters.clients
         gaps = Constant(mean) if parameters.arrival == "steady" else Exponential(mean)
@@ -263,7 +287,7 @@ class OpenLoopClient(Caller):
         self.submit(self._draw(self._choices, self._serial + 1))
 
 
-# Clients of a user's own -------------------------------------------------------------------------
+# Custom workloads --------------------------------------------------------------------------------
 
 
 class Client(Caller):
@@ -286,7 +310,8 @@ class Client(Caller):
     def start(self) -> None:
         """Start the client's SimPy process. The simulator calls this, on a new client after each crash."""
         process = self._kernel.task(self._process)
-        self._world.finalizers.append(process.cancel)  # else it would clean up whenever Python collects it
+        # Otherwise its cleanup would run whenever Python collects it.
+        self._world.finalizers.append(process.cancel)
 
     def sleep(self, length_ns: int) -> Event:
         """Wait on the client's own clock. Only one sleep can be pending at a time.

@@ -336,7 +336,7 @@ def read_after_a_transfer_that_failed(spec: ProtocolSpec) -> Any:
 class LeaseKeptInTransfer(Reads):
     """A leader that has told another one to campaign relies on its lease (etcd 12704)."""
 
-    def bar_lease(self) -> None:
+    def revoke_lease(self) -> None:
         pass
 
 
@@ -655,7 +655,7 @@ class InForceWhenCommitted(Membership):
 
     def committed(self) -> None:
         super().committed()
-        self._take_force()
+        self._activate_newest()
 
 
 def removed_server_times_out(spec: ProtocolSpec) -> Any:
@@ -712,9 +712,9 @@ def leader_dies_while_joint(spec: ProtocolSpec) -> Any:
 class JointNeverLeft(Membership):
     """A leader does not finish the joint change of the one before (etcd 477ebd8)."""
 
-    def _go_on(self) -> None:
+    def _advance_change(self) -> None:
         if self._wanted is not None:
-            super()._go_on()
+            super()._advance_change()
 
 
 # Snapshots -------------------------------------------------------------------------------------------

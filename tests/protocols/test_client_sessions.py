@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from protocols.api import Request
-from protocols.client_sessions import FORGET_FROM, NEW, STALE, KeyValue
+from protocols.client_sessions import NEW, PRUNE_THRESHOLD, STALE, KeyValue
 
 
 def run(machine: KeyValue, *commands: tuple[Any, ...]) -> list[Any]:
@@ -71,11 +71,11 @@ def test_a_request_that_its_client_gave_up_is_never_executed() -> None:
 def test_what_a_session_remembers_is_bounded() -> None:
     """However many requests a client makes, at most so many results that it gave up are kept."""
     machine = KeyValue()
-    run(machine, *[("put", "x", serial) for serial in range(1, 10 * FORGET_FROM)])
+    run(machine, *[("put", "x", serial) for serial in range(1, 10 * PRUNE_THRESHOLD)])
 
-    assert len(machine.sessions["c1"].results) < FORGET_FROM
+    assert len(machine.sessions["c1"].results) < PRUNE_THRESHOLD
     assert machine.recall(Request("c1", 1, 1, ("put", "x", 1))) is STALE
-    assert machine.recall(Request("c1", 10 * FORGET_FROM - 1, 1, ("put", "x", 0))) is None
+    assert machine.recall(Request("c1", 10 * PRUNE_THRESHOLD - 1, 1, ("put", "x", 0))) is None
 
 
 def test_recall_tells_new_requests_from_known_ones() -> None:

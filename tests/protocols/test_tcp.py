@@ -262,7 +262,7 @@ def test_closing_is_said_again_until_the_other_side_knows() -> None:
     # Also who hears of it twice says that it knows: the first answer may be lost.
     assert len(bench.pending(Closed)) == 2
     bench.deliver(*bench.pending(Closed))
-    assert not one.connections._leaving
+    assert not one.connections._closing
 
 
 def test_closing_is_given_up_when_nobody_answers() -> None:
@@ -270,12 +270,12 @@ def test_closing_is_given_up_when_nobody_answers() -> None:
     bench, one, _, connection = pair()
     one.connections.close(connection)
     for _ in range(CLOSE_RETRIES + 1):
-        assert one.connections._leaving
+        assert one.connections._closing
         bench.drop()
         bench.hosts["n1"].now_ns = connection.deadline
         bench.fire("n1", "retransmission")
 
-    assert not one.connections._leaving
+    assert not one.connections._closing
     assert one.closed == []
 
 

@@ -1,4 +1,4 @@
-"""For each workload: a hand-made history in which its damage must be counted, and one in which it must not.
+"""For each workload: a hand-made history whose anomalies must be counted, and one that has none.
 
 The resource sees what a paused leader n1 of term 1 and its successor n2 of term 2 do, in the order that
 hurts. A fence turns away what n1 does too late, and nothing is harmed.
@@ -25,7 +25,7 @@ def update(number: int) -> tuple[str, int]:
 
 
 def database(fenced: bool) -> Bench:
-    """Return a store in which nobody but the test writes."""
+    """Return a store that only the test writes to."""
     return Bench("database-primary", fenced, external=True, rate="1/h")
 
 
@@ -48,24 +48,24 @@ def test_update_that_was_not_read_is_overwritten(fenced: bool) -> None:
     }
 
 
-@pytest.mark.parametrize("told_first", [True, False])
-def test_overwritten_update_is_lost_if_its_client_was_told(told_first: bool) -> None:
-    """Whether it is told before or after; an update that was not overwritten is not lost."""
+@pytest.mark.parametrize("acknowledged_first", [True, False])
+def test_overwritten_update_is_lost_if_it_was_acknowledged(acknowledged_first: bool) -> None:
+    """The acknowledgement may come before or after. An update that was not overwritten is not lost."""
     bench = database(fenced=False)
     client = bench.cluster.nodes["c1"].process
     bench.effect(20, "n2", 2, 5, "a", 0, update(2))
-    if told_first:
-        client._told("c1", 2)  # type: ignore[union-attr]
+    if acknowledged_first:
+        client._on_acknowledged("c1", 2)  # type: ignore[union-attr]
     bench.effect(30, "n1", 1, 5, "c", 0, update(1))
-    if not told_first:
-        client._told("c1", 2)  # type: ignore[union-attr]
-    client._told("c1", 1)  # type: ignore[union-attr]
+    if not acknowledged_first:
+        client._on_acknowledged("c1", 2)  # type: ignore[union-attr]
+    client._on_acknowledged("c1", 1)  # type: ignore[union-attr]
 
     assert bench.damage()["updates_lost"] == 1
 
 
 def test_write_based_on_what_is_there_overwrites_nothing() -> None:
-    """Also by another node and in another term; keys do not concern each other."""
+    """Also by another node and in another term; keys are independent."""
     bench = database(fenced=False)
     bench.effect(10, "n1", 1, 5, "a", 0, update(1))
     bench.effect(20, "n2", 2, 5, "b", 1, update(2))
@@ -74,8 +74,8 @@ def test_write_based_on_what_is_there_overwrites_nothing() -> None:
     assert set(bench.damage().values()) == {0}
 
 
-def test_request_that_comes_twice_is_done_once() -> None:
-    """A repetition is no second write. The client is told that the command was done."""
+def test_duplicate_request_is_executed_once() -> None:
+    """A retry does not write again, and the command is reported as executed."""
     bench = database(fenced=False)
     assert bench.effect(10, "n1", 1, 5, "a", 0, update(1), number=7).result == 0
     assert bench.effect(20, "n1", 1, 5, "a", 0, update(1), number=7).result is None
@@ -137,7 +137,7 @@ def test_repeated_request_starts_a_job_once() -> None:
 
 @FENCED
 def test_two_in_the_critical_section(fenced: bool) -> None:
-    """n1 enters and stands still; n2 enters, writes and leaves; n1 goes on and writes over it.
+    """n1 enters and is paused; n2 enters, writes and leaves; n1 resumes and overwrites that.
 
     Where the section is fenced, n1 can do no harm any more once n2 has entered.
     """
@@ -154,7 +154,7 @@ def test_two_in_the_critical_section(fenced: bool) -> None:
 
 
 def test_one_after_the_other_in_the_critical_section() -> None:
-    """Nobody is harmed; a repeated request does not enter or write again."""
+    """There is no anomaly, and a retried request does not enter or write again."""
     bench = Bench("distributed-lock", False)
     for time, node, term in ((10, "n1", 1), (30, "n2", 2), (50, "n1", 3)):
         visit = term
@@ -168,7 +168,7 @@ def test_one_after_the_other_in_the_critical_section() -> None:
 
 
 def test_time_to_hand_over_is_from_the_loss_to_the_next_entry() -> None:
-    """And a lock that nobody takes within the limit has waiters that were never told."""
+    """A lock that stays free beyond the limit also counts as a missed notification."""
     bench = Bench("distributed-lock", False, told_within="2s")
     trace = bench.cluster.trace
     bench.effect(10, "n1", 1, "enter", 1)
@@ -212,7 +212,7 @@ def test_subscriber_takes_an_older_configuration_after_a_newer_one(fenced: bool)
 
 
 def test_configuration_that_comes_again_is_the_same() -> None:
-    """A new leader pushes what is in force, under its own term; numbers go up."""
+    """A new leader pushes the current configuration, under its own term; numbers go up."""
     bench = Bench("config-updates", False, subscribers=1)
     bench.effect(10, "n1", 1, 1)
     bench.effect(11, "n1", 1, 1)
@@ -250,7 +250,7 @@ def test_request_over_the_limit_is_counted(fenced: bool) -> None:
 @pytest.mark.parametrize(
     ("served", "refused", "wrongly"), [(2, 3, 0), (1, 3, 1), (0, 1, 1), (0, 3, 2), (3, 1, 0)]
 )
-def test_refusal_is_wrong_as_far_as_there_was_room(served: int, refused: int, wrongly: int) -> None:
+def test_refusals_count_up_to_the_unused_capacity(served: int, refused: int, wrongly: int) -> None:
     """Of three refusals in a window with room for one, one was wrong."""
     bench = limiter(fenced=False)
     for number in range(served):
@@ -261,7 +261,7 @@ def test_refusal_is_wrong_as_far_as_there_was_room(served: int, refused: int, wr
 
 
 def test_repeated_request_is_served_once() -> None:
-    """Its answer may have been lost, or the network has doubled it."""
+    """Its answer may have been lost, or the network has duplicated it."""
     bench = limiter(fenced=False)
     for time in (10, 20, 30):
         bench.effect(time, "n1", 1, WINDOW, number=7)

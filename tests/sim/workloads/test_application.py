@@ -1,4 +1,4 @@
-"""What all leader applications share: life and death beside the protocol, work, and repeated requests."""
+"""The base of the leader's application: its life cycle, work, and retried requests."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.support.faults import at, of, scenario, world
 
 
 class Diary(Application):
-    """Writes down what it is told."""
+    """Records the calls that it receives."""
 
     def __init__(self, node: Node, cluster: Cluster, told: list[tuple[int, str, int, str]]) -> None:
         super().__init__(node, cluster)
@@ -43,7 +43,7 @@ class Diary(Application):
 
 
 def diaries(*faults: dict[str, Any]) -> tuple[Cluster, list[tuple[int, str, int, str]]]:
-    """Return a world of three Raft servers, not started, and what their applications are told."""
+    """Return a world of three Raft servers, not started, and the calls to their applications."""
     cluster = build(Topology(from_dict(scenario(faults))), 1)
     told: list[tuple[int, str, int, str]] = []
     Applications(cluster, lambda node: Diary(node, cluster, told))
@@ -51,8 +51,8 @@ def diaries(*faults: dict[str, Any]) -> tuple[Cluster, list[tuple[int, str, int,
     return cluster, told
 
 
-def test_application_is_told_when_it_leads_and_when_it_stops() -> None:
-    """A leader that is cut off hears of its successor when the cut heals."""
+def test_application_is_notified_when_it_leads_and_when_it_stops() -> None:
+    """An isolated leader learns of its successor when the partition heals."""
     cluster, told = diaries({"at": "3s", "isolate": "leader", "for": "2s"})
     at(cluster, 8000)
     first, second = of(cluster, Led)
@@ -65,7 +65,7 @@ def test_application_is_told_when_it_leads_and_when_it_stops() -> None:
     assert 5000 <= told[2][0] <= 5100
 
 
-def test_dead_application_is_told_nothing_and_its_successor_is_a_new_one() -> None:
+def test_crashed_application_is_not_notified_and_a_restart_creates_a_new_one() -> None:
     cluster, told = diaries(
         {"at": "3s", "crash": "leader", "restart_after": "1s"}, {"at": "6s", "crash": "leader"}
     )
@@ -99,15 +99,15 @@ def worked(ends_ms: tuple[int, int], count: int, drop_at_ms: int | None = None) 
     return done
 
 
-def test_work_without_a_length_is_done_at_once() -> None:
+def test_work_without_a_duration_is_done_at_once() -> None:
     assert worked((0, 0), 3) == [(0, 100), (1, 100), (2, 100)]
 
 
-def test_works_of_one_length_are_done_in_order() -> None:
+def test_work_of_constant_duration_finishes_in_order() -> None:
     assert worked((40, 40), 3) == [(0, 140), (1, 140), (2, 140)]
 
 
-def test_works_of_drawn_lengths_end_each_at_its_time() -> None:
+def test_work_of_random_duration_finishes_at_its_own_time() -> None:
     """Uniform between the ends, and not in the order in which they began."""
     done = worked((0, 2000), 200)
     lengths = [time - 100 for _, time in done]
@@ -142,7 +142,7 @@ class Caller:
 
 
 def test_call_is_repeated_until_it_is_answered() -> None:
-    """It is always the same request, and the waiting client is told once."""
+    """It is always the same request, and the callback runs once."""
     caller = Caller()
     caller.calls.write(7, ("do",), caller.replies.append)
     at(caller.cluster, 750)
@@ -157,7 +157,7 @@ def test_call_is_repeated_until_it_is_answered() -> None:
 
 @pytest.mark.parametrize("belief", [None, 8])
 def test_call_is_not_repeated_when_its_term_is_over(belief: int | None) -> None:
-    """A repetition is an act: the belief is checked before it."""
+    """Leadership is checked before each retry."""
     caller = Caller()
     caller.calls.read(7, ("what",), caller.replies.append)
     at(caller.cluster, 150)
@@ -222,7 +222,7 @@ def _timers(host: RecordingHost) -> list[int]:
     return [effect.after_ns for effect in host.take() if isinstance(effect, TimerSet)]
 
 
-def test_alarms_ring_in_order_each_after_its_time() -> None:
+def test_timer_queue_fires_in_order_of_deadlines() -> None:
     """One timer for all of them, set anew for the next one."""
     host, rung = RecordingHost("c1"), list[str]()
     alarms = TimerQueue(host, "t", rung.append)
@@ -238,8 +238,8 @@ def test_alarms_ring_in_order_each_after_its_time() -> None:
     assert (rung, _timers(host)) == (["a", "b"], [])
 
 
-def test_what_is_no_longer_wanted_costs_no_alarm() -> None:
-    """The timer is set for the first one that is wanted still; for none when none is."""
+def test_items_that_are_no_longer_needed_cost_no_timer_event() -> None:
+    """The timer is set for the first item that is still needed, if there is one."""
     host, rung, wanted = RecordingHost("c1"), list[str](), {"a", "d"}
     alarms = TimerQueue(host, "t", rung.append, lambda item: item in wanted)
     for item in "abcd":

@@ -232,7 +232,7 @@ def test_refused_command_may_have_been_accepted_before_the_crash() -> None:
     bench.refuse(202, "n1")
     command = bench.client._open[1]
 
-    assert command.doubtful
+    assert command.indeterminate
 
 
 def test_read_that_was_not_answered_has_failed_for_certain() -> None:

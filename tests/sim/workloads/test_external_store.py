@@ -1,4 +1,4 @@
-"""The store outside the group: who writes to it, and what a fence does and must not forget."""
+"""The external store: the leader's writes, fencing tokens, and their durability."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def test_unfenced_store_accepts_a_stale_write() -> None:
 
 
 def test_write_is_stale_from_the_successors_first_read_on() -> None:
-    """The new leader acts on what it has read; what the old one changes then, it does not know."""
+    """The new leader acts on what it has read; it would miss a later write by the old one."""
     bench = Bench("external-store", False)
     bench.effect(10, "n1", 1)
     bench.inquire(20, "n2", 2)
@@ -79,8 +79,8 @@ def test_fence_survives_a_crash_of_the_store() -> None:
     assert bench.judged == [(5, True), (4, False)]
 
 
-def test_store_that_crashes_before_its_fsync_forgets_effect_and_term_together() -> None:
-    """Had the effect counted and the term been lost, the older term would be accepted after the newer."""
+def test_store_that_crashes_before_its_fsync_loses_write_and_term_together() -> None:
+    """Had the write counted and the term been lost, the older term would be accepted after the newer."""
     saving = {"event": "saving", "record": "admitted"}
     crash = {"when": saving, "crash": "that node", "restart_after": "10ms"}
     bench = Bench("external-store", True, crash, fsync="20ms")
@@ -117,7 +117,7 @@ def test_leader_writes_at_its_rate_under_its_term() -> None:
 
 
 def test_work_lies_between_the_check_and_the_write() -> None:
-    """A crash in between loses the write; a pause in between delays it, belief or no belief."""
+    """A crash in between loses the write; a pause in between delays it, even past the end of leadership."""
     cluster = world([{"at": "4s", "pause": "leader", "for": "2s"}], workload={**WRITES, "work": "90ms"})
     found = effects(cluster)
     at(cluster, 3999)

@@ -48,8 +48,8 @@ class Desk:
         self.claim.handlers[OwnerReply]("r1", OwnerReply(Admitted(token, generation)))
 
 
-def test_who_does_not_lead_asks_again_and_again() -> None:
-    """A leader learns from the answers to what it does."""
+def test_a_non_leader_polls_for_the_owner() -> None:
+    """A leader learns the owner from the replies to its requests."""
     desk = Desk()
     at(desk.cluster, 250)
     desk.leads = 7
@@ -60,8 +60,8 @@ def test_who_does_not_lead_asks_again_and_again() -> None:
     assert desk.asked == [1, 101, 201, 501]
 
 
-def test_what_was_known_before_the_attempt_is_expected() -> None:
-    """What is heard between the attempt and the claim is not: it may be younger than the attempt."""
+def test_the_predecessor_is_the_owner_known_before_the_attempt() -> None:
+    """An owner that is learned later may have led after the attempt started."""
     desk = Desk()
     desk.hear(token=5, generation=1)
     desk.claim.begin(70)
@@ -72,8 +72,8 @@ def test_what_was_known_before_the_attempt_is_expected() -> None:
     assert (desk.claim.expected(70), desk.claim.expected(71)) == (None, 6)
 
 
-def test_who_has_heard_nothing_expects_nobody() -> None:
-    """That is not the same as to know that nobody was let in yet (-1)."""
+def test_the_predecessor_is_unknown_without_a_reply() -> None:
+    """That differs from knowing that no leader has been admitted yet (-1)."""
     desk = Desk()
     desk.claim.begin(70)
     assert desk.claim.expected(70) is None
@@ -83,7 +83,7 @@ def test_who_has_heard_nothing_expects_nobody() -> None:
     assert desk.claim.expected(71) == -1
 
 
-def test_an_answer_that_was_overtaken_is_forgotten() -> None:
+def test_an_outdated_reply_is_ignored() -> None:
     desk = Desk()
     desk.hear(token=6, generation=2)
     desk.hear(token=5, generation=1)
@@ -98,7 +98,7 @@ def test_an_answer_that_was_overtaken_is_forgotten() -> None:
     ids=["refused", "accepted", "refused under an earlier token"],
 )
 def test_a_leader_that_is_refused_resigns(term: int, accepted: bool, resigned: int) -> None:
-    """It has expected a predecessor that was none; the answer teaches in any case."""
+    """It named the wrong predecessor. It learns the owner from the reply in any case."""
     desk = Desk()
     desk.leads = 7
     desk.claim.answered(term, accepted, Admitted(9, 3))
@@ -116,13 +116,13 @@ def test_a_leader_that_is_refused_resigns(term: int, accepted: bool, resigned: i
         ("lock-server", True, False),
     ],
 )
-def test_only_what_has_no_order_and_is_fenced_is_claimed(protocol: str, fenced: bool, claims: bool) -> None:
+def test_only_fenced_unordered_terms_need_a_claim(protocol: str, fenced: bool, claims: bool) -> None:
     cluster = world(protocol={"name": protocol})
 
     assert (Application(cluster.nodes["n1"], cluster, fenced).claim is not None) is claims
 
 
-def test_a_leader_that_was_refused_leads_anew_and_is_let_in() -> None:
+def test_a_leader_that_was_refused_leads_again_and_is_admitted() -> None:
     """Both have never reached the store when the first one begins to acquire."""
     cut = {"at": "0s", "cut": {"from": ["n1", "n2"], "to": "r1"}, "for": "1500ms"}
     cluster = at(world([cut], protocol=REDLOCK, workload=FENCED), 5000)
@@ -135,7 +135,7 @@ def test_a_leader_that_was_refused_leads_anew_and_is_let_in() -> None:
     assert cluster.effects_accepted >= 10 * (5 - second.at_ns // MS / 1000) - 1
 
 
-def test_what_is_beside_the_resource_is_fenced_by_the_number_of_its_owners() -> None:
+def test_subscribers_are_fenced_by_the_generation_of_the_registry() -> None:
     """The registry's owners give an order to tokens that have none, and subscribers go by that."""
     updates = {"name": "config-updates", "interval": "100ms", "subscribers": 1, "fenced": True}
     pause = {"at": "3s", "pause": "leader", "for": "4s"}
@@ -152,7 +152,7 @@ def test_what_is_beside_the_resource_is_fenced_by_the_number_of_its_owners() -> 
 
 
 def test_a_protocol_that_does_not_say_that_it_acquires_is_refused() -> None:
-    """Else nothing would ever be let in, and nobody would know why."""
+    """Otherwise every request would be rejected without an explanation."""
     fenced = from_dict(scenario(protocol={"name": "lock-server"}, workload=FENCED))
     silent = replace(fenced.protocol.spec, ordered_terms=False)
 
