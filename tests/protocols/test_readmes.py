@@ -104,8 +104,8 @@ def test_a_row_that_is_wrong_is_found() -> None:
 | switch | rule | source | function | test |
 |---|---|---|---|---|
 | `x` | renamed | §1 | `Raft._gone`, `Raft.follow`, `follow` | `test_gone` |
-| | no source | | `Raft.follow` | `test_places_can_be_changed_and_taken_away` |
-| | no function | §1 | by chance | `test_places_can_be_changed_and_taken_away` |
+| | no source | | `Raft.follow` | `test_a_row_that_is_wrong_is_found` |
+| | no function | §1 | by chance | `test_a_row_that_is_wrong_is_found` |
 | | no test | §1 | `Raft.follow` | later |
 """
     found = list(rows(table))
