@@ -107,10 +107,19 @@ class Random(Protocol):
         """Return a float in [0, 1)."""
 
     def randrange(self, start: int, stop: int) -> int:
-        """Return an integer in [start, stop)."""
+        """Return an integer in [start, stop).
+
+        Args:
+            start: The lowest possible value.
+            stop: One more than the highest possible value.
+        """
 
     def choice(self, items: Sequence[T]) -> T:
-        """Return an element of `items`, chosen uniformly."""
+        """Return an element of `items`, chosen uniformly.
+
+        Args:
+            items: A non-empty sequence.
+        """
 
 
 class Host(Protocol):
@@ -221,7 +230,11 @@ class ReplicatedLog(Protocol):
         """The index of the newest entry, or of the snapshot if there is no entry."""
 
     def entry(self, index: int) -> Entry:
-        """Return the entry at `index`, which lies between `first_index` and `last_index` inclusive."""
+        """Return the entry at `index`, which lies between `first_index` and `last_index` inclusive.
+
+        Args:
+            index: The position in the log, from 1.
+        """
 
 
 class Storage(Protocol):
@@ -231,7 +244,11 @@ class Storage(Protocol):
     """
 
     def apply(self, record: Any) -> None:
-        """Update the image with a record that has become durable. Records arrive in the order of saving."""
+        """Update the image with a record that has become durable. Records arrive in the order of saving.
+
+        Args:
+            record: A value that the process passed to `Host.save`.
+        """
 
     def copy(self) -> Storage:
         """Return an independent copy, which a restarted process may keep and change."""
@@ -253,7 +270,11 @@ class PreloadableStorage(Storage, Protocol):
     """A disk image that can start with log entries. A scenario's `initial:` block requires this."""
 
     def preload(self, length: int) -> None:
-        """Fill the empty log with `length` entries."""
+        """Fill the empty log with `length` entries.
+
+        Args:
+            length: The number of entries. All are of term 1 and uncommitted.
+        """
 
 
 class Process(Protocol):
@@ -321,7 +342,11 @@ class MayLagBehind(Protocol):
     """A process that the rules of its protocol may prevent from following a legitimate leader."""
 
     def stays_out_of(self, term: int) -> bool:
-        """Return whether it cannot follow the leader of `term`, which exempts it from `left_behind`."""
+        """Return whether it cannot follow the leader of `term`, which exempts it from `left_behind`.
+
+        Args:
+            term: The term of the current leader.
+        """
 
 
 class LeaseReader(Protocol):
@@ -565,11 +590,19 @@ class ProtocolSpec:
     runner: Runner | None = None
 
     def assumed(self, parameters: Any) -> Assumptions:
-        """Return the protocol's assumptions for an instance of its parameters dataclass."""
+        """Return the protocol's assumptions for an instance of its parameters dataclass.
+
+        Args:
+            parameters: An instance of the dataclass `ProtocolSpec.parameters`.
+        """
         return self.assumptions if self.assume is None else self.assume(parameters)
 
     def guarantees_for(self, parameters: Any) -> tuple[str, ...]:
-        """Return the names of the non-generic invariants that hold with these parameters."""
+        """Return the names of the non-generic invariants that hold with these parameters.
+
+        Args:
+            parameters: An instance of the dataclass `ProtocolSpec.parameters`.
+        """
         conditions = self.conditions(parameters)
         names = [*self.guarantees, *conditions]
         if self.exclusive_leadership:

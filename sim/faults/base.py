@@ -200,7 +200,11 @@ class Fault(Model):
 
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
-        """Return a noun phrase for an entry of `faults:`, without its timing: "pause of the leader"."""
+        """Return a noun phrase for an entry of `faults:`, without its timing: "pause of the leader".
+
+        Args:
+            entry: The mapping as the scenario file has it.
+        """
         value = entry.get(cls.main_key(), True)
         if value is True:
             return cls.noun
@@ -212,7 +216,7 @@ class Fault(Model):
 
     @classmethod
     def fuzz_weight(cls, tolerated: Assumptions) -> int:
-        """Return how cluster_rate the fuzzer draws `random_entry`, relative to other faults.
+        """Return how often the fuzzer draws `random_entry`, relative to other faults.
 
         The default, 0, means never. The built-in faults have weights from 1 to 5, which the fuzzer sets
         itself. Only faults that are registered under their `name` are asked.
@@ -238,7 +242,14 @@ class Fault(Model):
 
     @classmethod
     def start_record(cls, at_ns: int, index: int, targets: Nodes, description: str = "") -> FaultStarted:
-        """Return the trace event for the start of such a fault, which is entry `index` of `faults:`."""
+        """Return the trace event for the start of such a fault, which is entry `index` of `faults:`.
+
+        Args:
+            at_ns: The start time, in nanoseconds.
+            index: The index of the entry, from 0.
+            targets: The names of the affected nodes.
+            description: The entry's note for results.
+        """
         traits = cls.noun, cls.past, cls.category, cls.planned, cls.at_once
         return FaultStarted(at_ns, index, cls.name, targets, description, *traits)
 
@@ -269,11 +280,19 @@ class Fault(Model):
         return frozenset((self.acts_on, target) for target in (groups[0] if len(groups) == 1 else links))
 
     def stream_at(self, index: int) -> int:
-        """Return the number of its random streams, given its index in `faults:`."""
+        """Return the number of its random streams, given its index in `faults:`.
+
+        Args:
+            index: The index of the entry, from 0. It is used unless the entry sets `stream`.
+        """
         return index if self.stream is None else self.stream
 
     def ends(self, other: Fault) -> bool:
-        """Return whether this fault ends `other`, if that is active."""
+        """Return whether this fault ends `other`, if that is active.
+
+        Args:
+            other: Another entry of the same scenario.
+        """
         return False
 
     @property
@@ -305,14 +324,23 @@ class Fault(Model):
         return value
 
     def cluster_rate(self, group: Group) -> Rate | None:
-        """Return the rate of a random fault, summed over the cluster; None for other timings."""
+        """Return the rate of a random fault, summed over the cluster; None for other timings.
+
+        Args:
+            group: The nodes by role. `each contender` and `each server` multiply the rate by their number.
+        """
         rate = self.seen.rate if self.seen else self.rate
         named = set[str]().union(*map(words_of, self.selectors))
         nodes = prod(len(getattr(group, role)) for word, role in EACH.items() if word in named)
         return rate and Rate(rate.per_second * nodes, max(1, rate.period_ns // nodes))
 
     def occurrences(self, group: Group, duration_ns: int) -> int:
-        """Return how many times it is scheduled in a run: the mean if random, and 0 if event-triggered."""
+        """Return how many times it is scheduled in a run: the mean if random, and 0 if event-triggered.
+
+        Args:
+            group: The nodes by role, as for `cluster_rate`.
+            duration_ns: The duration of the run, in nanoseconds.
+        """
         span_ns = max(0, min(duration_ns, self.until or duration_ns) - self.first_time[1])
         if self.every is not None:
             return -(-span_ns // self.every)
@@ -412,7 +440,11 @@ class ActiveFault:
         return tuple(dict.fromkeys(node for group in self.groups for node in group))
 
     def at_end(self, undo: Callable[[], Any]) -> None:
-        """Call `undo` when the fault ends. Callbacks run in reverse order of registration."""
+        """Call `undo` when the fault ends. Callbacks run in reverse order of registration.
+
+        Args:
+            undo: A function without arguments that reverts one effect of the fault.
+        """
         self._undo.append(undo)
 
     def end(self) -> None:

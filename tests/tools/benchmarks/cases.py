@@ -286,7 +286,7 @@ _FOLLOWED = """() => {
   let moved = 0;
   window.found = [];
   addEventListener('pointermove', (e) => { moved = e.timeStamp; }, true);
-  const painted = () => requestAnimationFrame(() => setTimeout(() => timings.push(performance.now() - moved)));
+  const painted = () => requestAnimationFrame(() => setTimeout(() => found.push(performance.now() - moved)));
   const drawn = new MutationObserver(() => main.dataset.digest && painted());
   drawn.observe(main, { attributeFilter: ['data-digest'] });
 }"""
