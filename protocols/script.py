@@ -138,7 +138,12 @@ class ScriptRunner:
         self._resume(None)
 
     def on_reply(self, source: NodeId, reply: Any) -> None:
-        """Deliver `reply` from node `source` to the current `Call` or `Gather`, if it matches."""
+        """Deliver a message to the current `Call` or `Gather`. It is ignored unless it matches.
+
+        Args:
+            source: The node that sent the message.
+            reply: The message.
+        """
         waiting = self._waiting
         if waiting is None or not waiting.matches(source, reply):
             return
@@ -151,7 +156,11 @@ class ScriptRunner:
         self._resume(reply)
 
     def on_refused(self, source: NodeId) -> None:
-        """End a pending `Call` to `source` with None, because that node has refused the connection."""
+        """End a pending `Call` with None, because its node has refused the connection.
+
+        Args:
+            source: The node that refused. A call to any other node is not affected.
+        """
         if isinstance(self._waiting, Call) and self._waiting.to == source:
             self.wake()
 

@@ -159,8 +159,7 @@ class Resource:
     """A process that executes leaders' requests. Subclasses override `handle_write` and `handle_read`."""
 
     ordered: ClassVar[bool] = False
-    """Whether the claims in requests are ordered fencing tokens, even if the protocol's terms are unordered.
-    """
+    """Whether the claims in requests are ordered fencing tokens, even if the terms are unordered."""
 
     def __init__(self, host: Host, image: ResourceImage, fenced: bool, checker: AnomalyChecker) -> None:
         self.host = host
