@@ -1,4 +1,4 @@
-"""What the members of all groups share: ranks, terms, the known leader, heartbeats, one number on disk."""
+"""Code shared by the classic protocols: ranks, terms, leader tracking, heartbeats and storage."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ class Highest:
 
 
 class HighestStorage:
-    """The disk of a member: one number that only grows; implements `protocols.api.Storage`."""
+    """A member's durable state, a single number that only increases; implements `protocols.api.Storage`."""
 
     def __init__(self, number: int = 0) -> None:
         self.number = number
 
     def apply(self, record: Highest) -> None:
-        """Take one record."""
+        """Apply one saved record."""
         self.number = max(self.number, record.number)
 
     def copy(self) -> HighestStorage:
@@ -32,16 +32,16 @@ class HighestStorage:
 
 @message
 class Alive:
-    """From the leader to all: it still leads."""
+    """The leader's heartbeat."""
 
     term: int
 
 
 class Member:
-    """One incarnation of one member of a group that elects one of its own.
+    """Base class for one incarnation of a member of a group that elects a leader among its members.
 
-    Members are ranked by their place in the group; the last one has the highest rank. A term is a round
-    and the rank of the member that leads in it: `round * n + rank`. So no two members lead in one term.
+    Members are ranked by their position in the group, and the last has the highest rank. A term encodes a
+    round and the rank of its leader as `round * n + rank`, so no two members can lead in the same term.
     """
 
     def __init__(self, host: Host, group: Group, parameters: Any, storage: HighestStorage) -> None:
@@ -54,7 +54,7 @@ class Member:
         self.peers = tuple(member for member in self.members if member != host.id)
         self.leading: int | None = None  # the term in which this member leads
         self.leader: NodeId | None = None
-        self.leader_term = 0  # of the latest leader that is known
+        self.leader_term = 0  # the term of the latest known leader
         self.heartbeat = host.timer("heartbeat", self.beat)
 
     def term(self, round_: int) -> int:
@@ -70,29 +70,29 @@ class Member:
         return self.members[term % len(self.members)]
 
     def send_all(self, message: object) -> None:
-        """Send to all the others."""
+        """Send a message to every other member."""
         for member in self.peers:
             self.host.send(member, message)
 
     def wait_between(self, timer: Timer, timeout: tuple[int, int]) -> None:
-        """Set a timer to a length that is drawn from a range."""
+        """Set a timer to a duration drawn uniformly from a range."""
         shortest, longest = timeout
         timer.set(self.host.random.randrange(shortest, max(longest, shortest + 1)))
 
     def lead(self, term: int) -> None:
-        """Begin to lead."""
+        """Become the leader in `term`."""
         self.leading = term
         self.leader, self.leader_term = self.id, term
         self.host.lead(term)
 
     def beat(self) -> None:
-        """Tell all the others at each interval that this member leads, as long as it does."""
+        """Broadcast a heartbeat and schedule the next one, if this member is the leader."""
         if self.leading is not None:
-            self.send_all(self.sign_of_life(self.leading))
+            self.send_all(self.heartbeat_message(self.leading))
             self.heartbeat.set(self.parameters.heartbeat_interval)
 
-    def sign_of_life(self, term: int) -> object:
-        """Return the message that the leader of a term sends at each interval."""
+    def heartbeat_message(self, term: int) -> object:
+        """Return the heartbeat message for a term."""
         return Alive(term)
 
     def follow(self, leader: NodeId, term: int, reason: str) -> None:
@@ -110,7 +110,7 @@ class Member:
 
 
 def check_timeout(name: str, timeout: tuple[int, int], heartbeat_interval: int) -> Iterator[str]:
-    """Yield one sentence for each rule that a range of timeouts breaks."""
+    """Yield an error message for each rule that a timeout range breaks."""
     shortest, longest = timeout
     if longest < shortest:
         yield f"{name} ends ({longest} ns) before it begins ({shortest} ns)"
@@ -119,5 +119,5 @@ def check_timeout(name: str, timeout: tuple[int, int], heartbeat_interval: int) 
 
 
 def roles(member: Callable[..., Process]) -> tuple[Role, ...]:
-    """Return the only role of a group: all of n1, n2 ... are members of that class."""
+    """Return the group's only role, in which the nodes n1, n2 ... are instances of `member`."""
     return (Role("contender", "n", lambda parameters: parameters.nodes, member, HighestStorage),)

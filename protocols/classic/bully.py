@@ -1,9 +1,9 @@
-"""The Bully algorithm: the member with the highest rank that is up leads.
+"""The Bully algorithm: the highest-ranked live member is the leader.
 
-Garcia-Molina, "Elections in a Distributed Computing System", IEEE Transactions on Computers C-31(1), 1982;
-in the form of Coulouris, Dollimore, Kindberg, "Distributed Systems: Concepts and Design", chapter on
-coordination. It assumes that messages arrive, and within a known time. So each side of a partition has a
-coordinator.
+Source: Garcia-Molina, "Elections in a Distributed Computing System", IEEE Transactions on Computers C-31(1),
+1982, as presented in Coulouris, Dollimore and Kindberg, "Distributed Systems: Concepts and Design", chapter
+on coordination. The algorithm assumes reliable delivery within a known time, so each side of a partition
+elects its own coordinator.
 """
 
 from __future__ import annotations
@@ -20,30 +20,39 @@ from protocols.classic.base import Alive, Highest, Member, roles
 class BullyParameters:
     """The settings of a group."""
 
-    nodes: int = parameter(5, "count", "Number of members, ranked by their number.", minimum=1)
+    nodes: int = parameter(
+        5, "count", "Number of members. A higher node number means a higher rank.", minimum=1
+    )
     heartbeat_interval: int = parameter(
         100 * MS,
         "duration",
-        "How often the coordinator tells all others that it is alive.",
+        "Interval between the coordinator's heartbeats.",
         minimum=1,
         kind="heartbeat",
     )
     failure_timeout: int = parameter(
         500 * MS,
         "duration",
-        "A member calls an election after this much silence of the coordinator.",
+        "How long a member waits without a heartbeat before it starts an election. Must be longer than "
+        "heartbeat_interval.",
         kind="election_timeout",
     )
     answer_timeout: int = parameter(
-        200 * MS, "duration", "How long to wait for an answer from higher members: a round trip."
+        200 * MS,
+        "duration",
+        "How long a candidate waits for an answer from a higher-ranked member before it declares itself "
+        "coordinator. Should exceed the longest round trip.",
     )
     coordinator_timeout: int = parameter(
-        400 * MS, "duration", "How long to wait for a coordinator after an answer, before calling again."
+        400 * MS,
+        "duration",
+        "How long a candidate that received an answer waits for the new coordinator before it starts "
+        "another election. Must be longer than answer_timeout.",
     )
 
 
 def check(parameters: BullyParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings break."""
+    """Yield an error message for each rule that the parameters break."""
     if parameters.failure_timeout <= parameters.heartbeat_interval:
         yield "failure_timeout must be longer than heartbeat_interval, or live coordinators seem dead"
     if parameters.answer_timeout <= 0:
@@ -54,35 +63,35 @@ def check(parameters: BullyParameters) -> Iterator[str]:
 
 @message
 class Election:
-    """To all members of higher rank: is one of you up? `round` is one more than the sender has seen."""
+    """Asks the higher-ranked members whether they are alive. `round` is the sender's highest plus one."""
 
     round: int
 
 
 @message
 class Answer:
-    """From a member of higher rank: it is up, and takes over the election."""
+    """A higher-ranked member's reply that it is alive and takes over the election."""
 
     round: int
 
 
 @message
 class Coordinator:
-    """To all: the sender leads in this term."""
+    """Announces that the sender is the coordinator in this term."""
 
     term: int
 
 
 @message
 class Remembered:
-    """To itself: the disk has the round of this term."""
+    """Sent by a member to itself; arrives once the round of this term is durable."""
 
     term: int
 
 
 @message
 class Outdated:
-    """To a coordinator: there was one in this later term."""
+    """Informs a stale coordinator of a later term."""
 
     term: int
 
@@ -96,7 +105,7 @@ class Bully(Member):
         super().__init__(*given)
         self.round = self.stored  # the highest seen
         self.electing = False
-        self._claimed = 0  # the newest term that this member asked for
+        self._claimed = 0  # the latest term that this member tried to lead in
         self._failure = self.host.timer("coordinator is silent", self.campaign)
         self._answer = self.host.timer("no answer", self.become_coordinator)
         self._coordinator = self.host.timer("no coordinator", self.campaign)
@@ -110,11 +119,11 @@ class Bully(Member):
         }
 
     def start(self) -> None:
-        """Call an election: this member may be the highest that is up."""
+        """Start an election, because this member may be the highest-ranked live one."""
         self.campaign()
 
     def campaign(self) -> None:
-        """Call an election: ask the members of higher rank; lead if there are none."""
+        """Start an election by contacting the higher-ranked members, or win it if there are none."""
         self.electing = True
         self._failure.cancel()
         self._coordinator.cancel()
@@ -128,7 +137,7 @@ class Bully(Member):
             self.become_coordinator()
 
     def on_election(self, source: NodeId, message: Election) -> None:
-        """Answer a member of lower rank. Tell it that this member leads, or call an election too."""
+        """Answer a lower-ranked member, then announce this member's leadership or start an election."""
         self._observe(message.round - 1)
         self.host.send(source, Answer(self.round))
         if self.leading is not None:
@@ -144,16 +153,17 @@ class Bully(Member):
             self._coordinator.set(self.parameters.coordinator_timeout)
 
     def become_coordinator(self) -> None:
-        """Lead as soon as the disk has the new round: no member of higher rank has answered.
+        """Win the election, because no higher-ranked member answered.
 
-        Whoever led before that, and crashed, would lead again in a lower term.
+        Leadership starts only once the new round is durable. Otherwise a member could lead, crash, and lead
+        again in a lower term.
         """
         self._observe(self.round + 1)
         self._claimed = self.term(self.round)
         self.host.send(self.id, Remembered(self._claimed))
 
     def on_remembered(self, source: NodeId, message: Remembered) -> None:
-        """Lead, unless this member has heard of a coordinator or of a later round meanwhile."""
+        """Become the leader, unless a coordinator or a later round has appeared in the meantime."""
         if not self.electing or message.term != self._claimed:
             return
         if message.term != self.term(self.round):
@@ -167,7 +177,7 @@ class Bully(Member):
 
     def on_coordinator(self, source: NodeId, message: Coordinator | Alive) -> None:
         """Follow a coordinator of higher rank; call an election against one of lower rank."""
-        # Every round that this member has seen had a coordinator, perhaps itself before a crash.
+        # Every round that this member has seen had a coordinator, possibly this member before a crash.
         known = max(self.leader_term, self.round * len(self.members))
         if message.term < known:
             self.host.send(source, Outdated(known))
@@ -184,13 +194,13 @@ class Bully(Member):
         self._failure.set(self.parameters.failure_timeout)
 
     def on_outdated(self, source: NodeId, message: Outdated) -> None:
-        """Call an election: another member knows a later coordinator."""
+        """Start an election if another member knows of a later coordinator."""
         self._observe(self.round_of(message.term))
         if self.leading is not None and message.term > self.leading and not self.electing:
             self.campaign()
 
     def _observe(self, round_: int) -> None:
-        """Remember the highest round, on the disk too, so that no term is used twice."""
+        """Track and persist the highest round, so that no term is used twice."""
         if round_ > self.round:
             self.round = round_
             self.host.save(Highest(round_))
@@ -198,7 +208,7 @@ class Bully(Member):
 
 SPEC = ProtocolSpec(
     name="bully",
-    summary="Bully: the highest member that is up leads; each side of a partition has its own leader",
+    summary="Bully: the highest-ranked live member leads; each side of a partition has its own leader",
     parameters=BullyParameters,
     roles=roles(Bully),
     check=check,

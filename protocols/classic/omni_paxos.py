@@ -1,8 +1,9 @@
-"""Omni-Paxos: the highest ballot among the members that reach a majority is elected.
+"""Omni-Paxos: the quorum-connected member with the highest ballot is elected.
 
-Ng, Haridi, Carbone, "Omni-Paxos: Breaking the Barriers of Partial Connectivity", EuroSys 2023: ballot leader
-election, and the prepare phase of Sequence Paxos that a new leader goes through. The log is left out: neither
-the logs of the others nor which leader they know plays a part.
+A member is quorum-connected if it can reach a majority. Source: Ng, Haridi, Carbone, "Omni-Paxos: Breaking
+the Barriers of Partial Connectivity", EuroSys 2023. This module implements ballot leader election and the
+prepare phase of Sequence Paxos. It omits the log, because the election depends neither on the other members'
+logs nor on which leader they know.
 """
 
 from __future__ import annotations
@@ -25,14 +26,16 @@ class OmniPaxosParameters:
     election_timeout: int = parameter(
         150 * MS,
         "duration",
-        "Length of a round of heartbeats, in which answers count.",
+        "Duration of a heartbeat round. Later replies are ignored, so it should exceed the longest round "
+        "trip.",
         minimum=1,
         kind="election_timeout",
     )
     quorum_connected: bool = parameter(
         True,
         "flag",
-        "Members tell whether they reach a majority. Otherwise a leader that reaches none stays.",
+        "Elect only members that report that they can reach a majority. Otherwise a leader that has lost "
+        "its majority may never be replaced.",
         kind="safeguard",
         mitigation=(True, "more messages in each election"),
     )
@@ -40,7 +43,7 @@ class OmniPaxosParameters:
 
 @message
 class HeartbeatRequest:
-    """To all, at the beginning of each round."""
+    """Broadcast at the start of each round."""
 
     round: int
 
@@ -56,11 +59,11 @@ class HeartbeatReply:
 
 @message
 class PrepareRequest:
-    """From a member that has restarted: the leader must send its Prepare again."""
+    """Sent by a restarted member to ask the leader to resend its Prepare."""
 
 
 class OmniPaxos(Member):
-    """One incarnation of one member. Letters are those of the paper."""
+    """One incarnation of one member. Comments give the paper's variable names."""
 
     parameters: OmniPaxosParameters
 
@@ -83,7 +86,7 @@ class OmniPaxos(Member):
         }
 
     def start(self) -> None:
-        """Begin the first round; a leader that is there already must prepare again."""
+        """Start the first round, and ask any existing leader to resend its Prepare."""
         self.send_all(PrepareRequest())
         self._begin_round()
 
@@ -104,7 +107,7 @@ class OmniPaxos(Member):
         self._timer.set(self.parameters.election_timeout)
 
     def on_heartbeat_request(self, source: NodeId, message: HeartbeatRequest) -> None:
-        """Tell the own ballot, and whether this member reaches a majority."""
+        """Reply with this member's ballot and whether it is quorum-connected."""
         self.host.send(source, HeartbeatReply(message.round, self.ballot, self.quorum_connected))
 
     def on_heartbeat_reply(self, source: NodeId, message: HeartbeatReply) -> None:
@@ -113,10 +116,10 @@ class OmniPaxos(Member):
             self.replies[source] = message
 
     def _check_leader(self) -> None:
-        """Elect the highest ballot that reaches a majority; raise the own one if the leader's is missing.
+        """Elect the highest quorum-connected ballot, or campaign if the leader's ballot is missing.
 
-        Beyond the paper, a promised ballot can be missing too. Its owner may have forgotten it in a crash,
-        while the promise keeps all lower ones from leading.
+        Unlike in the paper, a member also campaigns if the ballot that it promised is missing. The owner may
+        have forgotten that ballot in a crash, while the promise still blocks all lower ones.
         """
         ignore = not self.parameters.quorum_connected
         candidates = [r.ballot for r in self.replies.values() if r.quorum_connected or ignore]
@@ -129,7 +132,7 @@ class OmniPaxos(Member):
             self._elect(highest)
 
     def campaign(self) -> None:
-        """Raise the own ballot above all others; it is elected if this member reaches a majority."""
+        """Raise this member's ballot above the elected and the promised one."""
         self.quorum_connected = True
         self.ballot = self.term(self.round_of(max(self.elected, self.promised)) + 1)
         self.host.note("campaigned", self.ballot)
@@ -145,7 +148,7 @@ class OmniPaxos(Member):
     # Sequence Paxos -------------------------------------------------------------------------------
 
     def _ask_for_promises(self) -> None:
-        """Ask all that have not promised; repeated in each round, since messages may be lost.
+        """Send Prepare to the members that have not promised. Each round repeats this, to tolerate loss.
 
         Source: the omnipaxos crate, `SequencePaxos::resend_message_timeout`.
         """
@@ -154,7 +157,7 @@ class OmniPaxos(Member):
                 self.host.send(member, Prepare(self.elected))
 
     def on_prepare(self, source: NodeId, message: Prepare) -> None:
-        """Promise the ballot, on disk, and follow its owner."""
+        """Persist a promise for the ballot, and follow its owner."""
         if message.ballot < self.promised:
             return
         if message.ballot > self.promised:
@@ -165,7 +168,7 @@ class OmniPaxos(Member):
         self.host.send(source, Promise(message.ballot))
 
     def on_promise(self, source: NodeId, message: Promise) -> None:
-        """Lead with the promises of a majority."""
+        """Become the leader once a majority has promised."""
         if message.ballot != self.elected or self.owner(message.ballot) != self.id:
             return
         self.promises.add(source)
@@ -173,14 +176,14 @@ class OmniPaxos(Member):
             self.lead(message.ballot)
 
     def on_prepare_request(self, source: NodeId, message: PrepareRequest) -> None:
-        """Prepare again for a member that was away."""
+        """Resend Prepare to a member that has restarted."""
         if self.owner(self.elected) == self.id and self.elected:
             self.host.send(source, Prepare(self.elected))
 
 
 SPEC = ProtocolSpec(
     name="omni-paxos",
-    summary="Omni-Paxos: the highest ballot among the members that reach a majority leads",
+    summary="Omni-Paxos: of the members that can reach a majority, the highest ballot leads",
     parameters=OmniPaxosParameters,
     roles=roles(OmniPaxos),
     check=lambda parameters: (),

@@ -1,9 +1,9 @@
-"""Multi-Paxos: a member leads if a majority promises its ballot.
+"""Multi-Paxos: a member becomes the leader when a majority promises its ballot.
 
-Lamport, "The Part-Time Parliament", TOCS 16(2), 1998, and "Paxos Made Simple", SIGACT News 32(4), 2001:
-phase 1 for all instances at once. The papers leave open when a member tries. Here, as in the comparison of
-the Omni-Paxos paper (EuroSys 2023), it tries when the owner of the highest ballot seems dead. It does not
-ask whether that owner still reaches a majority.
+Source: Lamport, "The Part-Time Parliament", TOCS 16(2), 1998, and "Paxos Made Simple", SIGACT News 32(4),
+2001, with phase 1 run for all instances at once. The papers do not specify when a member campaigns. As in the
+comparison in the Omni-Paxos paper (EuroSys 2023), it does so when it suspects that the owner of the highest
+ballot has failed. It does not check whether that owner can still reach a majority.
 """
 
 from __future__ import annotations
@@ -25,26 +25,28 @@ class PaxosParameters:
     election_timeout: tuple[int, int] = parameter(
         (150 * MS, 300 * MS),
         "duration_range",
-        "A member tries after this much silence of the highest ballot's owner; drawn each time.",
+        "How long a member waits without hearing from the owner of the highest ballot before it starts "
+        "phase 1. Drawn from this range each time.",
         kind="election_timeout",
     )
     heartbeat_interval: int = parameter(
         50 * MS,
         "duration",
-        "How often each member tells all others that it is alive.",
+        "Interval between the heartbeats that every member broadcasts. Must be shorter than the shortest "
+        "election_timeout.",
         minimum=1,
         kind="heartbeat",
     )
 
 
 def check(parameters: PaxosParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings break."""
+    """Yield an error message for each rule that the parameters break."""
     return check_timeout("election_timeout", parameters.election_timeout, parameters.heartbeat_interval)
 
 
 @message
 class Alive:
-    """From each member to all: it is alive, whether it leads or not."""
+    """The heartbeat that every member broadcasts, whether or not it is the leader."""
 
 
 @message
@@ -56,7 +58,7 @@ class Prepare:
 
 @message
 class Promise:
-    """Phase 1b: the sender accepts nothing below this ballot any more."""
+    """Phase 1b: the sender promises to accept no lower ballot."""
 
     ballot: int
 
@@ -95,12 +97,12 @@ class MultiPaxos(Member):
         }
 
     def start(self) -> None:
-        """Wait for a sign of life of another member, and give one."""
+        """Start the failure detector and the heartbeats."""
         self._reset()
         self.heartbeat.set(self.parameters.heartbeat_interval)
 
     def campaign(self) -> None:
-        """Phase 1, with a ballot above all that this member has seen."""
+        """Start phase 1 with a ballot higher than any that this member has seen."""
         self.step_down("campaigns")
         self.trying = self.term(self.round_of(self.promised) + 1)
         self.promises = set()
@@ -119,7 +121,7 @@ class MultiPaxos(Member):
         self.host.send(source, Promise(message.ballot))
 
     def on_promise(self, source: NodeId, message: Promise) -> None:
-        """Lead with the promises of a majority."""
+        """Become the leader once a majority has promised."""
         if message.ballot != self.trying or self.leading == message.ballot:
             return
         self.promises.add(source)
@@ -129,7 +131,7 @@ class MultiPaxos(Member):
             self.send_all(Accept(message.ballot))
 
     def on_accept(self, source: NodeId, message: Accept) -> None:
-        """Follow the leader, or tell it of a higher ballot."""
+        """Follow the leader, or reject its ballot if a higher one was promised."""
         if message.ballot < self.promised:
             self.host.send(source, Nack(self.promised))
             return
@@ -139,18 +141,18 @@ class MultiPaxos(Member):
         self._reset()
 
     def on_nack(self, source: NodeId, message: Nack) -> None:
-        """Give way to a higher ballot, and watch its owner from now on."""
+        """Yield to a higher ballot, and monitor its owner from now on."""
         if message.promised > self.promised:
             self._promise(message.promised)
 
     def on_alive(self, source: NodeId, message: Alive) -> None:
-        """Do not try while the owner of the highest ballot is alive, even if it reaches no majority."""
+        """Reset the election timer if the sender owns the highest ballot, even if it has no majority."""
         watched = self.promised and self.trying != self.promised
         if self.leading is None and watched and source == self.owner(self.promised):
             self._reset()
 
     def _promise(self, ballot: int) -> None:
-        """Accept nothing below this ballot any more, also after a crash."""
+        """Persist the promise to accept no lower ballot."""
         if ballot > self.promised:
             self.promised = ballot
             if self.owner(ballot) != self.id:
@@ -160,7 +162,7 @@ class MultiPaxos(Member):
         self.host.save(Highest(ballot))
 
     def beat(self) -> None:
-        """Tell all others that this member is alive, and that it leads if it does."""
+        """Broadcast a heartbeat, and also an Accept if this member is the leader."""
         self.heartbeat.set(self.parameters.heartbeat_interval)
         self.send_all(Alive())
         if self.leading is not None:
@@ -172,11 +174,11 @@ class MultiPaxos(Member):
 
 SPEC = ProtocolSpec(
     name="multi-paxos",
-    summary="Multi-Paxos: a majority promises a ballot; a member tries when the last leader seems dead",
+    summary="Multi-Paxos: a member runs phase 1 when it suspects that the leader has failed",
     parameters=PaxosParameters,
     roles=roles(MultiPaxos),
     check=check,
     term_name="ballot",
-    # Two members may each wait for the other, which is alive and does not lead: nobody ever does.
+    # Two live members can each wait for the other to lead, so that no leader is ever elected.
     conditions=lambda parameters: {"convergence": None},
 )

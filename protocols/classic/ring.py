@@ -1,9 +1,9 @@
-"""Election on a ring: the largest identity that comes back to its owner wins.
+"""Ring election: the member with the largest identity wins when its probe returns to it.
 
-Chang and Roberts, "An Improved Algorithm for Decentralized Extrema-Finding in Circular Configurations of
-Processes", CACM 22(5), 1979. The ring has one direction. It loses no message, and no member crashes: after
-one loss or crash the election never ends. `fault_tolerant` adds what practice needs: acknowledgements,
-skipping members that do not acknowledge, and another round when no leader is heard of.
+Source: Chang and Roberts, "An Improved Algorithm for Decentralized Extrema-Finding in Circular Configurations
+of Processes", CACM 22(5), 1979. The algorithm assumes a unidirectional ring without message loss or crashes;
+after either, the election never ends. `fault_tolerant` adds acknowledgements, skips members that do not
+acknowledge, and starts another round if no leader emerges.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from protocols.api import MS, Assumptions, Handler, NodeId, ProtocolSpec, messag
 from protocols.classic.base import Alive, Highest, Member, roles
 
 IDENTITIES = 1 << 48
-"""Identities are drawn from so many numbers that two are hardly ever the same."""
+"""The size of the space from which identities are drawn, large enough to make collisions negligible."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,26 +27,34 @@ class RingParameters:
     heartbeat_interval: int = parameter(
         100 * MS,
         "duration",
-        "How often the leader tells all others that it is alive.",
+        "Interval between the leader's heartbeats.",
         minimum=1,
         kind="heartbeat",
     )
     failure_timeout: int = parameter(
         500 * MS,
         "duration",
-        "A member starts an election after this much silence of the leader.",
+        "How long a member waits without a heartbeat before it starts an election. Must be longer than "
+        "heartbeat_interval and hop_timeout. A leader is guaranteed only if it exceeds nodes x hop_timeout.",
         kind="election_timeout",
     )
     fault_tolerant: bool = parameter(
-        True, "flag", "Skip members that do not acknowledge. Without this, one crash ends all elections."
+        True,
+        "flag",
+        "Acknowledge each hop, skip unresponsive members and retry elections. Otherwise one crash or lost "
+        "message blocks the election, as in the original algorithm.",
     )
     hop_timeout: int = parameter(
-        50 * MS, "duration", "How long to wait for an acknowledgement before skipping a member.", minimum=1
+        50 * MS,
+        "duration",
+        "How long a member waits for its successor's acknowledgement before it skips that successor. Should "
+        "exceed the longest round trip.",
+        minimum=1,
     )
 
 
 def check(parameters: RingParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings break."""
+    """Yield an error message for each rule that the parameters break."""
     if parameters.failure_timeout <= parameters.heartbeat_interval:
         yield "failure_timeout must be longer than heartbeat_interval, or live leaders seem dead"
     if parameters.fault_tolerant and parameters.failure_timeout <= parameters.hop_timeout:
@@ -54,7 +62,7 @@ def check(parameters: RingParameters) -> Iterator[str]:
 
 
 def conditions(parameters: RingParameters) -> dict[str, Assumptions | None]:
-    """Return when no leader is promised: an election must get round the dead before the next one begins."""
+    """Return the liveness condition: an election must skip all crashed members before the next one starts."""
     ends = (
         parameters.fault_tolerant and parameters.failure_timeout > parameters.nodes * parameters.hop_timeout
     )
@@ -63,7 +71,7 @@ def conditions(parameters: RingParameters) -> dict[str, Assumptions | None]:
 
 @message
 class Probe:
-    """An identity on its way round the ring, in a round of elections."""
+    """Carries a candidate's identity around the ring in one election round."""
 
     round: int
     identity: int
@@ -73,7 +81,7 @@ class Probe:
 
 @message
 class Elected:
-    """The winner on its way round the ring."""
+    """Announces the winner around the ring."""
 
     term: int
     hops: int
@@ -99,7 +107,7 @@ class RingMember(Member):
         self.participant = False  # in this round
         self._successors = tuple((self.members * 2)[self.rank + 1 : self.rank + len(self.members)])
         self._serial = 0
-        # Hops without an acknowledgement: the receiver's place among the successors, and the message.
+        # Unacknowledged hops by serial: the receiver's index among the successors, and the message.
         self._hops: dict[int, tuple[int, Probe | Elected]] = {}
         self._failure = self.host.timer("leader is silent", self.campaign)
         self._hop = self.host.timer("hop", self._on_hop_timeout)
@@ -115,12 +123,15 @@ class RingMember(Member):
         self.campaign()
 
     def campaign(self) -> None:
-        """Send the own identity round the ring, in a new round of elections."""
+        """Start a new election round by sending this member's identity around the ring."""
         self._enter(self.round + 1)
         self._launch()
 
     def on_probe(self, source: NodeId, message: Probe) -> None:
-        """Pass on a larger identity, swallow a smaller one; the own one has won (Chang and Roberts, §2)."""
+        """Forward a larger identity, drop a smaller one, and win if the probe is this member's own.
+
+        Source: Chang and Roberts, §2.
+        """
         self._acknowledge(source, message.serial)
         if message.round < self.round:
             return
@@ -143,7 +154,7 @@ class RingMember(Member):
             self._pass_on(Elected(message.term, message.hops + 1, 0))
 
     def on_alive(self, source: NodeId, message: Alive) -> None:
-        """Follow the latest leader. An older leader is told, so that of two only the later one stays."""
+        """Follow the latest leader. A leader answers a stale leader's heartbeat, to make it step down."""
         if message.term >= self.leader_term and self.owner(message.term) != self.id:
             self._follow(message.term)
         elif self.leading is not None and source != self.id:
@@ -166,7 +177,7 @@ class RingMember(Member):
         self._failure.set(self.parameters.failure_timeout)
 
     def _enter(self, round_: int) -> None:
-        """Enter a later round; remember it on the disk too, so that no term is used twice."""
+        """Enter and persist a later round, so that no term is used twice."""
         if round_ > self.round:
             self.round = round_
             self.participant = False
@@ -186,7 +197,7 @@ class RingMember(Member):
         self._send_hop(0, replace(message, serial=self._serial))
 
     def _send_hop(self, place: int, message: Probe | Elected) -> None:
-        """Send to the successor at a place; if there is none left, the message is back at this member."""
+        """Send to the successor at index `place`, or to this member itself if all were skipped."""
         if place >= len(self._successors):
             self.host.send(self.id, message)
             return
@@ -200,7 +211,7 @@ class RingMember(Member):
             self.host.send(source, Received(serial))
 
     def on_received(self, source: NodeId, message: Received) -> None:
-        """Forget a hop that has arrived."""
+        """Mark a hop as acknowledged."""
         self._hops.pop(message.serial, None)
         if not self._hops:
             self._hop.cancel()
@@ -208,13 +219,13 @@ class RingMember(Member):
     def _on_hop_timeout(self) -> None:
         """Skip members that did not acknowledge."""
         waiting, self._hops = self._hops, {}
-        for place, unheard in waiting.values():
-            self._send_hop(place + 1, unheard)
+        for place, hop in waiting.values():
+            self._send_hop(place + 1, hop)
 
 
 SPEC = ProtocolSpec(
     name="ring",
-    summary="Chang-Roberts: the largest identity that comes back round the ring to its owner leads",
+    summary="Chang-Roberts ring election: the member with the largest identity leads",
     parameters=RingParameters,
     roles=roles(RingMember),
     check=check,

@@ -1,8 +1,8 @@
-"""Viewstamped Replication: the members take turns; the view changes when a majority wants the next one.
+"""Viewstamped Replication: the primary rotates among the replicas, and a majority changes the view.
 
-Liskov and Cowling, "Viewstamped Replication Revisited", MIT-CSAIL-TR-2012-021: view changes (§4.2) and
-recovery (§4.3). The log is left out, since only the number of the view decides which member leads. That
-number is not on disk: a member that restarts asks the others for it, and is silent until it knows.
+Source: Liskov and Cowling, "Viewstamped Replication Revisited", MIT-CSAIL-TR-2012-021: view changes (§4.2)
+and recovery (§4.3). The log is omitted, because the view number alone determines the primary. The view number
+is not persisted: a restarted replica asks the others for it, and does not participate until it has recovered.
 """
 
 from __future__ import annotations
@@ -22,47 +22,53 @@ SILENT = (RECOVERING, STARTING)
 class ViewstampedParameters:
     """The settings of a group."""
 
-    nodes: int = parameter(5, "count", "Number of replicas, 2f + 1 for f failures.", minimum=1)
+    nodes: int = parameter(5, "count", "Number of replicas. 2f + 1 replicas tolerate f failures.", minimum=1)
     view_change_timeout: tuple[int, int] = parameter(
         (150 * MS, 300 * MS),
         "duration_range",
-        "A replica wants the next view after this much silence, or if a view change takes longer.",
+        "How long a replica waits for the primary, or for a view change to complete, before it starts a "
+        "change to the next view. Drawn from this range each time.",
         kind="election_timeout",
     )
     heartbeat_interval: int = parameter(
-        50 * MS, "duration", "How often the primary sends COMMIT.", minimum=1, kind="heartbeat"
+        50 * MS,
+        "duration",
+        "Interval between the primary's COMMIT messages. Must be shorter than the shortest "
+        "view_change_timeout.",
+        minimum=1,
+        kind="heartbeat",
     )
 
 
 def check(parameters: ViewstampedParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings break."""
+    """Yield an error message for each rule that the parameters break."""
     return check_timeout("view_change_timeout", parameters.view_change_timeout, parameters.heartbeat_interval)
 
 
 @message
 class StartViewChange:
-    """To all: the sender wants this view (§4.2, step 1)."""
+    """Proposes a change to this view to all replicas (§4.2, step 1)."""
 
     view: int
 
 
 @message
 class DoViewChange:
-    """To the primary of the view: enough members want it (§4.2, step 2)."""
+    """Informs the new view's primary that enough replicas have proposed the view (§4.2, step 2)."""
 
     view: int
 
 
 @message
 class StartView:
-    """From the new primary to all: the view has begun (§4.2, step 3)."""
+    """The new primary's announcement that the view has started (§4.2, step 3)."""
 
     view: int
 
 
 @message
 class Commit:
-    """From the primary to all, when there is nothing else to send (§4.1, step 6)."""
+    """The heartbeat of an idle primary (§4.1, step 6)."""
 
     view: int
 
@@ -85,7 +91,7 @@ class RecoveryResponse:
 
 @message
 class Remembered:
-    """To itself: the disk remembers now that this replica has run, so that it would recover after a crash."""
+    """Sent by a replica to itself; arrives once its start is durable, so that a restart triggers recovery."""
 
 
 class Viewstamped(Member):
@@ -114,11 +120,11 @@ class Viewstamped(Member):
         }
 
     def primary(self, view: int) -> NodeId:
-        """Return the primary of a view: the members take turns (§4)."""
+        """Return the primary of a view, which is chosen round-robin (§4)."""
         return self.members[view % len(self.members)]
 
     def start(self) -> None:
-        """Begin in view 0; after a crash, ask which view it is."""
+        """Start in view 0, or start recovery after a crash."""
         self.host.save(Highest(self.incarnation + 1))
         self._reset()
         if self.status == RECOVERING:
@@ -127,7 +133,7 @@ class Viewstamped(Member):
             self.host.send(self.id, Remembered())
 
     def on_remembered(self, source: NodeId, message: Remembered) -> None:
-        """Take part, as the primary if this is the first one; the word may be from before a crash."""
+        """Start participating, as the primary if first in the group. Ignore a message from before a crash."""
         if self.status != STARTING:
             return
         self.status = NORMAL
@@ -135,7 +141,7 @@ class Viewstamped(Member):
             self._begin()
 
     def _on_timer(self) -> None:
-        """Want the next view: the primary is silent, or the view change takes too long."""
+        """Retry recovery, or start a view change because the primary or the last view change timed out."""
         self._reset()
         if self.status == RECOVERING:
             self.send_all(Recovery(self.incarnation))
@@ -143,7 +149,7 @@ class Viewstamped(Member):
             self.campaign()
 
     def campaign(self) -> None:
-        """Want the next view (§4.2, step 1)."""
+        """Start a change to the next view (§4.2, step 1)."""
         if self.status not in SILENT:
             self._want(self.view + 1)
 
@@ -158,13 +164,13 @@ class Viewstamped(Member):
         self._confirm_if_wanted()
 
     def on_start_view_change(self, source: NodeId, message: StartViewChange) -> None:
-        """Want the view too; once f others want it, tell its primary (§4.2, steps 1 and 2)."""
+        """Join the view change, and notify the new primary once f others have (§4.2, steps 1 and 2)."""
         if self._joins(message.view):
             self.wanted_by.add(source)
             self._confirm_if_wanted()
 
     def _joins(self, view: int) -> bool:
-        """Want a later view too; return whether this replica is changing to that view."""
+        """Join a change to a later view. Return whether this replica is now changing to `view`."""
         if self._is_late(view):
             return False
         if view > self.view:
@@ -182,7 +188,7 @@ class Viewstamped(Member):
             self.host.send(primary, DoViewChange(self.view))
 
     def on_do_view_change(self, source: NodeId, message: DoViewChange) -> None:
-        """Lead with f + 1 of these, the own one included (§4.2, step 3)."""
+        """Become the primary after f + 1 DoViewChange messages, including its own (§4.2, step 3)."""
         if self._joins(message.view):
             self._confirmed(source)
 
@@ -198,8 +204,8 @@ class Viewstamped(Member):
         self.send_all(StartView(self.view))
         self.heartbeat.set(self.parameters.heartbeat_interval)
 
-    def sign_of_life(self, term: int) -> Commit:
-        """Return what the primary sends at each interval (§4.1, step 6)."""
+    def heartbeat_message(self, term: int) -> Commit:
+        """Return the primary's heartbeat (§4.1, step 6)."""
         return Commit(term - 1)
 
     def on_start_view(self, source: NodeId, message: StartView | Commit) -> None:
@@ -212,19 +218,19 @@ class Viewstamped(Member):
         self._reset()
 
     def _is_late(self, view: int) -> bool:
-        """Return whether to ignore a message: its view is over, or this replica does not know the view."""
+        """Return whether to ignore a message: its view is stale, or the replica is starting or recovering."""
         return self.status in SILENT or view < self.view
 
     # Recovery -------------------------------------------------------------------------------------
 
     def on_recovery(self, source: NodeId, message: Recovery) -> None:
-        """Answer if this replica knows which view it is (§4.3, step 2)."""
+        """Reply with the current view if this replica's status is normal (§4.3, step 2)."""
         if self.status == NORMAL:
             is_primary = self.leading is not None
             self.host.send(source, RecoveryResponse(self.view, message.nonce, is_primary))
 
     def on_recovery_response(self, source: NodeId, message: RecoveryResponse) -> None:
-        """Take part again with f + 1 answers, one from the primary of the latest view (§4.3, step 3)."""
+        """Finish recovery after f + 1 responses, including the latest view's primary (§4.3, step 3)."""
         if self.status != RECOVERING or message.nonce != self.incarnation:
             return
         self.responses[source] = message
@@ -241,12 +247,12 @@ class Viewstamped(Member):
 
 SPEC = ProtocolSpec(
     name="viewstamped-replication",
-    summary="Viewstamped Replication: members take turns, and a majority wants the next view",
+    summary="Viewstamped Replication: the primary rotates, and a majority agrees on each view change",
     parameters=ViewstampedParameters,
     roles=roles(Viewstamped),
     check=check,
     term_name="view",
     assume=lambda parameters: Assumptions(
         stable_storage=False, down_at_once=(parameters.nodes - 1) // 2
-    ),  # f; a replica that lost its memory takes part again when it knows the view
+    ),  # f failures; a replica that lost its state counts as failed until it has recovered
 )

@@ -1,7 +1,7 @@
-"""etcd: a replicated key-value store with revisions, leases and watches, and elections on it.
+"""etcd: a replicated key-value store with revisions, leases and watches, and client elections on it.
 
-The store is a state machine on this project's Raft. Contenders are its clients. README.md maps each rule
-to its source, function and test.
+The store is a state machine replicated by `protocols.raft`, and the contenders are its clients. README.md
+maps each rule to its source, function and test.
 """
 
 from __future__ import annotations
@@ -19,15 +19,14 @@ from protocols.raft import server_role
 
 def make_spec(
     name: str = "etcd-election",
-    summary: str = "Clients of etcd electing one of themselves with leases (concurrency.Election, Mutex)",
+    summary: str = ("Leader election among etcd clients, using leases (concurrency.Election or Mutex)"),
     contender: Callable[..., Process] = Contender,
     exclusive: bool = False,
 ) -> ProtocolSpec:
-    """Return the specification of etcd with other contenders.
+    """Return the specification of an etcd cluster whose clients are instances of `contender`.
 
-    With `exclusive` it is always a bug that two contenders think they lead at the same time. etcd promises
-    that under `conditions` only: its client may end a session later than the server (README.md, "What is not
-    promised").
+    With `exclusive`, any split brain is a violation. Otherwise exclusive leadership is checked only under
+    `conditions`, because etcd's client may end a session later than the server does (see README.md).
     """
     return ProtocolSpec(
         name=name,
@@ -49,13 +48,13 @@ def make_spec(
 SPEC = make_spec()
 KEY_PER_NODE = make_spec(
     "etcd-naive-key-per-node",
-    "UNSAFE, from tutorials: each node puts its own key in etcd and leads if it was not there",
+    "UNSAFE, from tutorials: each node puts its own key in etcd and leads if the key is new",
     contender=KeyPerNode,
     exclusive=True,
 )
 BLIND_PUT = make_spec(
     "etcd-naive-blind-put",
-    "UNSAFE, from tutorials: a node that finds no leader's key in etcd puts one, unguarded, and leads",
+    "UNSAFE, from tutorials: a node that finds no leader key in etcd puts it unconditionally",
     contender=BlindPut,
     exclusive=True,
 )

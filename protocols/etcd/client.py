@@ -1,7 +1,7 @@
-"""The client of etcd: requests, watches, sessions, and the scripts that use them.
+"""The etcd client: requests, watches, sessions, and a runner for scripts that use them.
 
-A client is connected to all members, and spreads its requests over them. When a connection ends, reads
-and watches go on at another member.
+A client connects to all members and balances requests across them round-robin. When a connection closes, its
+reads and watches move to another member.
 
 Source: `client/v3` (client.go, watch.go, lease.go, retry_interceptor.go), `client/v3/concurrency`
 (session.go); gRPC (round_robin, connection backoff, keepalive).
@@ -39,31 +39,31 @@ BACKOFF_BASE = SECOND  # gRPC, doc/connection-backoff.md
 BACKOFF_FACTOR = 1.6
 BACKOFF_JITTER = 0.2
 BACKOFF_MAXIMUM = 120 * SECOND
-TOGETHER = 10 * MS
-"""Connections whose silence differs by less than this are pinged together."""
+PING_SLACK = 10 * MS
+"""Connections whose idle times differ by less than this are pinged together."""
 READ_RETRY = 25 * MS
 """How long a read or a watch waits when no member is connected (`defaultBackoffWaitBetween`)."""
 
 OnAnswer = Callable[[Any], None]
-"""Called with the response, or with None: the request may or may not be done, now or later."""
+"""Called with the response, or with None if the outcome is unknown (the request may still take effect)."""
 OnChange = Callable[[list[WatchEvent] | None], None]
-"""Called with the next changes in order, or with None: the watch failed (ErrCompacted)."""
+"""Called with the next events in order, or with None if the watch failed (ErrCompacted)."""
 
 
 @dataclass(slots=True)
 class Endpoint:
-    """A member as the client sees it."""
+    """The client's connection state for one member."""
 
     name: NodeId
     connection: Connection | None = None
     retry_at: int = 0  # when to connect again, on the local clock
-    failures: int = 0  # in a row
-    pinged_at: int = 0  # 0: no ping is under way
+    failures: int = 0  # consecutive failures
+    pinged_at: int = 0  # 0 if no ping is outstanding
 
 
 @dataclass(slots=True)
-class Asked:
-    """A request without an answer so far."""
+class PendingCall:
+    """An outstanding request."""
 
     operation: Any
     serializable: bool
@@ -74,7 +74,7 @@ class Asked:
 
 @dataclass(slots=True)
 class ClientWatch:
-    """A watch, whichever member serves it."""
+    """The client's state of a watch, which survives a move to another member."""
 
     id: int
     key: str
@@ -85,7 +85,7 @@ class ClientWatch:
 
 
 class EtcdClient:
-    """One client. `on_keep_alive` and `on_stream_end` are for the session that uses it."""
+    """An etcd client. Its session sets the callbacks `on_keep_alive` and `on_stream_end`."""
 
     def __init__(
         self, host: Host, servers: tuple[NodeId, ...], first: int, parameters: EtcdParameters
@@ -93,17 +93,17 @@ class EtcdClient:
         self.host = host
         self._parameters = parameters
         self._connections = Connections(host, self._delivered, self._closed)
-        # In the order in which they are used next. Each client begins with another member.
+        # Round-robin order. Each client starts with a different member.
         first %= len(servers)
         self._endpoints = [Endpoint(name) for name in (*servers[first:], *servers[:first])]
-        self._asked: dict[int, Asked] = {}
+        self._pending: dict[int, PendingCall] = {}
         self._watches: dict[int, ClientWatch] = {}
         self._serial = 0
         self._deadline = host.timer("request deadline", self._on_deadline)
         self._retry = host.timer("request retry", self._on_retry)
         self._resume = host.timer("watch resume", self._on_resume)
         self._pings = host.timer("connection keepalive", self._on_ping_timer)
-        self._stream: Endpoint | None = None  # where the stream LeaseKeepAlive is
+        self._stream: Endpoint | None = None  # the member that serves the LeaseKeepAlive stream
         self.on_keep_alive: Callable[[KeepAliveReply], None] = lambda reply: None
         self.on_stream_end: Callable[[], None] = lambda: None
         self.handlers: Mapping[type, Handler] = self._connections.handlers
@@ -125,42 +125,42 @@ class EtcdClient:
     # Requests ------------------------------------------------------------------------------------
 
     def call(self, operation: Any, answered: OnAnswer, serializable: bool = False) -> None:
-        """Ask a member. Until the timeout, a read that fails is repeated elsewhere; a write never is."""
+        """Send a request. A failed read is retried on another member until the timeout; a write is not."""
         self._serial += 1
         deadline = self.host.now() + self._parameters.request_timeout
-        self._asked[self._serial] = Asked(operation, serializable, answered, deadline)
-        if len(self._asked) == 1:
+        self._pending[self._serial] = PendingCall(operation, serializable, answered, deadline)
+        if len(self._pending) == 1:
             self._deadline.set(self._parameters.request_timeout)
         self._attempt(self._serial)
 
     def _attempt(self, serial: int) -> None:
-        asked = self._asked[serial]
-        endpoint = asked.endpoint = self._pick()
+        call = self._pending[serial]
+        endpoint = call.endpoint = self._pick()
         if endpoint is None or endpoint.connection is None:
             self._retry.set(READ_RETRY)
         else:
-            endpoint.connection.send(Unary(serial, asked.operation, asked.serializable))
+            endpoint.connection.send(Unary(serial, call.operation, call.serializable))
 
     def _on_reply(self, endpoint: Endpoint, reply: UnaryReply) -> None:
-        asked = self._asked.pop(reply.serial, None)
-        if asked is not None:
-            asked.answered(reply.response)
+        call = self._pending.pop(reply.serial, None)
+        if call is not None:
+            call.answered(reply.response)
 
     def _on_deadline(self) -> None:
         now = self.host.now()
-        for serial in [serial for serial, asked in self._asked.items() if asked.deadline <= now]:
-            self._asked.pop(serial).answered(None)
-        if self._asked:
-            self._deadline.set(max(0, min(asked.deadline for asked in self._asked.values()) - now))
+        for serial in [serial for serial, call in self._pending.items() if call.deadline <= now]:
+            self._pending.pop(serial).answered(None)
+        if self._pending:
+            self._deadline.set(max(0, min(call.deadline for call in self._pending.values()) - now))
 
     def _on_retry(self) -> None:
-        for serial in [serial for serial, asked in self._asked.items() if asked.endpoint is None]:
+        for serial in [serial for serial, call in self._pending.items() if call.endpoint is None]:
             self._attempt(serial)
 
     # Watches -------------------------------------------------------------------------------------
 
     def watch(self, key: str, revision: int, changed: OnChange, prefix: bool = False) -> ClientWatch:
-        """Watch a key, or all keys with a prefix, from a revision on."""
+        """Watch a key, or all keys with a prefix, starting at `revision`."""
         self._serial += 1
         watch = self._watches[self._serial] = ClientWatch(self._serial, key, prefix, revision, changed)
         self._place(watch)
@@ -172,9 +172,9 @@ class EtcdClient:
             watch.endpoint.connection.send(WatchCancel(watch.id))
 
     def _place(self, watch: ClientWatch) -> None:
-        # All watches of a client are on one stream, and so at one member.
-        places = (each.endpoint for each in self._watches.values() if each.endpoint is not None)
-        endpoint = watch.endpoint = next(places, None) or self._pick()
+        # All watches of a client share one stream, and therefore one member.
+        in_use = (other.endpoint for other in self._watches.values() if other.endpoint is not None)
+        endpoint = watch.endpoint = next(in_use, None) or self._pick()
         if endpoint is None or endpoint.connection is None:
             self._resume.set(READ_RETRY)
         else:
@@ -193,14 +193,14 @@ class EtcdClient:
             del self._watches[watch.id]
             watch.changed(None)
         else:
-            # Another member would go on from here, so that no change is reported twice.
+            # If the watch moves to another member, it resumes here so that no event is repeated.
             watch.next_revision = response.events[-1].kv.mod_revision + 1
             watch.changed(list(response.events))
 
     # The stream of keep-alives -------------------------------------------------------------------
 
     def open_stream(self) -> bool:
-        """Begin a stream at a member; return False if none is connected."""
+        """Open the keep-alive stream to a member. Return False if no member is connected."""
         self._stream = self._pick()
         return self._stream is not None
 
@@ -217,13 +217,17 @@ class EtcdClient:
     # Connections ---------------------------------------------------------------------------------
 
     def _pick(self) -> Endpoint | None:
-        """Return the member whose turn it is; connections that are open go before those that are not."""
+        """Return the next member in round-robin order, preferring established connections."""
         now = self.host.now()
         for endpoint in self._endpoints:
             if endpoint.connection is None and endpoint.retry_at <= now:
                 self._connect(endpoint)
-        connected = [each for each in self._endpoints if each.connection is not None]
-        ready = [each for each in connected if each.connection is not None and each.connection.opened]
+        connected = [endpoint for endpoint in self._endpoints if endpoint.connection is not None]
+        ready = [
+            endpoint
+            for endpoint in connected
+            if endpoint.connection is not None and endpoint.connection.opened
+        ]
         chosen = next(iter(ready or connected), None)
         if chosen is not None:
             self._endpoints.remove(chosen)
@@ -242,7 +246,7 @@ class EtcdClient:
             self._payloads[type(payload)](endpoint, payload)
 
     def _closed(self, connection: Connection) -> None:
-        """Go on elsewhere with watches and reads. A write may or may not have been done."""
+        """Move watches and reads to another member. Outstanding writes fail with an unknown outcome."""
         endpoint: Endpoint = connection.owner
         if endpoint.connection is not connection:
             return
@@ -251,12 +255,12 @@ class EtcdClient:
             if watch.endpoint is endpoint:
                 watch.endpoint = None
         self._resume.set(0)
-        lost = [(serial, asked) for serial, asked in self._asked.items() if asked.endpoint is endpoint]
-        for serial, asked in lost:
-            asked.endpoint = None
-            if not only_reads(asked.operation):
-                del self._asked[serial]
-                asked.answered(None)
+        lost = [(serial, call) for serial, call in self._pending.items() if call.endpoint is endpoint]
+        for serial, call in lost:
+            call.endpoint = None
+            if not only_reads(call.operation):
+                del self._pending[serial]
+                call.answered(None)
         self._retry.set(0)
         if self._stream is endpoint:
             self._end_stream()
@@ -269,23 +273,23 @@ class EtcdClient:
         endpoint.retry_at = self.host.now() + int(wait * jitter)
 
     def _on_ping_timer(self) -> None:
-        """Ping silent connections, and close those that do not answer (gRPC keepalive)."""
-        now, every = self.host.now(), self._parameters.keep_alive_time
-        patience, at = self._parameters.keep_alive_timeout, now + every
+        """Ping idle connections, and close those that do not reply (gRPC keepalive)."""
+        now, interval = self.host.now(), self._parameters.keep_alive_time
+        timeout, at = self._parameters.keep_alive_timeout, now + interval
         for endpoint in self._endpoints:
             connection = endpoint.connection
             if connection is None:
                 continue
             if connection.heard_at > endpoint.pinged_at:
                 endpoint.pinged_at = 0
-            if endpoint.pinged_at and now - endpoint.pinged_at >= patience:
+            if endpoint.pinged_at and now - endpoint.pinged_at >= timeout:
                 self._connections.close(connection)
                 self._closed(connection)
-            elif not endpoint.pinged_at and now - connection.heard_at >= every - TOGETHER:
+            elif not endpoint.pinged_at and now - connection.heard_at >= interval - PING_SLACK:
                 endpoint.pinged_at = now
                 connection.send(Ping())
             pinged_at = endpoint.pinged_at
-            at = min(at, pinged_at + patience if pinged_at else connection.heard_at + every)
+            at = min(at, pinged_at + timeout if pinged_at else connection.heard_at + interval)
         self._pings.set(max(MS, at - now))
 
 
@@ -297,7 +301,7 @@ FIRST_DEADLINE = 5 * SECOND
 
 
 class Session:
-    """Keeps one lease at a time alive. When the lease is lost, `done(reason)` is called once."""
+    """A session that keeps one lease alive at a time, and calls `done(reason)` once when it is lost."""
 
     def __init__(self, client: EtcdClient, parameters: EtcdParameters, done: Callable[[str], None]) -> None:
         host = self._host = client.host
@@ -309,7 +313,7 @@ class Session:
         self.over = True
         self._deadline = self._next = 0
         self._number = host.now()  # of the last keep-alive
-        self._sent_at: dict[int, int] = {}  # when the keep-alives without an answer were sent
+        self._sent_at: dict[int, int] = {}  # send times of unanswered keep-alives
         self._send_loop = host.timer("keep-alive loop", self._on_send_loop)
         self._deadline_loop = host.timer("deadline loop", self._on_deadline_loop)
         self._reconnect = host.timer("keep-alive reconnect", self._on_reconnect)
@@ -317,7 +321,7 @@ class Session:
         client.on_stream_end = self._on_stream_end
 
     def begin(self, lease: LeaseId, asked_at: int) -> None:
-        """Keep a lease alive that was granted; it was asked for at `asked_at` on the local clock."""
+        """Start renewing a granted lease that was requested at `asked_at` on the local clock."""
         self._stop()
         self.lease, self.over = lease, False
         now = self._next = self._host.now()
@@ -331,7 +335,7 @@ class Session:
 
     @property
     def alive(self) -> bool:
-        """Return whether the session lasts at this instant."""
+        """Return whether the client considers the session valid right now."""
         return not self.over and not (self._by_request and self._host.now() >= self._deadline)
 
     def close(self) -> None:
@@ -351,14 +355,14 @@ class Session:
 
     def _on_send_loop(self) -> None:
         now = self._host.now()
-        self._send_loop.set(_turns(RETRY_WAIT, self._next - now))
+        self._send_loop.set(_next_poll(RETRY_WAIT, self._next - now))
         if self._next <= now:
             self._number += 1
             self._sent_at[self._number] = now
             self._client.send_keep_alive(KeepAlive(self.lease, self._number))
 
     def _on_reply(self, reply: KeepAliveReply) -> None:
-        # Answers on an earlier stream do not count: in etcd they are not read any more.
+        # Ignore replies from an earlier stream, which etcd's client no longer reads.
         sent_at = self._sent_at.pop(reply.number, None)
         if sent_at is None or reply.lease != self.lease or self.over:
             return
@@ -375,11 +379,11 @@ class Session:
 
     def _on_deadline_loop(self) -> None:
         now = self._host.now()
-        # etcd's loop ends a session after the deadline. With `deadline: request` it ends right at it.
+        # etcd's loop notices the deadline at its next check. `deadline: request` acts exactly on time.
         if self._deadline < now or (self._by_request and self._deadline == now):
             self._end("keep-alive deadline")
         else:
-            self._deadline_loop.set(_turns(DEADLINE_INTERVAL, self._deadline + 1 - now))
+            self._deadline_loop.set(_next_poll(DEADLINE_INTERVAL, self._deadline + 1 - now))
 
     def _on_stream_end(self) -> None:
         if self.over:
@@ -395,9 +399,9 @@ class Session:
             self._reconnect.set(RETRY_WAIT)
 
 
-def _turns(length: int, until: int) -> int:
-    """Return how long a loop that looks every `length` sleeps, if nothing is due before `until`."""
-    return max(1, -(-until // length)) * length
+def _next_poll(interval: int, until: int) -> int:
+    """Return `until` rounded up to a whole number of polling intervals, at least one."""
+    return max(1, -(-until // interval)) * interval
 
 
 # Scripts -----------------------------------------------------------------------------------------
@@ -405,7 +409,7 @@ def _turns(length: int, until: int) -> int:
 
 @dataclass(frozen=True, slots=True)
 class Do:
-    """Ask the store. The value is the response, or None: the request may or may not be done."""
+    """Send a request. The step's value is the response, or None if the outcome is unknown."""
 
     operation: Any
     serializable: bool = False
@@ -413,7 +417,7 @@ class Do:
 
 @dataclass(frozen=True, slots=True)
 class Changed:
-    """Wait for the next changes from a revision on. The value is None if the watch failed."""
+    """Wait for the next events, starting at `revision`. The step's value is None if the watch failed."""
 
     key: str
     revision: int
@@ -429,16 +433,16 @@ class Deleted:
 
 
 Script = Generator[Do | Changed | Deleted | Sleep, Any, Any]
-"""A sequence of steps that reads like the code that it models. Each step is yielded, and has a value."""
+"""A generator that yields steps and receives their results, so that it reads like the Go code it models."""
 
 
 class Task:
-    """Runs one script at a time. A new script ends the one before it, and all that it waits for."""
+    """Runs one script at a time. Starting a script cancels the previous one, with its timer and watch."""
 
     def __init__(self, client: EtcdClient, name: str) -> None:
         self._client = client
         self._script: Script | None = None
-        self._run = 0  # answers to earlier scripts have another number
+        self._run = 0  # identifies the current script, so that replies to earlier ones are ignored
         self._timer = client.host.timer(name, lambda: self._resume(self._run, None))
         self._watch: ClientWatch | None = None
 
@@ -461,7 +465,7 @@ class Task:
         if isinstance(step, Sleep):
             self._timer.set(step.ns)
         elif isinstance(step, Do):
-            self._client.call(step.operation, lambda it: self._resume(run, it), step.serializable)
+            self._client.call(step.operation, lambda response: self._resume(run, response), step.serializable)
         else:
             self._begin_watch(run, step)
 

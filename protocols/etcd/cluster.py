@@ -29,7 +29,7 @@ ClusterParameters.__module__ = __name__  # so that worker processes can unpickle
 
 SPEC = replace(
     make_spec("etcd-cluster"),
-    summary="etcd's servers electing their own leader: Raft with the defaults of etcd 3.5",
+    summary="Leader election among etcd servers: Raft with the defaults of etcd 3.5",
     parameters=ClusterParameters,
     presets=(ETCD_3_4, ETCD_3_5),
 )

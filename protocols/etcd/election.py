@@ -1,11 +1,11 @@
 """Elections on etcd: the recipes of `client/v3/concurrency`, and the contenders that run them.
 
-Contenders queue up: each has a key under one prefix, and the key with the lowest create revision leads.
-That revision is the fencing token. Each contender waits for the key before its own, so that a change of
-leader wakes only one.
+Each contender creates a key under a common prefix, and the owner of the key with the lowest create revision
+leads. That revision is the fencing token. Each contender watches only its predecessor's key, so a leader
+change wakes one contender.
 
-Source: `client/v3/concurrency` (election.go, mutex.go, key.go); etcd documentation, "Interacting with
-etcd"; `etcdctl elect`, `etcdctl lock`.
+Source: `client/v3/concurrency` (election.go, mutex.go, key.go); etcd documentation, "Interacting with etcd";
+`etcdctl elect`, `etcdctl lock`.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ PREFIX = "/election"
 
 
 class ElectionError(Exception):
-    """A recipe failed: there was no answer, or the session or the leadership is over."""
+    """A recipe failed because a request timed out, or the session or the leadership ended."""
 
 
 def ask(operation: Any) -> Script:
@@ -54,7 +54,7 @@ def ask(operation: Any) -> Script:
 
 
 def wait_deletes(prefix: str, newest: int) -> Script:
-    """Wait until no key is left that was created up to revision `newest` (`waitDeletes`)."""
+    """Wait until every key created at or before revision `newest` is deleted (`waitDeletes`)."""
     while True:
         response = yield from ask(Get(prefix, True, "last_create", newest))
         if not response.kvs:
@@ -73,7 +73,7 @@ class Place:
         self.revision = 0  # the create revision of the key, which is the fencing token; 0: no key
 
     def queue_up(self, value: str, *reads: Get) -> Script:
-        """Create the key unless it exists; return the response, `reads` included."""
+        """Create the key unless it exists, run `reads` in the same transaction, and return the response."""
         missing = Compare(self.key, "create_revision", "=", 0)
         put = Put(self.key, value, self.lease)
         response = yield from ask(Txn((missing,), (put, *reads), (Get(self.key), *reads)))
@@ -92,9 +92,10 @@ class Election(Place):
         self._recheck = recheck
 
     def campaign(self, value: str) -> Script:
-        """Queue up, and wait until no earlier key is left (`Campaign`).
+        """Join the queue and wait until all earlier keys are deleted (`Campaign`).
 
-        etcd does not check afterwards that the own key still exists; `recheck` does.
+        etcd does not then check that the contender's own key still exists. The `recheck` option adds that
+        check.
         """
         response = yield from self.queue_up(value)
         if not response.succeeded and response.responses[0].kvs[0].value != value:
@@ -128,7 +129,7 @@ class Mutex(Place):
     """`concurrency.Mutex`."""
 
     def lock(self) -> Script:
-        """Queue up, wait until no earlier key is left, and check that the own one still exists (`Lock`)."""
+        """Join the queue, wait for all earlier keys to go, and check that this key still exists (`Lock`)."""
         response = yield from self.queue_up("", Get(self.prefix, True, "first_create"))
         if response.responses[1].kvs[0].create_revision == self.revision:
             return
@@ -149,7 +150,7 @@ class Mutex(Place):
 
 
 def observe(host: Host, prefix: str) -> Script:
-    """Report each leader for ever; a leader that leads only briefly may be missed (`Observe`)."""
+    """Report each new leader, indefinitely (`Observe`). A short-lived leader may be missed."""
     while True:
         response = yield Do(Get(prefix, True, "first_create"))
         if response is None:
@@ -175,9 +176,9 @@ def _follow(host: Host, leader: KeyValue, revision: int) -> Script:
 
 
 class Contender:
-    """One incarnation of an application that wants to lead; implements `protocols.api.Process`.
+    """One incarnation of an application that campaigns for leadership; implements `protocols.api.Process`.
 
-    It opens a session, runs the recipe under it, leads until the session is over, and starts again.
+    It opens a session, runs the recipe, leads until the session ends, and repeats.
     """
 
     def __init__(self, host: Host, group: Group, parameters: EtcdParameters, image: Any) -> None:
@@ -187,26 +188,26 @@ class Contender:
         self.client = EtcdClient(host, group.servers, self._number, parameters)
         self.handlers: Mapping[type, Handler] = self.client.handlers
         self.session = Session(self.client, parameters, self._on_session_end)
-        self.term: int | None = None  # under which it leads
+        self.term: int | None = None  # None unless it is the leader
         self._lease = 0
-        self._release: Callable[[], Script] | None = None  # how the recipe gives the leadership up
+        self._release: Callable[[], Script] | None = None  # the recipe's way to resign
         self._task = Task(self.client, "task")
         self._again = host.timer("start again", self._begin)
         self._hold = host.timer("hold", self.resign)
 
     def start(self) -> None:
-        """Connect, and contend."""
+        """Connect and start campaigning."""
         self.client.start()
         if self.parameters.observe:
             Task(self.client, "observe").run(observe(self.host, PREFIX + "/"))
         self._begin()
 
     def leads(self) -> int | None:
-        """Return the term under which it leads, if its session lasts at this instant."""
+        """Return the term in which this contender considers itself the leader right now, or None."""
         return self.term if self.session.alive or not self.parameters.obey_done else None
 
     def resign(self) -> None:
-        """Give the leadership up and queue up again; harmless if it does not lead."""
+        """Resign and rejoin the queue. Does nothing unless this contender is the leader."""
         if self.term is None:
             return
         self._stop_leading("resigned")
@@ -234,7 +235,7 @@ class Contender:
             self.lead(election.revision)
 
     def lead(self, term: int) -> None:
-        """Lead, unless the session is over by now."""
+        """Become the leader, unless the session has already ended."""
         if not self.session.alive and self.parameters.obey_done:
             return
         self.term = term
@@ -248,7 +249,7 @@ class Contender:
 
     def _attempt(self) -> Script:
         """Contend in a new session."""
-        # No other session, of this contender or another, ever has this number: the clock goes on.
+        # Lease IDs are unique: they combine the contender's index with a clock that survives restarts.
         self._lease = max(self._lease + 1, self.host.now() // 1000)
         asked_at, lease = self.host.now(), (self._number + 1) << 52 | self._lease
         response = yield Do(LeaseGrant(lease, self.parameters.ttl))
@@ -268,13 +269,13 @@ class Contender:
         try:
             yield from release()
         except ElectionError:
-            # The key may be deleted at any later time. A new key in this session would be the same one.
+            # The delete may still take effect later, and would remove a new key of this session too.
             self._leave()
         else:
             yield from self._contend()
 
     def _leave(self) -> None:
-        """End the session, and start again after a while."""
+        """Close the session, and start again after retry_interval."""
         self.session.close()
         self._again.set(self.parameters.retry_interval)
 
@@ -285,25 +286,25 @@ class Contender:
             self.host.follow(reason)
 
     def _on_session_end(self, reason: str) -> None:
-        """Stop leading and start again: the key is gone with the session."""
+        """Step down and start again, because the key is deleted with the session's lease."""
         if self.term is None or self.parameters.obey_done:
             self._stop_leading(reason)
             self._begin()
 
 
 # Elections from tutorials ------------------------------------------------------------------------
-# They are unsafe, and show what goes wrong. Their sessions, leases and watches are right.
+# These recipes are deliberately unsafe. Their sessions, leases and watches work correctly.
 
 
 class KeyPerNode(Contender):
-    """Each node puts a key of its own, and leads if that key had no value before.
+    """An unsafe recipe in which each node puts its own key, and leads if the key had no previous value.
 
-    It looks again after any change under the prefix. No other node writes its key, so every node leads.
-    Seen in: tutorials that put `/election/<node id>` and look at the previous value.
+    The node checks again after every change under the prefix. No other node writes its key, so every node
+    leads. Seen in tutorials that put `/election/<node id>` and inspect the previous value.
     """
 
     def contend(self) -> Script:
-        """Put the own key, and look at its previous value; again after each change."""
+        """Put this node's key and inspect its previous value, repeating after each change."""
         key = f"{PREFIX}/{self.host.id}"
         while True:
             # etcd returns the previous value with the put (PrevKv).
@@ -317,17 +318,17 @@ class KeyPerNode(Contender):
 
 
 class BlindPut(Contender):
-    """All nodes put the same key without a condition, and the last one leads too.
+    """An unsafe recipe in which nodes put the same key unconditionally, and every writer leads.
 
-    A node whose value was overwritten does not look again. Seen in: tutorials that "write the leader
-    key with a lease" where a transaction on create_revision = 0 belongs.
+    A node does not notice that its value was overwritten. Seen in tutorials that "write the leader key with a
+    lease" instead of using a transaction on create_revision = 0.
     """
 
     def contend(self) -> Script:
-        """Wait until the key has no value, put the own one, and lead."""
+        """Wait until the key is absent, put it, and become the leader."""
         key = PREFIX + "/leader"
-        while (found := (yield from ask(Get(key)))).kvs:
-            if (yield Changed(key, found.revision + 1)) is None:
+        while (response := (yield from ask(Get(key)))).kvs:
+            if (yield Changed(key, response.revision + 1)) is None:
                 raise ElectionError("compacted")
         done = yield from ask(Put(key, self.host.id, self.session.lease))
         self.lead(done.revision)

@@ -1,9 +1,8 @@
-"""When a lease of etcd expires, and how it is renewed.
+"""Expiry and renewal of etcd leases.
 
-All members know which leases there are (`store.py`). Only the Raft leader, the *primary*, knows when
-they expire: it keeps a deadline for each on its own clock. After a change of leaders the new primary
-gives each lease its whole TTL again, and an election timeout more. If a checkpoint recorded how much
-of the TTL remained, the lease gets that instead of the whole.
+The set of leases is replicated (`store.py`), but only the Raft leader, the *primary* lessor, tracks their
+deadlines, on its own clock. After a leader change, the new primary gives each lease its full TTL plus one
+election timeout. If a checkpoint recorded the remaining TTL, that replaces the full TTL.
 
 Source: `server/lease/lessor.go`; `server/etcdserver/v3_server.go` (LeaseRenew), `server.go`
 (revokeExpiredLeases).
@@ -21,7 +20,7 @@ from protocols.raft.service import Member
 
 SCAN_INTERVAL = 500 * MS
 RETRY_INTERVAL = 50 * MS
-"""How long a member waits before it hands a renewal to the leader again."""
+"""How long a member waits before it forwards a renewal to the leader again."""
 NOT_FOUND, NOT_PRIMARY = 0, -1
 
 Answer = Callable[[int], None]
@@ -30,14 +29,14 @@ Answer = Callable[[int], None]
 
 @dataclass(slots=True)
 class Lease:
-    """A lease in the replicated state. `remaining_ns` is from the last checkpoint; 0: the whole TTL."""
+    """A replicated lease. `remaining_ns` is the last checkpoint's value, or 0 for the full TTL."""
 
     ttl_ns: int
     remaining_ns: int = 0
 
 
 class Lessor:
-    """The deadlines of all leases while this member is the primary, and what happens at them."""
+    """Tracks lease deadlines while this member is the primary, and revokes expired leases."""
 
     def __init__(self, member: Member, parameters: EtcdParameters, leases: dict[LeaseId, Lease]) -> None:
         self._member = member
@@ -46,26 +45,26 @@ class Lessor:
         self.primary = False
         # Times on the local clock.
         self.expiry: dict[LeaseId, int] = {}
-        self._retry_at: dict[LeaseId, int] = {}  # when to propose again that a lease is revoked
+        self._retry_at: dict[LeaseId, int] = {}  # when to propose a revocation again
         self._checkpoint_at: dict[LeaseId, int] = {}
-        self._waiting: dict[LeaseId, list[Answer]] = {}  # renewals, until a lease is revoked or recorded
+        self._waiting: dict[LeaseId, list[Answer]] = {}  # renewals awaiting a revocation or checkpoint
         self._phase = 0
         self._scan_at = 0  # 0: no scan is planned
         self._scan = member.host.timer("lease scan", self._on_scan)
 
     def start(self) -> None:
-        """Draw the phase of the scans, which a process keeps for its life."""
+        """Draw the phase of the periodic scan, which is fixed for the life of the process."""
         self._phase = self._member.host.random.randrange(0, SCAN_INTERVAL)
 
     def promote(self) -> None:
-        """Become the primary: each lease gets what remains of it and an election timeout more."""
+        """Become the primary, giving each lease its remaining TTL plus one election timeout."""
         self.primary = True
         for lease in self._leases:
             self._begin(lease, self._parameters.election)
         self._plan_scan(self._leases)
 
     def demote(self) -> None:
-        """Stop being the primary: forget all deadlines, and send waiting renewals elsewhere."""
+        """Stop being the primary: forget all deadlines, and fail waiting renewals with NOT_PRIMARY."""
         self.primary = False
         for times in (self.expiry, self._retry_at, self._checkpoint_at):
             times.clear()
@@ -76,7 +75,7 @@ class Lessor:
             for answer in answers:
                 answer(NOT_PRIMARY)
 
-    # What was applied ----------------------------------------------------------------------------
+    # Applied commands ----------------------------------------------------------------------------
 
     def granted(self, lease: LeaseId) -> None:
         """Set the deadline of a new lease."""
@@ -85,14 +84,14 @@ class Lessor:
             self._plan_scan([lease])
 
     def revoked(self, lease: LeaseId) -> None:
-        """Forget a lease that is gone, and say so to those that wanted to renew it."""
+        """Forget a revoked lease, and fail its waiting renewals with NOT_FOUND."""
         for times in (self.expiry, self._retry_at, self._checkpoint_at):
             times.pop(lease, None)
         for answer in self._waiting.pop(lease, ()):
             answer(NOT_FOUND)
 
     def recorded(self, lease: LeaseId) -> None:
-        """Plan the next checkpoint after one, or go on with the renewals that cleared the last one."""
+        """Handle an applied checkpoint: schedule the next, or resume the renewals that cleared it."""
         if not self._leases[lease].remaining_ns:
             for answer in self._waiting.pop(lease, ()):
                 self._renew(lease, answer)
@@ -103,7 +102,7 @@ class Lessor:
     # Renewals ------------------------------------------------------------------------------------
 
     def renew(self, lease: LeaseId, answer: Answer) -> None:
-        """Give a lease its whole TTL again, if this member still leads."""
+        """Reset a lease to its full TTL, if this member is still the leader."""
 
         def renewed(ttl_ns: int) -> None:
             if ttl_ns > 0:
@@ -124,7 +123,7 @@ class Lessor:
         elif self.expiry[lease] <= self._member.host.now():
             self._waiting.setdefault(lease, []).append(answer)
         elif self._leases[lease].remaining_ns:
-            # The next leader must not go on from the old checkpoint. The lease may end meanwhile.
+            # Clear the checkpoint first, or the next leader would use it. The lease may expire meanwhile.
             self._waiting.setdefault(lease, []).append(answer)
             self._member.propose(LeaseCheckpoint(((lease, 0),)))
         else:
@@ -148,19 +147,19 @@ class Lessor:
         self._plan_checkpoint(lease)
 
     def _plan_checkpoint(self, lease: LeaseId) -> None:
-        """Plan a checkpoint if the lease lives longer than the interval between them."""
-        known, every = self._leases[lease], self._parameters.lease_checkpoint_interval
-        if every and (known.remaining_ns or known.ttl_ns) > every:
-            self._checkpoint_at[lease] = self._member.host.now() + every
+        """Schedule a checkpoint if the lease outlasts the checkpoint interval."""
+        known, interval = self._leases[lease], self._parameters.lease_checkpoint_interval
+        if interval and (known.remaining_ns or known.ttl_ns) > interval:
+            self._checkpoint_at[lease] = self._member.host.now() + interval
 
     def _due_at(self, lease: LeaseId) -> int:
         end = max(self.expiry[lease], self._retry_at.get(lease, 0))
         return min(end, self._checkpoint_at.get(lease, end))
 
     def _plan_scan(self, leases: Iterable[LeaseId]) -> None:
-        """Scan at the first turn of the loop at which something is due about one of these leases.
+        """Schedule the first periodic scan at which one of these leases needs attention.
 
-        The loop of a real member turns all the time. The turns left out here would find nothing.
+        A real member scans at every interval. The scans that are skipped here would find nothing to do.
         """
         at = min(map(self._due_at, leases), default=0)
         if not at or 0 < self._scan_at <= at:
@@ -172,7 +171,7 @@ class Lessor:
         self._scan.set(first - (-later // SCAN_INTERVAL) * SCAN_INTERVAL)
 
     def _on_scan(self) -> None:
-        """Revoke the leases that have expired, and replicate what remains of long ones."""
+        """Revoke expired leases, and propose the checkpoints that are due."""
         self._scan_at, now = 0, self._member.host.now()
         expired = [id for id, at in self.expiry.items() if max(at, self._retry_at.get(id, 0)) <= now]
         if expired:
@@ -194,7 +193,7 @@ class Lessor:
         self._ensure_leadership(then)
 
     def _due_checkpoints(self, now: int) -> tuple[tuple[LeaseId, int], ...]:
-        """Return what remains of the leases whose checkpoint is due, rounded up to whole seconds."""
+        """Return the remaining TTL of each lease whose checkpoint is due, rounded up to whole seconds."""
         due = [id for id, at in self._checkpoint_at.items() if at <= now]
         for id in due:
             del self._checkpoint_at[id]
@@ -204,7 +203,7 @@ class Lessor:
 
 @dataclass(slots=True)
 class Forwarded:
-    """A renewal that was handed to `leader`; None: it waits until a leader is known."""
+    """A renewal that was forwarded to `leader`, or that waits for a leader if that is None."""
 
     lease: LeaseId
     answer: Answer
@@ -213,7 +212,7 @@ class Forwarded:
 
 
 class Renewals:
-    """The renewals that clients ask of one member. The primary does them, another member hands them on."""
+    """Handles clients' renewals on one member: the primary executes them, other members forward them."""
 
     def __init__(self, member: Member, parameters: EtcdParameters, lessor: Lessor) -> None:
         self._member = member
@@ -225,7 +224,7 @@ class Renewals:
         self._retry = member.host.timer("renewal retry", self._on_retry)
 
     def renew(self, lease: LeaseId, answer: Answer) -> None:
-        """Renew a lease here or at the leader; `answer` is called when it is done or timed out."""
+        """Renew a lease locally or through the leader, and call `answer` on completion or timeout."""
         if self._lessor.primary:
             self._lessor.renew(lease, answer)
             return
@@ -247,7 +246,7 @@ class Renewals:
             answer(NOT_PRIMARY)
 
     def on_renew_reply(self, source: NodeId, message: RenewReply) -> None:
-        """Pass the answer on; try again if it did not come from the primary."""
+        """Relay the reply to the client, or retry if the sender was not the primary."""
         forwarded = self._forwarded.get(message.ticket)
         if forwarded is None:
             return
@@ -259,7 +258,7 @@ class Renewals:
             forwarded.answer(message.ttl_ns)
 
     def on_refused(self, leader: NodeId) -> None:
-        """Ask the next leader for what was handed to a process that has ended."""
+        """Retry the renewals that were forwarded to a leader whose process is down."""
         for forwarded in self._forwarded.values():
             if forwarded.leader == leader:
                 forwarded.leader = None
@@ -272,15 +271,15 @@ class Renewals:
             self._member.host.send(leader, Renew(ticket, forwarded.lease))
 
     def _plan_retry(self) -> None:
-        """Look soon if a renewal has no leader, else now and then for those that time out."""
+        """Set the retry timer: soon if a renewal has no leader, otherwise only to detect timeouts."""
         if not self._forwarded:
             return
         unsent = any(forwarded.leader is None for forwarded in self._forwarded.values())
-        length = RETRY_INTERVAL if unsent else SCAN_INTERVAL
-        at = self._member.host.now() + length
+        delay = RETRY_INTERVAL if unsent else SCAN_INTERVAL
+        at = self._member.host.now() + delay
         if not self._retry_at or at < self._retry_at:
             self._retry_at = at
-            self._retry.set(length)
+            self._retry.set(delay)
 
     def _on_retry(self) -> None:
         now, self._retry_at = self._member.host.now(), 0

@@ -51,7 +51,7 @@ class Compare:
 
 @message
 class Put:
-    """Set a key, and attach it to `lease`; an earlier lease no longer holds it."""
+    """Set a key and attach it to `lease`, detaching it from any earlier lease."""
 
     key: str
     value: Any
@@ -62,9 +62,9 @@ class Put:
 class Get:
     """Read a key, or all keys with a prefix.
 
-    `order`: "key" returns all by name; "first_create" and "last_create" return only the key with the
-    lowest or highest create revision. `max_create_revision` leaves out later keys; 0: none.
-    `revision` reads the past; 0: the present.
+    With `order` "key", all matches are returned sorted by key. "first_create" and "last_create" return only
+    the key with the lowest or highest create revision. A nonzero `max_create_revision` excludes keys created
+    later. A nonzero `revision` reads the store as of that revision.
     """
 
     key: str
@@ -93,7 +93,7 @@ class Txn:
 
 @message
 class LeaseGrant:
-    """Make a lease. A member raises `ttl_ns` to the minimum before it proposes the request."""
+    """Create a lease. The member raises `ttl_ns` to the minimum TTL before it proposes the request."""
 
     lease: LeaseId
     ttl_ns: int
@@ -101,21 +101,21 @@ class LeaseGrant:
 
 @message
 class LeaseRevoke:
-    """End a lease, and delete its keys."""
+    """Revoke a lease and delete its keys."""
 
     lease: LeaseId
 
 
 @message
 class LeaseCheckpoint:
-    """Record how long these leases still have: (lease, ns); 0: the whole TTL again."""
+    """Record remaining TTLs as (lease, ns) pairs. 0 resets a lease to its full TTL."""
 
     remaining: tuple[tuple[LeaseId, int], ...]
 
 
 @message
 class Compact:
-    """Forget what was overwritten or deleted up to a revision."""
+    """Discard the versions that were overwritten or deleted up to a revision."""
 
     revision: int
 
@@ -123,7 +123,7 @@ class Compact:
 def only_reads(operation: Any) -> bool:
     """Return whether a request changes nothing."""
     if isinstance(operation, Txn):
-        return all(isinstance(each, Get) for each in (*operation.success, *operation.failure))
+        return all(isinstance(step, Get) for step in (*operation.success, *operation.failure))
     return isinstance(operation, Get)
 
 
@@ -140,7 +140,7 @@ class GetResponse:
 
 @message
 class PutResponse:
-    """The revision that the put made."""
+    """The revision that the put created."""
 
     revision: int
 
@@ -164,7 +164,7 @@ class TxnResponse:
 
 @message
 class LeaseGrantResponse:
-    """The lease, and the TTL that it got."""
+    """The lease and its granted TTL."""
 
     lease: LeaseId
     ttl_ns: int
@@ -172,7 +172,7 @@ class LeaseGrantResponse:
 
 @message
 class Done:
-    """The request was done; the store has this revision now."""
+    """A successful request without a result, and the store's current revision."""
 
     revision: int
 
@@ -193,7 +193,7 @@ Response = GetResponse | PutResponse | DeleteResponse | TxnResponse | LeaseGrant
 
 @message
 class Unary:
-    """A request. With `serializable` a member reads its own state, which may be old."""
+    """A unary request. With `serializable`, the member reads its local state, which may be stale."""
 
     serial: int
     operation: Any
@@ -202,7 +202,7 @@ class Unary:
 
 @message
 class UnaryReply:
-    """The answer: "ok" with a response, or "timeout": the request may or may not be done later."""
+    """The reply: "ok" with a response, or "timeout", after which the request may still take effect."""
 
     serial: int
     outcome: Literal["ok", "timeout"]
@@ -219,7 +219,7 @@ class KeepAlive:
 
 @message
 class KeepAliveReply:
-    """The lease was renewed, and has this TTL from then on; 0: the lease is gone."""
+    """The TTL of the renewed lease, or 0 if the lease no longer exists."""
 
     lease: LeaseId
     number: int
@@ -228,7 +228,7 @@ class KeepAliveReply:
 
 @message
 class KeepAliveBroken:
-    """The member ends the stream LeaseKeepAlive: it knows no leader, or gets no answer from it."""
+    """The member closes the LeaseKeepAlive stream, because it has no leader or the leader does not reply."""
 
 
 @message
@@ -250,9 +250,9 @@ class WatchCancel:
 
 @message
 class WatchResponse:
-    """Changes in the order of their revisions, and the revision of the sender's store.
+    """Events in revision order, and the revision of the sender's store.
 
-    `compact_revision` above 0 (ErrCompacted) ends the watch: some of its changes are forgotten.
+    A nonzero `compact_revision` (ErrCompacted) cancels the watch, because some of its events were compacted.
     """
 
     watch: int
@@ -276,7 +276,7 @@ class Pong:
 
 @message
 class Renew:
-    """A member hands a renewal to the leader. The answer has the same `ticket`."""
+    """A renewal that a member forwards to the leader. The reply has the same `ticket`."""
 
     ticket: int
     lease: LeaseId
@@ -284,7 +284,7 @@ class Renew:
 
 @message
 class RenewReply:
-    """The TTL of the renewed lease; 0: there is no such lease; -1: the sender is not the primary."""
+    """The TTL of the renewed lease, 0 if there is no such lease, or -1 if the sender is not the primary."""
 
     ticket: int
     ttl_ns: int

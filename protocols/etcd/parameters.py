@@ -1,4 +1,4 @@
-"""The settings of etcd: its members, its clients, and how releases of etcd set them."""
+"""The parameters of etcd's members and clients, and presets for etcd releases."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, fields
 from typing import Any
 
 from protocols.api import MS, SECOND, Assumptions, Setting, parameter
-from protocols.lease.base import one_of, rate_is_a_share, seconds, shortened
+from protocols.lease.base import check_rate_bound, one_of, seconds, shortened
 from protocols.raft.parameters import (
     ETCD_3_4,
     ETCD_3_5,
@@ -21,25 +21,25 @@ from protocols.raft.parameters import (
 from protocols.raft.parameters import check as check_raft
 
 RETRY_WAIT = 500 * MS
-"""How often keep-alives are sent at most, and how long a session waits to open a new stream."""
+"""The shortest interval between keep-alives, and the delay before a session opens a new stream."""
 RENEWALS = 3
-"""So many keep-alives are sent within one TTL."""
+"""The number of keep-alives that a client sends per TTL."""
 RECIPES = ("election", "mutex")
 DEADLINES = ("reply", "request")
 
 
 def _raft(name: str, default: Any) -> Any:
     """Return a setting of Raft with the default that etcd gives it."""
-    (inherited,) = (each for each in fields(RaftParameters) if each.name == name)
+    (inherited,) = (setting for setting in fields(RaftParameters) if setting.name == name)
     return field(default=default, metadata=inherited.metadata)
 
 
 @dataclass(frozen=True, slots=True)
 class EtcdParameters(RaftParameters):
-    """The settings of one ensemble and its contenders."""
+    """The parameters of an etcd cluster and of the contenders, which are its clients."""
 
-    nodes: int = parameter(3, "count", "Number of contenders: clients that want to lead.", minimum=1)
-    servers: int = parameter(3, "count", "Number of members of the ensemble.", minimum=1)
+    nodes: int = parameter(3, "count", "Number of contenders, which are etcd clients.", minimum=1)
+    servers: int = parameter(3, "count", "Number of members of the etcd cluster.", minimum=1)
     # Members; their Raft is set as in `server/etcdserver/bootstrap.go`, raftConfig.
     tick: int = _raft("tick", 100 * MS)
     check_quorum: bool = _raft("check_quorum", True)
@@ -47,53 +47,96 @@ class EtcdParameters(RaftParameters):
     announce_commits: bool = _raft("announce_commits", True)
     reads: str = _raft("reads", "read_index")
     ensure_leadership: bool = parameter(
-        True, "flag", "The leader confirms that it still leads before it renews or revokes leases."
+        True,
+        "flag",
+        "The etcd leader confirms its leadership with a read index before it renews or revokes leases, as "
+        "etcd does since 3.4.28 and 3.5.10.",
     )
     lease_checkpoint_interval: int = parameter(
-        0, "duration", "How often the remaining time of long leases is replicated; 0: never.", minimum=0
+        0,
+        "duration",
+        "Interval at which the remaining TTL of longer leases is replicated, so that a leader change does "
+        "not reset it. 0 disables checkpoints.",
+        minimum=0,
     )
     # Clients
     recipe: str = parameter(
-        "election", "text", "What contenders run: election (Campaign) or mutex (Lock).", choices=RECIPES
+        "election",
+        "text",
+        "The recipe that contenders use: Election.Campaign (election) or Mutex.Lock (mutex).",
+        choices=RECIPES,
     )
     ttl: int = parameter(
-        60 * SECOND, "duration", "TTL of a contender's session lease.", minimum=1, kind="lease"
+        60 * SECOND,
+        "duration",
+        "TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease "
+        "expires. etcd grants at least 1.5 election timeouts.",
+        minimum=1,
+        kind="lease",
     )
     recheck_key: bool = parameter(
-        False, "flag", "After waiting, Campaign checks that its own key still exists, as Lock does."
+        False,
+        "flag",
+        "Make Campaign check that its own key still exists after waiting, as Lock does. etcd's Campaign "
+        "does not.",
     )
-    obey_done: bool = parameter(True, "flag", "A leader stops when its session is over.")
+    obey_done: bool = parameter(
+        True, "flag", "The leader steps down when its session ends (Session.Done). Disabling this is unsafe."
+    )
     deadline: str = parameter(
         "reply",
         "text",
-        "A session ends TTL after the last reply (as in etcd) or after its request.",
+        "When the client considers its session expired: one TTL after the last keep-alive reply arrived "
+        "(reply, as in etcd), or after that keep-alive was sent (request). Only request guarantees "
+        "exclusive leadership.",
         choices=DEADLINES,
     )
     rate_bound: float = parameter(
-        0.001, "ratio", "Largest clock rate error to tolerate. Needs deadline: request.", minimum=0
+        0.001,
+        "ratio",
+        "Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). Used only with "
+        "deadline: request.",
+        minimum=0,
     )
     pause_bound: int = parameter(
         0,
         "duration",
-        "Longest pause of a client to tolerate. Needs deadline: request.",
+        "Longest client pause to tolerate, which is subtracted from the session. Used only with deadline: "
+        "request.",
         minimum=0,
         kind="pause_bound",
     )
     hold_for: int = parameter(
-        0, "duration", "The leader resigns after this time; 0: never.", minimum=0, kind="hold_time"
+        0,
+        "duration",
+        "How long a contender leads before it resigns. 0 means indefinitely.",
+        minimum=0,
+        kind="hold_time",
     )
-    observe: bool = parameter(False, "flag", "Contenders that do not lead watch the leader (Observe).")
+    observe: bool = parameter(False, "flag", "Contenders also watch who the leader is (Election.Observe).")
     request_timeout: int = parameter(
-        5 * SECOND, "duration", "How long a client waits for the answer to a request.", minimum=1
+        5 * SECOND,
+        "duration",
+        "How long a contender waits for a reply before it treats the request as failed.",
+        minimum=1,
     )
     retry_interval: int = parameter(
-        500 * MS, "duration", "How long a contender waits after a failure before it starts again.", minimum=1
+        500 * MS,
+        "duration",
+        "Delay before a contender opens a new session after a failed attempt.",
+        minimum=1,
     )
     keep_alive_time: int = parameter(
-        10 * SECOND, "duration", "A client pings a connection after this much silence; 0: never.", minimum=0
+        10 * SECOND,
+        "duration",
+        "Idle time after which a client pings a connection (gRPC keepalive). 0 disables pings.",
+        minimum=0,
     )
     keep_alive_timeout: int = parameter(
-        6 * SECOND, "duration", "A connection is dead if a ping is not answered within this.", minimum=1
+        6 * SECOND,
+        "duration",
+        "How long a client waits for the reply to a ping before it closes the connection.",
+        minimum=1,
     )
 
     @property
@@ -110,12 +153,12 @@ class EtcdParameters(RaftParameters):
         return -(-3 * self.election // (2 * SECOND)) * SECOND
 
     def granted(self, ttl: int) -> int:
-        """Return the TTL of a lease for which that one was asked, in ns."""
+        """Return the TTL that etcd grants for a requested `ttl`, in ns."""
         return max(ttl, self.minimum_ttl)
 
     @property
     def member_timeout(self) -> int:
-        """Return how long a member works on one request, in ns (`ServerConfig.ReqTimeout`)."""
+        """Return a member's timeout for one request, in ns (`ServerConfig.ReqTimeout`)."""
         return 5 * SECOND + 2 * self.election
 
     @property
@@ -125,11 +168,12 @@ class EtcdParameters(RaftParameters):
 
 
 def conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
-    """Return when no two contenders lead at once: a session must end at its client before it does in etcd.
+    """Return the conditional guarantees for these parameters.
 
-    Nobody leads where etcd's own servers may elect no leader, or where batches make renewals too late.
+    Exclusive leadership requires that a session ends at the client before it expires in etcd. Convergence is
+    not guaranteed if etcd's servers may fail to elect a leader, or if batching delays renewals too much.
     """
-    kept = (
+    exclusive = (
         parameters.deadline == "request"
         and parameters.obey_done
         and parameters.ensure_leadership
@@ -138,23 +182,23 @@ def conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
     bounds = Assumptions(
         clock_rate_ppm=round(parameters.rate_bound * 1_000_000), pause_ns=parameters.pause_bound
     )
-    found = {"exclusive_leadership": bounds if kept else None, **service_conditions(parameters)}
-    return found | ({"convergence": None} if _batches_end_sessions(parameters) else {})
+    guarantees = {"exclusive_leadership": bounds if exclusive else None, **service_conditions(parameters)}
+    return guarantees | ({"convergence": None} if _batches_end_sessions(parameters) else {})
 
 
 def _batches_end_sessions(parameters: EtcdParameters) -> bool:
-    """Return whether a session may end between two renewals, each of which waits for a batch."""
+    """Return whether the batching delay can make a session expire between two renewals."""
     ttl = parameters.granted(parameters.ttl)
     lasts = parameters.validity if parameters.deadline == "request" else ttl
     return 2 * parameters.batch_delay > max(0, lasts - ttl // RENEWALS - RETRY_WAIT)
 
 
 def check(parameters: EtcdParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings break."""
+    """Yield an error message for each rule that the parameters break."""
     yield from check_raft(parameters)
     yield from one_of("recipe", parameters.recipe, RECIPES)
     yield from one_of("deadline", parameters.deadline, DEADLINES)
-    yield from rate_is_a_share(parameters.rate_bound)
+    yield from check_rate_bound(parameters.rate_bound)
     if parameters.ttl % SECOND:
         yield f"ttl is a whole number of seconds in etcd, not {seconds(parameters.ttl)}"
     if not parameters.obey_done:
@@ -170,14 +214,16 @@ def check(parameters: EtcdParameters) -> Iterator[str]:
 
 _CLIENT = {
     "ttl": Setting(60 * SECOND, "etcd client/v3/concurrency/session.go: defaultSessionTTL 60"),
-    "recheck_key": Setting(False, "etcd client/v3/concurrency/election.go: Campaign does not"),
+    "recheck_key": Setting(
+        False, "etcd client/v3/concurrency/election.go: Campaign does not recheck its key"
+    ),
     "deadline": Setting("reply", "etcd client/v3/lease.go, recvKeepAlive"),
     "request_timeout": Setting(5 * SECOND, "etcdctl: --command-timeout 5s"),
     "keep_alive_time": Setting(10 * SECOND, "etcdctl: --keepalive-time 2s, which gRPC raises to 10 s"),
     "keep_alive_timeout": Setting(6 * SECOND, "etcdctl: --keepalive-timeout 6s"),
     "lease_checkpoint_interval": Setting(0, "etcd: --experimental-enable-lease-checkpoint false"),
 }
-_UNSURE = Setting(False, "etcd 15247, fixed in 3.4.28: not in those measured")
+_UNSURE = Setting(False, "etcd 15247, fixed in 3.4.28, after the measured releases")
 _SURE = Setting(True, "etcd 15247, fixed in 3.5.10 (PR 16822)")
 PRESETS = (
     extended(ETCD_3_4, {**_CLIENT, "ensure_leadership": _UNSURE}),

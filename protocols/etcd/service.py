@@ -1,4 +1,4 @@
-"""What a member of etcd does beside its Raft: it answers requests, and keeps watches and leases.
+"""The server layer of an etcd member, on top of Raft: it serves requests, watches and leases.
 
 Source: `server/etcdserver/v3_server.go`, `server/etcdserver/api/v3rpc`.
 """
@@ -37,12 +37,12 @@ READ_INDEX_RETRY = 500 * MS
 LEADER_WAIT = 50 * MS
 """How often a member without a leader looks for one while proposals wait."""
 NO_LEADER_COUNT = 3
-"""After so many election timeouts without a leader, keep-alive streams end (`monitorLeader`)."""
+"""The number of election timeouts without a leader after which keep-alive streams close (`monitorLeader`)."""
 
 
 @dataclass(slots=True, eq=False)
 class Pending:
-    """A request of a client, and whether it still waits for an answer."""
+    """A client request. `waits` is true until it has been answered."""
 
     connection: Connection
     request: Unary
@@ -72,11 +72,11 @@ class EtcdService:
         self._lessor = self._machine.lessor = Lessor(member, parameters, self._machine.leases)
         self._renewals = Renewals(member, parameters, self._lessor)
         self._keepers: dict[Connection, None] = {}  # connections with a keep-alive stream
-        self._pending: deque[Pending] = deque()  # all requests of the last seconds, the oldest first
+        self._pending: deque[Pending] = deque()  # requests within their timeout, oldest first
         self._leaderless: list[Pending] = []  # proposals that wait for a leader
         self._proposed: dict[int, Pending] = {}
-        self._reads: list[Pending] = []  # wait for a read index
-        self._reading = 0  # the number of the question for it; 0: none is under way
+        self._reads: list[Pending] = []  # reads that wait for a read index
+        self._reading = 0  # ID of the outstanding read index request, or 0
         self._no_leader_count = 0
         self._deadline = host.timer("request deadline", self._on_deadline)
         self._leader_wait = host.timer("leader wait", self._on_leader_wait)
@@ -96,10 +96,10 @@ class EtcdService:
             Ping: lambda connection, ping: connection.send(Pong()),
         }
 
-    # What Raft reports ---------------------------------------------------------------------------
+    # Raft callbacks ------------------------------------------------------------------------------
 
     def start(self) -> None:
-        """Begin."""
+        """Start the lessor and the leader monitor."""
         self._lessor.start()
         self._monitor.set(self._parameters.election)
 
@@ -139,7 +139,7 @@ class EtcdService:
     # Requests ------------------------------------------------------------------------------------
 
     def _on_unary(self, connection: Connection, request: Unary) -> None:
-        """Answer a serializable read at once, another read at the read index; propose the rest."""
+        """Serve a serializable read immediately and a linearizable read at the read index; propose writes."""
         if request.serializable:
             Pending(connection, request).answer("ok", self._machine.read(request.operation))
             return
@@ -156,7 +156,7 @@ class EtcdService:
             self._propose(pending)
 
     def _on_deadline(self) -> None:
-        """Give up the requests that took too long; a proposal may still be applied later."""
+        """Time out overdue requests. A timed-out proposal may still be applied later."""
         now = self._member.host.now()
         while self._pending and self._pending[0].deadline <= now:
             self._pending.popleft().answer("timeout", None)
@@ -181,7 +181,7 @@ class EtcdService:
             self._propose(pending)
 
     def _read(self) -> None:
-        """Ask for the read index, for all reads that wait (`linearizableReadLoop`)."""
+        """Request one read index for all waiting reads (`linearizableReadLoop`)."""
         reads = self._reads.copy()
         if self._reading:
             self._member.abandon(self._reading)

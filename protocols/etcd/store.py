@@ -1,7 +1,7 @@
-"""What etcd stores: keys with all their revisions, leases, and the watches on them.
+"""etcd's multi-version key-value store, with its leases and watches.
 
-`Store` and `EtcdMachine` are replicated: only committed operations change them. The watches belong to
-one member. Source: etcd documentation, "Data model" and "KV API guarantees"; `server/storage/mvcc`,
+`Store` and `EtcdMachine` are replicated, so only committed operations change them. Watches are local to a
+member. Source: etcd documentation, "Data model" and "KV API guarantees"; `server/storage/mvcc`,
 `server/etcdserver/apply`.
 """
 
@@ -53,7 +53,7 @@ _event_revision = attrgetter("kv.mod_revision")
 
 @record
 class StoreState:
-    """A snapshot of the store: all that can still be read."""
+    """A snapshot of the store, with all uncompacted history."""
 
     revision: int
     compact_revision: int
@@ -62,7 +62,7 @@ class StoreState:
 
 
 class Store:
-    """Keys and their past. Each transaction that changes something makes a revision; the first is 2."""
+    """Keys and their history. Each transaction that changes a key creates a revision, starting at 2."""
 
     def __init__(self) -> None:
         self.revision = 1
@@ -77,23 +77,23 @@ class Store:
         return self._events[-1].kv.mod_revision if self._events else self.revision
 
     def get(self, request: Get) -> GetResponse | Failed:
-        """Return the keys that a request asks for, or why that revision cannot be read."""
+        """Return the requested keys, or `Failed` if the revision is compacted or in the future."""
         if request.revision > self.revision:
             return Failed("future_revision")
         if 0 < request.revision < self.compact_revision:
             return Failed("compacted", self.compact_revision)
-        found = self._found(request)
+        kvs = self._matching(request)
         if request.max_create_revision:
-            found = [kv for kv in found if kv.create_revision <= request.max_create_revision]
-        if request.order != "key" and found:
+            kvs = [kv for kv in kvs if kv.create_revision <= request.max_create_revision]
+        if request.order != "key" and kvs:
             pick = min if request.order == "first_create" else max
-            found = [pick(found, key=attrgetter("create_revision"))]
-        return GetResponse(self.revision, tuple(found))
+            kvs = [pick(kvs, key=attrgetter("create_revision"))]
+        return GetResponse(self.revision, tuple(kvs))
 
-    def _found(self, request: Get) -> list[KeyValue]:
+    def _matching(self, request: Get) -> list[KeyValue]:
         names = [request.key]
         if request.prefix:
-            # The past also has keys that are deleted by now.
+            # An earlier revision may contain keys that have since been deleted.
             keys: Iterable[str] = self._history if request.revision else self.current
             names = sorted(key for key in keys if key.startswith(request.key))
         return [kv for key in names if (kv := self._at(key, request.revision)) is not None]
@@ -127,7 +127,7 @@ class Store:
         return PutResponse(revision)
 
     def delete(self, request: Delete) -> DeleteResponse:
-        """Delete the keys that are there."""
+        """Delete the matching keys."""
         keys = [request.key] if request.key in self.current else []
         if request.prefix:
             keys = sorted(key for key in self.current if key.startswith(request.key))
@@ -149,7 +149,7 @@ class Store:
         return self._events[bisect_left(self._events, self.revision, key=_event_revision) :]
 
     def compact(self, revision: int) -> Failed | None:
-        """Forget what was overwritten or deleted up to `revision`; return why that is not possible."""
+        """Discard versions overwritten or deleted up to `revision`. Return `Failed` if it is invalid."""
         if revision <= self.compact_revision:
             return Failed("compacted", self.compact_revision)
         if revision > self.revision:
@@ -167,7 +167,7 @@ class Store:
         return None
 
     def snapshot(self) -> StoreState:
-        """Return the whole state; later changes do not change what was returned."""
+        """Return an immutable snapshot of the state."""
         history = tuple((key, tuple(versions)) for key, versions in self._history.items())
         return StoreState(self.revision, self.compact_revision, history, tuple(self._events))
 
@@ -197,7 +197,7 @@ class LeasesState:
 
 @record
 class MachineState:
-    """A snapshot of everything."""
+    """A snapshot of the whole state machine."""
 
     plain: client_sessions.KeyValueState
     store: StoreState
@@ -205,10 +205,10 @@ class MachineState:
 
 
 class EtcdMachine:
-    """The replicated state machine: the store and its leases; implements `sessions.StateMachine`.
+    """The replicated state machine: the store and its leases; implements `client_sessions.StateMachine`.
 
-    A command is a request of etcd's API. Workloads send tuples such as ("put", key, value), which run
-    on a plain map beside the store. `watches` and `lessor` belong to the member, and hear of changes.
+    A command is an etcd API request. Workloads send tuples such as ("put", key, value), which run on a
+    separate plain map. `watches` and `lessor` are local to the member, and are notified of changes.
     """
 
     def __init__(self) -> None:
@@ -243,8 +243,8 @@ class EtcdMachine:
         return response
 
     def snapshot(self) -> MachineState:
-        """Return the whole state; later commands do not change what was returned."""
-        leases = ((id, each.ttl_ns, each.remaining_ns, self._keys(id)) for id, each in self.leases.items())
+        """Return an immutable snapshot of the state."""
+        leases = ((id, lease.ttl_ns, lease.remaining_ns, self._keys(id)) for id, lease in self.leases.items())
         return MachineState(self._plain.snapshot(), self.store.snapshot(), LeasesState(tuple(leases)))
 
     def restore(self, state: MachineState) -> None:
@@ -266,7 +266,7 @@ class EtcdMachine:
     def _txn(self, txn: Txn) -> Response:
         succeeded = all(map(self.store.holds, txn.compare))
         operations = txn.success if succeeded else txn.failure
-        # If a lease is missing, nothing of a transaction is done (`checkRequestPut`).
+        # A put with an unknown lease fails the whole transaction (`checkRequestPut`).
         if any(map(self._lacks_lease, operations)):
             return Failed("lease_not_found")
         responses = tuple(self._run[type(operation)](operation) for operation in operations)
@@ -302,12 +302,12 @@ class EtcdMachine:
 # Watches -----------------------------------------------------------------------------------------
 
 SYNC_INTERVAL = 100 * MS
-"""How often watches that begin in the past are served (`syncWatchersLoop`)."""
+"""The interval at which unsynced watches catch up (`syncWatchersLoop`)."""
 
 
 @dataclass(slots=True)
 class MemberWatch:
-    """A watch of a client. Changes below `next_revision` were sent, or are not asked for."""
+    """A member's state of a watch. Events before `next_revision` were already sent or not requested."""
 
     connection: Connection
     id: int
@@ -317,18 +317,18 @@ class MemberWatch:
 
 
 class Watches:
-    """The watches of one member: each gets all changes from its first revision on, once and in order."""
+    """The watches on one member. Each receives every event from its start revision, once and in order."""
 
     def __init__(self, host: Host, store: Store) -> None:
         self._host = host
         self._store = store
-        # By connection and number: those that have seen all changes so far, and the others.
+        # Watches that are up to date, and watches that must catch up, by connection and watch ID.
         self._synced: dict[tuple[Connection, int], MemberWatch] = {}
         self._behind: dict[tuple[Connection, int], MemberWatch] = {}
         self._timer = host.timer("watch sync", self._sync)
 
     def create(self, connection: Connection, message: WatchCreate) -> None:
-        """Begin a watch. One that begins in the past is served at the next turn of the loop."""
+        """Create a watch. One that starts at a past revision catches up at the next sync."""
         start = message.start_revision or self._store.revision + 1
         watch = MemberWatch(connection, message.watch, message.key, message.prefix, start)
         if start > self._store.revision:
@@ -351,19 +351,19 @@ class Watches:
     def changed(self, events: list[WatchEvent]) -> None:
         """Send new changes to the watches that have seen all earlier ones."""
         for watch in self._synced.values():
-            found = [event for event in events if matches(watch.key, watch.prefix, event)]
-            if found:
-                self._send(watch, found)
+            matching = [event for event in events if matches(watch.key, watch.prefix, event)]
+            if matching:
+                self._send(watch, matching)
 
     def restored(self) -> None:
-        """A snapshot replaced the store: any watch may have missed changes."""
+        """Mark all watches as behind: a snapshot replaced the store, so they may have missed events."""
         self._behind = {**self._synced, **self._behind}
         self._synced = {}
         if self._behind:
             self._plan_sync()
 
     def _plan_sync(self) -> None:
-        # The loop of a real member turns all the time; this one only when a watch is behind.
+        # A real member syncs at every interval. The model skips the syncs at which no watch is behind.
         self._timer.set(SYNC_INTERVAL - self._host.now() % SYNC_INTERVAL)
 
     def _sync(self) -> None:
@@ -378,8 +378,8 @@ class Watches:
 
     def _send(self, watch: MemberWatch, events: list[WatchEvent]) -> None:
         # A watch may begin in the future.
-        found = tuple(event for event in events if event.kv.mod_revision >= watch.next_revision)
+        matching = tuple(event for event in events if event.kv.mod_revision >= watch.next_revision)
         revision = self._store.revision
         watch.next_revision = max(watch.next_revision, revision + 1)
-        if found:
-            watch.connection.send(WatchResponse(watch.id, found, revision))
+        if matching:
+            watch.connection.send(WatchResponse(watch.id, matching, revision))

@@ -1,5 +1,5 @@
-"""Leases: leadership that ends by itself unless it is renewed (Gray and Cheriton, "Leases", SOSP 1989).
+"""Lease protocols: leadership expires unless it is renewed (Gray and Cheriton, "Leases", SOSP 1989).
 
-Each module has one protocol; `client` has what they share. README.md maps each rule to its source, its
-function and its test.
+Each module implements one protocol, and `base` holds the shared code. README.md maps each rule to its source,
+function and test.
 """

@@ -26,7 +26,7 @@ T = TypeVar("T")
 
 
 def seconds(length_ns: int) -> str:
-    """Return a length as text, in seconds."""
+    """Format a duration in seconds, for an error message."""
     return f"{length_ns / 1e9:g} s"
 
 
@@ -83,7 +83,7 @@ def clock_must_not_step(name: str, clock: str) -> Iterator[str]:
         yield f"{name}: a wall clock may be set, and a lease measured on it then ends early or late"
 
 
-def rate_is_a_share(rate_bound: float) -> Iterator[str]:
+def check_rate_bound(rate_bound: float) -> Iterator[str]:
     """Yield an error message unless the bound on clock drift is in [0, 1)."""
     if not 0 <= rate_bound < 1:
         yield f"rate_bound is a share of at least 0 and less than 100%, not {rate_bound:g}"
@@ -273,7 +273,7 @@ class Contender:
         self._resignation = host.timer("resignation", self._on_resignation)
         self._known: tuple[NodeId, int] | None = None
         self._serial = 0
-        # Tells the requests of this incarnation from those of earlier ones, which may still arrive.
+        # Distinguishes this incarnation's requests from earlier ones that may still be in flight.
         self._session = host.random.randrange(0, 1 << 62)
         self._script = ScriptRunner(host, self.run())
         self.handlers: Mapping[type, Handler] = {
@@ -347,9 +347,9 @@ class Contender:
             self.host.note("leader_known", leader, term)
 
     def _on_end(self) -> None:
-        left = self.valid_until - self.clock()
-        if left > 0:  # the wall clock was set back meanwhile
-            self._end.set(left)
+        remaining_ns = self.valid_until - self.clock()
+        if remaining_ns > 0:  # the wall clock was set back meanwhile
+            self._end.set(remaining_ns)
         else:
             self.lose("expired")
             self._script.wake()
@@ -373,7 +373,7 @@ class Contender:
             yield from self.rest(pause)
             if self.is_tenure_over():
                 term = self.term
-                self.lose("released")  # first: the other order lets two act (client-go, ReleaseOnCancel)
+                self.lose("released")  # before releasing, to avoid split brain (client-go, ReleaseOnCancel)
                 yield from self.release(term)
             elif self.term is not None:
                 pause = interval_ns if (yield from self.renew(self.term)) else retry()

@@ -1,4 +1,6 @@
-"""A row of a table as a lease: UPDATE ... WHERE expires_at < now. The term of the row is the fencing token.
+"""A lease stored in a database row, acquired with UPDATE ... WHERE expires_at < now.
+
+The row's term is the fencing token.
 
 Source for the database: PostgreSQL documentation, "Transaction Isolation" (Read Committed), "Date/Time
 Functions: Current Date/Time" and "High Availability: Log-Shipping Standby Servers".
@@ -32,9 +34,9 @@ from protocols.lease.base import (
     Image,
     RequestId,
     assume_bounds,
+    check_rate_bound,
     contender_role,
     one_of,
-    rate_is_a_share,
     renewed_in_time,
     server_role,
     shortened,
@@ -50,27 +52,61 @@ class DatabaseRowParameters:
     """The settings of the clients and of the database."""
 
     nodes: int = parameter(3, "count", "Number of contenders.", 1)
-    ttl: int = parameter(30 * SECOND, "duration", "Length of the lease.", 1, kind="lease")
-    renew_interval: int = parameter(10 * SECOND, "duration", "Time between two renewals.", 1, kind="renewal")
-    poll_interval: int = parameter(
-        SECOND, "duration", "Time between two tries to get the row.", 1, kind="poll"
+    ttl: int = parameter(
+        30 * SECOND,
+        "duration",
+        "Lease duration: the row expires this long after each acquisition or renewal.",
+        1,
+        kind="lease",
     )
-    request_timeout: int = parameter(SECOND, "duration", "A statement unanswered for so long failed.", 1)
-    rate_bound: float = parameter(0.001, "ratio", "Largest error of a clock's rate. Shortens the lease.", 0)
+    renew_interval: int = parameter(
+        10 * SECOND,
+        "duration",
+        "Interval between renewals. Must be shorter than ttl minus the safety margins; a third of ttl is "
+        "typical.",
+        1,
+        kind="renewal",
+    )
+    poll_interval: int = parameter(
+        SECOND,
+        "duration",
+        "Interval between a waiting contender's attempts to acquire the row.",
+        1,
+        kind="poll",
+    )
+    request_timeout: int = parameter(
+        SECOND,
+        "duration",
+        "How long a contender waits for a statement's result before it treats the statement as failed.",
+        1,
+    )
+    rate_bound: float = parameter(
+        0.001,
+        "ratio",
+        "Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder "
+        "shortens its lease by about twice this fraction.",
+        0,
+    )
     pause_bound: int = parameter(
-        0, "duration", "Longest pause to tolerate. It is taken off the lease.", 0, kind="pause_bound"
+        0,
+        "duration",
+        "Longest process pause to tolerate. The holder subtracts it from its lease.",
+        0,
+        kind="pause_bound",
     )
     clock_error: int = parameter(
         10 * MS,
         "duration",
-        "Largest error of the database's wall clock. Twice as much is taken off the lease.",
+        "Largest error of the database's wall clock to tolerate. The holder subtracts twice this from its "
+        "lease.",
         0,
     )
     time: str = parameter(
         "statement",
         "text",
-        "Whose time: of the database when it runs the statement (clock_timestamp()), when its transaction "
-        "began (transaction: now()), or of the client.",
+        "Which time the statements compare with expires_at: the database's at execution (statement, as "
+        "clock_timestamp()), the database's at transaction start (transaction, as now()), or the client's "
+        "wall clock (client, unsafe).",
         choices=TIMES,
         kind="validity",
         mitigation=("statement", "nothing"),
@@ -78,34 +114,60 @@ class DatabaseRowParameters:
     validity_from: str = parameter(
         "send",
         "text",
-        "The holder counts its lease from the send, or the reply.",
+        "When the holder starts counting its lease: when it sends the request (send), or when the reply "
+        "arrives (reply, unsafe).",
         choices=VALIDITY,
         kind="validity",
         mitigation=("send", "nothing"),
     )
     method: str = parameter(
-        "update", "text", "How the row is taken: update, or select-then-update.", choices=METHODS
+        "update",
+        "text",
+        "How the row is acquired: with one conditional UPDATE (update), or with a SELECT followed by an "
+        "unconditional UPDATE (select-then-update, unsafe).",
+        choices=METHODS,
     )
-    replicas: int = parameter(0, "count", "A standby database that takes over when the primary is silent.", 0)
+    replicas: int = parameter(
+        0,
+        "count",
+        "Number of standby databases, 0 or 1. The standby is promoted if it stops hearing from the primary.",
+        0,
+    )
     synchronous: bool = parameter(
         True,
         "flag",
-        "A commit waits for the standby that is connected.",
+        "Use synchronous replication: the primary acknowledges a commit only after the connected standby "
+        "has stored it. Disabling this is unsafe if there is a standby.",
         kind="safeguard",
         mitigation=(True, "each write waits for the standby"),
     )
-    replication_delay: int = parameter(0, "duration", "Time until a commit is sent to the standby.", 0)
-    promote_after: int = parameter(5 * SECOND, "duration", "A standby takes over after so long a silence.", 1)
-    hold_for: int = parameter(
-        0, "duration", "The holder gives the row up after so long; 0: it keeps it.", 0, kind="hold_time"
+    replication_delay: int = parameter(
+        0, "duration", "Delay before the primary sends a commit to the standby.", 0
     )
-    unsafe: bool = parameter(False, "flag", "Accept settings that break the rules, to see what happens.")
+    promote_after: int = parameter(
+        5 * SECOND,
+        "duration",
+        "How long the standby waits without hearing from the primary before it promotes itself.",
+        1,
+    )
+    hold_for: int = parameter(
+        0,
+        "duration",
+        "How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.",
+        0,
+        kind="hold_time",
+    )
+    unsafe: bool = parameter(
+        False,
+        "flag",
+        "Accept settings that break the safety rules, in order to study the resulting failures.",
+    )
 
     @property
     def validity(self) -> int:
-        """Return how long a holder counts on the row, in ns on its own clock.
+        """Return how long a holder treats its lease as valid, in ns on its own clock.
 
-        Where clients write their own wall clock into the row, there is no margin.
+        With `time: client`, no safety margin is subtracted.
         """
         if self.time == "client":
             return self.ttl
@@ -113,11 +175,11 @@ class DatabaseRowParameters:
 
 
 def check(parameters: DatabaseRowParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings break."""
+    """Yield an error message for each rule that the parameters break."""
     yield from one_of("time", parameters.time, TIMES)
     yield from one_of("method", parameters.method, METHODS)
     yield from one_of("validity_from", parameters.validity_from, VALIDITY)
-    yield from rate_is_a_share(parameters.rate_bound)
+    yield from check_rate_bound(parameters.rate_bound)
     if parameters.replicas > 1:
         yield f"replicas: there is one standby at most, not {parameters.replicas}"
     if parameters.unsafe:
@@ -137,19 +199,19 @@ def check(parameters: DatabaseRowParameters) -> Iterator[str]:
 
 
 def assume(parameters: DatabaseRowParameters) -> Assumptions:
-    """Return the bounds within which no two clients own the row at once."""
+    """Return the assumptions under which at most one client owns the row at a time."""
     if parameters.time == "client":
         return Assumptions(clock_rate_ppm=0, pause_ns=0, clock_error_ns=0)
     return replace(assume_bounds(parameters), clock_error_ns=parameters.clock_error)
 
 
 # The row, and statements on it ----------------------------------------------------------------------
-# `now` in a statement is the client's wall clock where its time is used, else None.
+# The `now` field of a statement is the client's wall clock with `time: client`, and None otherwise.
 
 
 @record
 class Row:
-    """The row as it is committed; `expires_at` is a wall clock. `serial` counts commits."""
+    """The committed row. `expires_at` is a wall-clock time, and `serial` counts commits."""
 
     owner: NodeId | None
     term: int
@@ -172,7 +234,7 @@ EMPTY = Row(None, 0, 0, 0)
 class Claim:
     """UPDATE SET owner = :owner, term = term + 1, expires_at = now + :ttl WHERE expires_at < now.
 
-    The row of the client itself matches too.
+    The statement also matches a row that the client already owns.
     """
 
     request: RequestId
@@ -181,7 +243,7 @@ class Claim:
     now: int | None
 
     def run(self, row: Row, now: int) -> Row | None:
-        """Return the row taken, if it is free or the own one."""
+        """Return the claimed row, or None if another client holds it."""
         if row.owner == self.owner or row.is_free(now):
             return row.updated(self.owner, row.term + 1, now + self.ttl)
         return None
@@ -198,7 +260,7 @@ class Extend:
     now: int | None
 
     def run(self, row: Row, now: int) -> Row | None:
-        """Return the row with a later end, if it is still held under that term."""
+        """Return the extended row, or None if it is no longer held in this term."""
         if (row.owner, row.term) == (self.owner, self.term) and row.expires_at > now:
             return row.updated(self.owner, self.term, now + self.ttl)
         return None
@@ -212,13 +274,13 @@ class Select:
     now: int | None
 
     def run(self, row: Row, now: int) -> Row | None:
-        """Change nothing."""
+        """Return None, because a SELECT does not change the row."""
         return None
 
 
 @message
 class Overwrite:
-    """UPDATE SET owner = :owner, term = :term, expires_at = now + :ttl: whatever is in the row."""
+    """UPDATE SET owner = :owner, term = :term, expires_at = now + :ttl, without a condition."""
 
     request: RequestId
     owner: NodeId
@@ -227,7 +289,7 @@ class Overwrite:
     now: int | None
 
     def run(self, row: Row, now: int) -> Row:
-        """Return the row as the client wants it."""
+        """Return the overwritten row."""
         return row.updated(self.owner, self.term, now + self.ttl)
 
 
@@ -251,9 +313,9 @@ Statement = Claim | Extend | Select | Overwrite | Surrender
 
 @message
 class RowReply:
-    """The result: whether a row was changed (or, of a Select, is free), and the row after it.
+    """A statement's result: whether it changed the row (for `Select`: whether it is free), and the row.
 
-    `row` is None where the server is no primary, and nothing was done.
+    `row` is None if the server is not the primary and did not execute the statement.
     """
 
     request: RequestId
@@ -266,9 +328,9 @@ class RowReply:
 
 @record
 class Promoted:
-    """This server is the primary from this timeline on; or, if not `primary`, follows it.
+    """A server's durable replication role: primary of this timeline, or its standby.
 
-    `synced`: the primary waits for it with every commit, so that it may take over.
+    `synced` means that the primary waits for this standby on every commit, so it can be promoted safely.
     """
 
     timeline: int
@@ -278,14 +340,14 @@ class Promoted:
 
 @message
 class Committed:
-    """A server tells itself that the commit of the row is durable: the lock on the row is free."""
+    """Sent by a server to itself when a commit is durable, to release the row lock."""
 
     serial: int
 
 
 @message
 class Wal:
-    """A commit on its way to the replica."""
+    """A commit that the primary ships to the standby."""
 
     timeline: int
     row: Row
@@ -293,7 +355,7 @@ class Wal:
 
 @message
 class WalAck:
-    """The replica has it on its disk."""
+    """The standby's acknowledgement that the commits up to `serial` are durable."""
 
     timeline: int
     serial: int
@@ -301,7 +363,7 @@ class WalAck:
 
 @message
 class KeepAlive:
-    """The primary is there, has made so many commits, and the standby has them all or not yet."""
+    """The primary's heartbeat, with its commit count and whether the standby has caught up."""
 
     timeline: int
     serial: int
@@ -312,7 +374,7 @@ class KeepAlive:
 
 
 class Database:
-    """Runs statements on one row, one after the other, and ships commits to its standby."""
+    """A database server that executes statements on one row serially and ships commits to its standby."""
 
     def __init__(self, host: Host, group: Group, parameters: DatabaseRowParameters, image: Image) -> None:
         self.host = host
@@ -321,13 +383,13 @@ class Database:
         place = image.last(Promoted) or Promoted(1, host.id == group.servers[0], True)
         self.timeline, self.primary, self.synced = place.timeline, place.primary, place.synced
         self.standby = next((server for server in group.servers if server != host.id), None)
-        # After a restart the primary waits for its standby, which may take over, and may lack something.
+        # A restarted primary waits for its standby, which may be missing commits and may be promoted.
         self.connected = self.primary  # whether commits wait for the standby
-        self.complete = False  # whether the standby has all that was committed
-        self._locked = False  # while a commit is on its way to the disk
-        self._waiting: deque[tuple[NodeId, Statement, int]] = deque()  # for the lock, since when
-        self._unacknowledged: deque[tuple[int, NodeId, RowReply]] = deque()  # by the standby
-        self._unshipped: deque[tuple[int, Row]] = deque()  # commits, with when they are due to be sent
+        self.complete = False  # whether the standby has caught up
+        self._locked = False  # true until the current commit is durable
+        self._waiting: deque[tuple[NodeId, Statement, int]] = deque()  # lock queue, with start times
+        self._unacknowledged: deque[tuple[int, NodeId, RowReply]] = deque()  # replies awaiting WalAck
+        self._unshipped: deque[tuple[int, Row]] = deque()  # (time to send, commit)
         self._ship = host.timer("ship", self._on_ship)
         self._alive = host.timer("keep alive", self._on_keep_alive)
         self._silence = host.timer("silence", self._promote)
@@ -340,7 +402,7 @@ class Database:
         }
 
     def start(self) -> None:
-        """Serve, or follow."""
+        """Start sending heartbeats as the primary, or monitoring them as the standby."""
         if self.standby is None:
             return
         if self.primary:
@@ -351,7 +413,7 @@ class Database:
     # Statements ---------------------------------------------------------------------------------
 
     def on_statement(self, source: NodeId, statement: Statement) -> None:
-        """Begin a transaction of one statement; it may have to wait for the lock on the row."""
+        """Begin a single-statement transaction, queueing it if the row is locked."""
         if not self.primary:
             self.host.send(source, RowReply(statement.request, False, None))
             return
@@ -370,7 +432,7 @@ class Database:
         self._answer(source, RowReply(statement.request, changed, self.row), row is not None)
 
     def _time(self, statement: Any, began: int) -> int:
-        """Return what the statement takes for the present."""
+        """Return the current time as the statement sees it."""
         if getattr(statement, "now", None) is not None:
             return int(statement.now)
         return began if self.parameters.time == "transaction" else self.host.wall()
@@ -382,7 +444,7 @@ class Database:
         self.host.send(self.host.id, Committed(row.serial))
 
     def on_committed(self, itself: NodeId, committed: Committed) -> None:
-        """Let the next one have the lock on the row."""
+        """Release the row lock, replicate the commit and execute queued statements."""
         self._locked = False
         if self.standby is not None and self.primary:
             self._ship_later()
@@ -417,7 +479,7 @@ class Database:
             self._alive.set(self.parameters.promote_after // 4)
 
     def on_keep_alive(self, source: NodeId, message: KeepAlive) -> None:
-        """The primary is there: ask for what is missing. An older one is told nothing."""
+        """Handle the primary's heartbeat and request missing commits. Older timelines are ignored."""
         if not self._follow(message.timeline):
             return
         if message.complete and not self.synced:
@@ -427,7 +489,7 @@ class Database:
             self.host.send(source, WalAck(self.timeline, self.row.serial))
 
     def on_wal(self, source: NodeId, wal: Wal) -> None:
-        """Keep a commit of the primary, and tell it when it is durable."""
+        """Store a commit from the primary and acknowledge it once it is durable."""
         if not self._follow(wal.timeline):
             return
         if wal.row.serial > self.row.serial:
@@ -436,7 +498,7 @@ class Database:
         self.host.send(source, WalAck(wal.timeline, wal.row.serial))
 
     def on_wal_ack(self, source: NodeId, ack: WalAck) -> None:
-        """Answer the clients whose commits the standby has; send what it lacks."""
+        """Reply to the clients whose commits are now replicated, and resend what the standby is missing."""
         if not self.primary or ack.timeline != self.timeline:
             return
         if ack.serial >= self.row.serial:
@@ -447,10 +509,10 @@ class Database:
             _, client, reply = self._unacknowledged.popleft()
             self.host.send(client, reply)
 
-    # Fail-over ----------------------------------------------------------------------------------
+    # Failover -----------------------------------------------------------------------------------
 
     def _follow(self, timeline: int) -> bool:
-        """Listen to the primary of that timeline; false, and nothing happens, if it is an older one."""
+        """Follow the primary of `timeline`. Return False, changing nothing, if that primary is stale."""
         if timeline < self.timeline or (self.primary and timeline == self.timeline):
             return False
         if timeline > self.timeline or self.primary:
@@ -459,7 +521,7 @@ class Database:
         return True
 
     def _step_down(self, timeline: int) -> None:
-        """Rewind to the new primary: what only this server has is gone."""
+        """Become the standby of a newer primary, discarding the local state."""
         self.timeline, self.primary, self.synced = timeline, False, False
         self.connected = self.complete = False
         self._waiting.clear()
@@ -475,9 +537,9 @@ class Database:
         self._silence.set(self.parameters.promote_after)
 
     def _promote(self) -> None:
-        """Become the primary, with what has arrived; the old one is not asked.
+        """Become the primary with the commits received so far, without fencing the old primary.
 
-        Where commits are synchronous, only a standby that they wait for may.
+        With synchronous replication, only a synced standby is promoted.
         """
         if self.parameters.synchronous and not self.synced:
             self._listen()
@@ -496,7 +558,7 @@ class Database:
 
 
 class RowContender(Contender):
-    """Leads while it owns the row; the row's term is its token."""
+    """A contender that leads while it owns the row. The row's term is its fencing token."""
 
     replies = (RowReply,)
 
@@ -504,10 +566,10 @@ class RowContender(Contender):
         super().__init__(host, "wall" if parameters.time == "client" else "monotonic")
         self.parameters = parameters
         self.servers = group.servers
-        self._server = 0  # the server that it takes for the primary
+        self._server = 0  # index of the presumed primary
 
     def run(self) -> Script:
-        """Take the row, keep it, and start again when it is lost."""
+        """Acquire the row, renew it until the lease is lost, and repeat."""
         parameters = self.parameters
         retry = min(parameters.renew_interval, parameters.poll_interval)
         yield from self.stagger(parameters.poll_interval)
@@ -517,7 +579,7 @@ class RowContender(Contender):
             yield from self.keep(parameters.hold_for, parameters.renew_interval, lambda: retry)
 
     def _take(self) -> Script:
-        """Claim the row, in one statement or in two; return whether that worked."""
+        """Try to claim the row with the configured method, and return whether that succeeded."""
         owner, ttl, sent = self.host.id, self.parameters.ttl, self.clock()
         if self.parameters.method == "update":
             reply = yield from self._ask(Claim(self.next_request(), owner, ttl, self._now()))
@@ -533,20 +595,20 @@ class RowContender(Contender):
         return self.term is not None
 
     def renew(self, term: int) -> Script:
-        """Extend the lease; an unanswered statement failed."""
+        """Extend the lease. A timeout counts as a failure."""
         sent = self.clock()
         extend = Extend(self.next_request(), self.host.id, term, self.parameters.ttl, self._now())
         reply = yield from self._ask(extend)
         return reply is not None and self.settle(term, reply.changed, self._valid_until(sent))
 
     def release(self, term: int | None) -> Script:
-        """Give the row up, and let others have it first."""
+        """Release the row, then wait one poll interval so that another contender can acquire it."""
         if term is not None:
             yield from self._ask(Surrender(self.next_request(), self.host.id, term))
             yield Sleep(self.parameters.poll_interval)
 
     def _ask(self, statement: Any) -> Script:
-        """Return the primary's reply; without one, turn to the next server and return None."""
+        """Return the primary's reply. If there is none, switch to the next server and return None."""
         server = self.servers[self._server]
         reply = yield self.call(server, statement, self.parameters.request_timeout)
         if reply is None or reply.row is None:
@@ -562,11 +624,11 @@ class RowContender(Contender):
         return self.host.wall() if self.parameters.time == "client" else None
 
 
-_MEASURED = "the measured fail-overs of experiment pg in failover.csv: 3 contenders on PostgreSQL"
+_MEASURED = "measured failovers with 3 contenders on PostgreSQL (experiment pg in failover.csv)"
 
 POSTGRES_ROW = Preset(
     "postgres-row",
-    "The row lease that was measured on PostgreSQL",
+    "The settings of the row lease that was measured on PostgreSQL",
     {
         "nodes": Setting(3, _MEASURED),
         "ttl": Setting(3 * SECOND, _MEASURED),
@@ -577,7 +639,7 @@ POSTGRES_ROW = Preset(
 
 SPEC = ProtocolSpec(
     name="database-row",
-    summary="A row in a database: UPDATE ... WHERE expires_at < now, its term as the token",
+    summary="A lease in a database row (UPDATE ... WHERE expires_at < now), with a fencing token",
     parameters=DatabaseRowParameters,
     roles=(contender_role(RowContender), server_role(Database, lambda parameters: 1 + parameters.replicas)),
     check=check,

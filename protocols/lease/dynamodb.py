@@ -1,7 +1,7 @@
-"""Amazon's DynamoDB lock client: the holder of a lock keeps changing its record version number.
+"""Amazon's DynamoDB lock client, whose holder keeps a lock by changing its record version number.
 
-A contender that sees the same version for a whole lease, on its own clock, replaces the item. No absolute
-times are stored. The version is random and has no order, so that a fence must compare and set (README.md).
+A contender that sees the same version for a full lease duration, on its own clock, replaces the item. No
+absolute times are stored. Versions are random and unordered, so fencing requires compare-and-set (README.md).
 
 Source: awslabs/amazon-dynamodb-lock-client, AmazonDynamoDBLockClient.java and its README.
 """
@@ -44,26 +44,51 @@ class DynamoDbParameters:
 
     nodes: int = parameter(3, "count", "Number of contenders.", 1)
     lease_duration: int = parameter(
-        20 * SECOND, "duration", "A lock unchanged for so long may be taken.", 1, kind="lease"
+        20 * SECOND,
+        "duration",
+        "How long a contender must see the lock unchanged before it may take over. Must be at least twice "
+        "heartbeat_period.",
+        1,
+        kind="lease",
     )
     heartbeat_period: int = parameter(
-        5 * SECOND, "duration", "Time between two heartbeats.", 1, kind="renewal"
+        5 * SECOND,
+        "duration",
+        "Interval between the holder's heartbeats, each of which renews the lock.",
+        1,
+        kind="renewal",
     )
     refresh_period: int = parameter(
-        SECOND, "duration", "Time between two reads of a waiting contender.", 1, kind="poll"
+        SECOND, "duration", "Interval at which a waiting contender reads the lock.", 1, kind="poll"
     )
-    request_timeout: int = parameter(2 * SECOND, "duration", "A request unanswered for so long failed.", 1)
+    request_timeout: int = parameter(
+        2 * SECOND,
+        "duration",
+        "How long a contender waits for a reply before it treats the request as failed.",
+        1,
+    )
     clock: str = parameter(
-        "monotonic", "text", "On which clock contenders measure: monotonic or wall.", choices=CLOCKS
+        "monotonic",
+        "text",
+        "The clock on which contenders measure the lease: monotonic, or wall (unsafe).",
+        choices=CLOCKS,
     )
     hold_for: int = parameter(
-        0, "duration", "The holder releases the lock after so long; 0: it keeps it.", 0, kind="hold_time"
+        0,
+        "duration",
+        "How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.",
+        0,
+        kind="hold_time",
     )
-    unsafe: bool = parameter(False, "flag", "Accept settings that break the rules, to see what happens.")
+    unsafe: bool = parameter(
+        False,
+        "flag",
+        "Accept settings that break the safety rules, in order to study the resulting failures.",
+    )
 
 
 def check(parameters: DynamoDbParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings break."""
+    """Yield an error message for each rule that the parameters break."""
     yield from one_of("clock", parameters.clock, CLOCKS)
     if parameters.unsafe:
         return
@@ -81,7 +106,7 @@ def check(parameters: DynamoDbParameters) -> Iterator[str]:
 
 @record
 class LockItem:
-    """ownerName, leaseDuration and recordVersionNumber; `data` is the user's. No absolute times."""
+    """The lock item: ownerName, leaseDuration, recordVersionNumber and the application's `data`."""
 
     owner_name: NodeId
     lease_duration: int
@@ -91,21 +116,21 @@ class LockItem:
 
 @record
 class Stored:
-    """The item of the table as it is now; None: there is none."""
+    """The durable contents of the table: the lock item, or None if there is none."""
 
     item: LockItem | None
 
 
 @message
 class GetItem:
-    """Read the item, consistently."""
+    """Read the item with strong consistency."""
 
     request: RequestId
 
 
 @message
 class ItemReply:
-    """The item; None: there is none."""
+    """The item that was read, or None if there is none."""
 
     request: RequestId
     item: LockItem | None
@@ -113,7 +138,10 @@ class ItemReply:
 
 @message
 class PutItem:
-    """Replace the item (None: delete it) if its version is `expected`; None: if there is no item."""
+    """Write `item` if the stored version equals `expected`.
+
+    An `item` of None deletes the item. An `expected` of None requires that no item exists.
+    """
 
     request: RequestId
     item: LockItem | None
@@ -122,7 +150,7 @@ class PutItem:
 
 @message
 class PutReply:
-    """False: ConditionalCheckFailedException."""
+    """The result of a write. `ok` is false for a ConditionalCheckFailedException."""
 
     request: RequestId
     ok: bool
@@ -132,7 +160,7 @@ class PutReply:
 
 
 class Table:
-    """Holds one item, and knows nothing of leases. Its writes are conditional and durable."""
+    """A DynamoDB table with one item and durable conditional writes. It has no notion of leases."""
 
     def __init__(self, host: Host, group: Group, parameters: DynamoDbParameters, image: Image) -> None:
         stored = image.last(Stored)
@@ -141,7 +169,7 @@ class Table:
         self.handlers: Mapping[type, Handler] = {GetItem: self.on_get, PutItem: self.on_put}
 
     def start(self) -> None:
-        """Nothing to do but wait."""
+        """Do nothing: the table only reacts to requests."""
 
     def on_get(self, source: NodeId, asked: GetItem) -> None:
         """Answer with the item."""
@@ -164,9 +192,9 @@ class Table:
 
 
 class LockClient(Contender):
-    """Leads while its lock is not expired, counted from the send of the last write.
+    """A contender that leads for one lease duration after sending its last successful write.
 
-    The version of the item when it was taken names the leadership; later heartbeats change it.
+    Its term is the version with which it acquired the lock, although heartbeats change the stored version.
     """
 
     replies = (ItemReply, PutReply)
@@ -175,11 +203,11 @@ class LockClient(Contender):
         super().__init__(host, parameters.clock)
         self.parameters = parameters
         self.server = group.servers[0]
-        self.seen: LockItem | None = None  # lockTryingToBeAcquired; of a holder, its own item
+        self.seen: LockItem | None = None  # lockTryingToBeAcquired, or the holder's own item
         self.seen_at = 0  # its lookupTime
 
     def run(self) -> Script:
-        """Acquire, keep, and start again when the lock is lost."""
+        """Acquire the lock, renew it until it is lost, and repeat."""
         period = self.parameters.heartbeat_period
         yield from self.stagger(self.parameters.refresh_period)
         while True:
@@ -187,7 +215,7 @@ class LockClient(Contender):
             yield from self.keep(self.parameters.hold_for, period, lambda: period)
 
     def _acquire(self) -> Script:
-        """acquireLock: take the item when it may be taken; look again after refresh_period."""
+        """Poll every refresh_period until the lock is acquired (acquireLock)."""
         self.seen = None
         while self.term is None:
             reply = yield self._ask(GetItem(self.next_request()))
@@ -197,7 +225,7 @@ class LockClient(Contender):
                 yield Sleep(self.parameters.refresh_period)
 
     def _may_take(self, item: LockItem | None) -> bool:
-        """Return whether there is no lock, or its version is the same as a whole lease ago."""
+        """Return whether the lock is absent, or its version has not changed for a full lease duration."""
         if item is None:
             return True
         if self.seen is None or self.seen.record_version_number != item.record_version_number:
@@ -214,20 +242,20 @@ class LockClient(Contender):
             self.hold(item.record_version_number, sent + self.parameters.lease_duration)
 
     def renew(self, term: int) -> Script:
-        """sendHeartbeat: change the version, if it is still the own one; one that is not has been stolen."""
+        """Write a new version (sendHeartbeat). If the condition fails, another client has taken the lock."""
         sent = self.clock()
         ok = yield from self._put(self._item(), self.seen)
         until = sent + self.parameters.lease_duration
         return ok is not None and self.settle(term, ok, until, "stolen")
 
     def release(self, term: int | None) -> Script:
-        """releaseLock: delete the item, and let others have it first."""
+        """Delete the item (releaseLock), then wait so that another contender can acquire the lock."""
         if term is not None:
             yield from self._put(None, self.seen)
             yield Sleep(self.parameters.refresh_period)
 
     def _put(self, item: LockItem | None, old: LockItem | None) -> Script:
-        """Put an item in the place of the old one; return whether that worked, None without an answer."""
+        """Replace `old` with `item`. Return whether that succeeded, or None on a timeout."""
         expected = None if old is None else old.record_version_number
         reply = yield self._ask(PutItem(self.next_request(), item, expected))
         if reply is not None and reply.ok:
@@ -244,12 +272,12 @@ class LockClient(Contender):
 
 SPEC = ProtocolSpec(
     name="dynamodb",
-    summary="DynamoDB lock client: a record version that must keep changing, time on the own clock",
+    summary="DynamoDB lock client: a lock expires when its record version stops changing",
     parameters=DynamoDbParameters,
     roles=(contender_role(LockClient), server_role(Table)),
     check=check,
     term_name="version",
-    # Holder and contender count the same length: there is no margin for clocks that differ in rate.
+    # The holder and the contenders measure the same duration, which leaves no margin for clock drift.
     assumptions=Assumptions(clock_rate_ppm=0, pause_ns=0),
     exclusive_leadership=True,
     ordered_terms=False,

@@ -51,41 +51,86 @@ class KubernetesParameters:
 
     nodes: int = parameter(3, "count", "Number of contenders.", 1)
     lease_duration: int = parameter(
-        15 * SECOND, "duration", "Length of the lease, in whole seconds.", 1, kind="lease"
+        15 * SECOND,
+        "duration",
+        "How long other contenders wait after the last observed renewal before they take over "
+        "(LeaseDuration). Must be whole seconds, and greater than renew_deadline.",
+        1,
+        kind="lease",
     )
     renew_deadline: int = parameter(
-        10 * SECOND, "duration", "The leader tries to renew for so long.", 1, kind="renew_deadline"
+        10 * SECOND,
+        "duration",
+        "How long the leader retries a renewal before it steps down (RenewDeadline). Must be greater than "
+        "1.2 x retry_period.",
+        1,
+        kind="renew_deadline",
     )
-    retry_period: int = parameter(2 * SECOND, "duration", "Pause between two tries.", 1, kind="renewal")
-    request_timeout: int = parameter(5 * SECOND, "duration", "A request unanswered for so long failed.", 1)
+    retry_period: int = parameter(
+        2 * SECOND,
+        "duration",
+        "Interval between attempts to renew the Lease (RetryPeriod). Attempts to acquire it are 1 to 2.2 "
+        "times as far apart.",
+        1,
+        kind="renewal",
+    )
+    request_timeout: int = parameter(
+        5 * SECOND,
+        "duration",
+        "How long a contender waits for a reply before it treats the request as failed.",
+        1,
+    )
     release_on_cancel: bool = parameter(
-        False, "flag", "A leader that stops, or that failed to renew, gives the Lease up."
+        False,
+        "flag",
+        "Release the Lease when the leader shuts down or fails to renew (ReleaseOnCancel), so that its "
+        "successor need not wait for it to expire.",
     )
     hold_for: int = parameter(
-        0, "duration", "A leader is stopped after so long; 0: never.", 0, kind="hold_time"
+        0,
+        "duration",
+        "How long a leader runs before its context is cancelled. 0 means indefinitely.",
+        0,
+        kind="hold_time",
     )
-    identities: str = parameter("", "text", "Fixed identities, with commas; empty: a new one at each start.")
+    identities: str = parameter(
+        "",
+        "text",
+        "Comma-separated fixed identities of the contenders, which must be distinct. If empty, each process "
+        "start generates a new identity.",
+    )
     is_leader: str = parameter(
         "callbacks",
         "text",
-        "Who leads: between the callbacks, or by IsLeader(), which compares the identity only (identity).",
+        "How the application decides that it is the leader: between OnStartedLeading and OnStoppedLeading "
+        "(callbacks), or by calling IsLeader(), which compares identities and ignores expiry (identity).",
         choices=IS_LEADER,
         kind="validity",
         mitigation=("callbacks", "a component that loses its lease has to restart"),
     )
     clock: str = parameter(
-        "monotonic", "text", "On which clock contenders measure: monotonic or wall.", choices=CLOCKS
+        "monotonic",
+        "text",
+        "The clock on which contenders measure the lease: monotonic, or wall (unsafe).",
+        choices=CLOCKS,
     )
-    unsafe: bool = parameter(False, "flag", "Accept settings that break the rules, to see what happens.")
+    unsafe: bool = parameter(
+        False,
+        "flag",
+        "Accept settings that break the safety rules, in order to study the resulting failures.",
+    )
 
     def identity(self, number: int) -> str:
-        """Return the identity of the contender of that number, from 0; empty: it has none of its own."""
+        """Return the fixed identity of the contender with this zero-based index, or "" if it has none."""
         names = [name.strip() for name in self.identities.split(",")] if self.identities else []
         return names[number] if number < len(names) else ""
 
 
 def check(parameters: KubernetesParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings break (NewLeaderElector checks the first two)."""
+    """Yield an error message for each rule that the parameters break.
+
+    NewLeaderElector enforces the two rules on renew_deadline too.
+    """
     yield from one_of("is_leader", parameters.is_leader, IS_LEADER)
     yield from one_of("clock", parameters.clock, CLOCKS)
     if parameters.lease_duration < SECOND:
@@ -112,11 +157,11 @@ def check(parameters: KubernetesParameters) -> Iterator[str]:
 
 
 def assume(parameters: KubernetesParameters) -> Assumptions:
-    """Return the bounds within which no two contenders lead at once.
+    """Return the assumptions under which at most one contender leads at a time.
 
-    A leader acts for retry_period + renew_deadline after its last success. Others wait for lease_duration.
-    Half of that margin is for the clocks: two rates within p of true time have a ratio of at most
-    (1 + p) / (1 - p). The rest is for the delay of a reply.
+    A leader acts for up to retry_period + renew_deadline after its last successful renewal, while the others
+    wait for lease_duration. Half of the difference is allotted to clock drift: two rates within p of true
+    time have a ratio of at most (1 + p) / (1 - p). The rest is allotted to the delay of a reply.
     """
     acting = parameters.retry_period + parameters.renew_deadline
     if parameters.release_on_cancel:
@@ -128,11 +173,11 @@ def assume(parameters: KubernetesParameters) -> Assumptions:
 
 
 def conditions(parameters: KubernetesParameters) -> dict[str, Assumptions | None]:
-    """Return what it takes that two never lead at once: no leader goes on after the Lease is free.
+    """Return the conditions for exclusive leadership: a leader must stop before its Lease expires.
 
-    IsLeader() compares identities, so that a leader which is cut off goes on. With `release_on_cancel` one
-    that failed to renew stops only when its release is answered, and that answer may be lost. The promise
-    holds until such a release (`LeaderElector.run`).
+    IsLeader() only compares identities, so a partitioned leader that relies on it never stops. With
+    `release_on_cancel`, a leader that failed to renew stops only when its release returns, and the reply may
+    be lost. The guarantee then holds until the first such release (see `LeaderElector.run`).
     """
     if parameters.unsafe:
         return {}
@@ -146,7 +191,7 @@ def conditions(parameters: KubernetesParameters) -> dict[str, Assumptions | None
 
 @record
 class LeaderElectionRecord:
-    """The content of a Lease. Its times are wall clocks of the writer, for people to read."""
+    """The contents of a Lease. The times come from the writer's wall clock and are only informational."""
 
     holder_identity: str
     lease_duration_seconds: int
@@ -157,7 +202,7 @@ class LeaderElectionRecord:
 
 @record
 class StoredLease:
-    """A Lease in the API server: the content, and the version that a compare-and-swap asks for."""
+    """A Lease as the API server stores it, with the version used for compare-and-swap."""
 
     record: LeaderElectionRecord
     resource_version: int
@@ -172,7 +217,7 @@ class GetLease:
 
 @message
 class GetReply:
-    """The Lease; None: not found."""
+    """The Lease, or None if it does not exist."""
 
     request: RequestId
     lease: StoredLease | None
@@ -188,7 +233,7 @@ class CreateLease:
 
 @message
 class UpdateLease:
-    """Replace the content of the Lease if it still has that version; None: in any case."""
+    """Replace the Lease if it still has `resource_version`, or unconditionally if that is None."""
 
     request: RequestId
     record: LeaderElectionRecord
@@ -197,7 +242,7 @@ class UpdateLease:
 
 @message
 class WriteReply:
-    """The Lease as it was written; None: conflict, it exists or has another version."""
+    """The Lease as written, or None on a conflict (it already exists, or its version has changed)."""
 
     request: RequestId
     lease: StoredLease | None
@@ -207,7 +252,7 @@ class WriteReply:
 
 
 class ApiServer:
-    """Stores one Lease, durably, and knows nothing of what it means."""
+    """An API server that stores one Lease durably without interpreting it."""
 
     def __init__(self, host: Host, group: Group, parameters: KubernetesParameters, image: Image) -> None:
         self.host = host
@@ -219,7 +264,7 @@ class ApiServer:
         }
 
     def start(self) -> None:
-        """Nothing to do but wait."""
+        """Do nothing: the server only reacts to requests."""
 
     def on_get(self, source: NodeId, asked: GetLease) -> None:
         """Answer with the Lease."""
@@ -231,7 +276,7 @@ class ApiServer:
         self.host.send(source, WriteReply(asked.request, written))
 
     def on_update(self, source: NodeId, asked: UpdateLease) -> None:
-        """Replace the content, or answer that another version was asked for."""
+        """Replace the Lease, or report a version conflict."""
         lease = self.lease
         current = lease is not None and asked.resource_version in (None, lease.resource_version)
         self.host.send(source, WriteReply(asked.request, self._write(asked.record) if current else None))
@@ -247,10 +292,10 @@ class ApiServer:
 
 
 class LeaderElector(Contender):
-    """Acquires the Lease, renews it, and stops leading when that fails for too long.
+    """A contender that acquires the Lease, renews it, and steps down after renew_deadline without success.
 
-    It leads from OnStartedLeading until its context is cancelled. No clock ends that: a leader that slept
-    goes on leading until its renewal loop notices.
+    It leads from OnStartedLeading until its context is cancelled. Leadership does not expire by the clock, so
+    a leader that resumes from a pause keeps leading until its renewal loop fails.
     """
 
     replies = (GetReply, WriteReply)
@@ -266,9 +311,9 @@ class LeaderElector(Contender):
         self.observed_time = 0
 
     def run(self) -> Script:
-        """Run, again and again: a component exits when it stops leading, and is started again.
+        """Call client-go's Run in a loop, modelling a component that is restarted after it stops leading.
 
-        One that only asks IsLeader() goes on, with the identity that it has.
+        With `is_leader: identity`, the component does not exit and keeps its identity.
         """
         while True:
             if not self.identity or self.parameters.is_leader == "callbacks":
@@ -287,7 +332,7 @@ class LeaderElector(Contender):
             yield Sleep(self._jitter())
 
     def _start_anew(self) -> None:
-        """Take the fixed identity, or a new one (hostname_uuid), which must wait out the old lease."""
+        """Adopt the fixed identity, or a new one (hostname_uuid) that must wait for the old lease to end."""
         new = f"{self.host.id}_{self.host.random.randrange(0, 1 << 62):x}"
         self.identity = self.fixed_identity or new
         self.observed = None
@@ -297,10 +342,10 @@ class LeaderElector(Contender):
             yield Sleep(self._jitter())
 
     def _renew(self) -> Script:
-        """Renew until it fails for renew_deadline (false) or the context is cancelled (true).
+        """Renew until renew_deadline is missed (return False) or the context is cancelled (return True).
 
-        The first renewal comes at once, each other one retry_period after the last success. The deadline
-        begins with the renewal.
+        The first renewal is immediate, and each later one starts retry_period after the last success. The
+        deadline is counted from the start of each renewal.
         """
         self.begin_tenure(self.parameters.hold_for)
         while (yield from self._renew_until(self.host.now() + self.parameters.renew_deadline)):
@@ -308,22 +353,22 @@ class LeaderElector(Contender):
         return self.is_tenure_over()
 
     def _renew_until(self, deadline: int) -> Script:
-        """Try at once, then every retry_period; return whether it worked before `deadline`."""
+        """Try immediately, then every retry_period. Return whether a try succeeded before `deadline`."""
         now = self.host.now
         tick = now()
         while now() < deadline and not self.is_tenure_over():
             if (yield from self._try_acquire_or_renew(deadline)):
                 return True
-            # A ticker: a tick that passed during a slow try is not waited for.
+            # As with a Go ticker, a tick that passed during a slow attempt fires immediately.
             tick = max(tick + self.parameters.retry_period, now())
             yield from self.rest(max(min(tick, deadline) - now(), 0))
         return False
 
     def _try_acquire_or_renew(self, deadline: int | None) -> Script:
-        """Return whether the Lease is the own one now; requests are given up at `deadline`."""
+        """Return whether this contender now holds the Lease. Requests time out at `deadline`."""
         now = self.clock()
         if self._is_leader() and self._is_lease_valid(now):
-            # The fast path: no other contender has changed the Lease, as a rule.
+            # Fast path: skip the read, because the Lease has usually not changed.
             if (yield from self._update(deadline)):
                 return True
             if deadline is not None and self.host.now() >= deadline:
@@ -342,7 +387,7 @@ class LeaderElector(Contender):
         return (yield from self._update(deadline))
 
     def _update(self, deadline: int | None) -> Script:
-        """Write the own record over the one observed; a change of hands counts as a transition."""
+        """Replace the observed record with this contender's. A change of holder counts as a transition."""
         assert self.observed is not None
         old = self.observed.record
         if self._is_leader():
@@ -353,7 +398,7 @@ class LeaderElector(Contender):
         return self._written((yield self._ask(UpdateLease(self.next_request(), record, version), deadline)))
 
     def _release(self) -> Script:
-        """Clear the holder, in a record that lasts a second, on the newest version of the Lease."""
+        """Release the latest version of the Lease by writing a one-second record without a holder."""
         deadline = self.host.now() + self.parameters.renew_deadline
         reply = yield self._ask(GetLease(self.next_request()), deadline)
         if reply is None or reply.lease is None or not self._is_leader():
@@ -371,7 +416,7 @@ class LeaderElector(Contender):
         return True
 
     def _observe(self, lease: StoredLease) -> None:
-        """Take note of the Lease; the time of observation moves only if the content has changed."""
+        """Record the Lease that was read. The observation time advances only if its contents changed."""
         changed = self.observed is None or self.observed.record != lease.record
         self.observed = lease
         if changed:
@@ -390,11 +435,11 @@ class LeaderElector(Contender):
                 self.lose("observed another holder")
 
     def _is_leader(self) -> bool:
-        """Return IsLeader(): whether the holder observed last has the own identity."""
+        """Return IsLeader(): whether the last observed holder has this contender's identity."""
         return self.observed is not None and self.observed.record.holder_identity == self.identity
 
     def _is_lease_valid(self, now: int) -> bool:
-        """Return whether the length that is in the *record* has not passed since it was observed."""
+        """Return whether the duration stored in the record has not yet elapsed since it was observed."""
         assert self.observed is not None
         return self.observed_time + self.observed.record.lease_duration_seconds * SECOND > now
 
@@ -421,7 +466,7 @@ class LeaderElector(Contender):
         return self.call(self.server, message, max(timeout, 0))
 
     def _jitter(self) -> int:
-        """Return retry_period x (1 + U(0, 1.2)), in ns: the gap between two tries to acquire."""
+        """Return the delay between attempts to acquire, in ns: retry_period x (1 + U(0, 1.2))."""
         period = self.parameters.retry_period
         return period + self.host.random.randrange(0, int(JITTER_FACTOR * period))
 
@@ -431,7 +476,7 @@ _COMPONENT_BASE = "client-go resourcelock.NewFromKubeconfig: RenewDeadline / 2"
 
 DEFAULTS = Preset(
     "kubernetes-defaults",
-    "What the core components of Kubernetes use",
+    "The defaults of the Kubernetes core components",
     {
         "lease_duration": Setting(15 * SECOND, f"{_CLIENT_GO}: core clients default to 15 seconds"),
         "renew_deadline": Setting(10 * SECOND, f"{_CLIENT_GO}: core clients default to 10 seconds"),
@@ -442,7 +487,7 @@ DEFAULTS = Preset(
 
 SPEC = ProtocolSpec(
     name="kubernetes",
-    summary="Kubernetes client-go leaderelection: compare-and-swap on a Lease, time on the own clock",
+    summary="Kubernetes client-go leaderelection: compare-and-swap on a Lease, timed by local clocks",
     parameters=KubernetesParameters,
     roles=(contender_role(LeaderElector), server_role(ApiServer)),
     check=check,

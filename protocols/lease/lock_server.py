@@ -1,8 +1,8 @@
-"""One lock server: acquire a lease, act while you hold it, renew it before it ends.
+"""A single lock server that grants a lease, which the holder must renew before it expires.
 
-Sources: Gray and Cheriton, "Leases", SOSP 1989. The token that rises with every grant is the sequencer of
-Chubby (Burrows, OSDI 2006, §2.4) and the fencing token of Kleppmann ("How to do distributed locking", 2016).
-`replicated_lock` has the same clients, messages and table.
+Sources: Gray and Cheriton, "Leases", SOSP 1989. The token, which increases with every grant, is Chubby's
+sequencer (Burrows, OSDI 2006, §2.4) and Kleppmann's fencing token ("How to do distributed locking", 2016).
+`replicated_lock` reuses the clients, messages and lock table.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ from protocols.lease.base import (
     Image,
     RequestId,
     assume_bounds,
+    check_rate_bound,
     clock_must_not_step,
     clock_of,
     contender_role,
     one_of,
-    rate_is_a_share,
     renewed_in_time,
     seconds,
     server_role,
@@ -46,53 +46,99 @@ WAITERS = ("poll", "notify")
 DURABLE = ("table", "token", "nothing")
 
 
-@dataclass(frozen=True)  # without slots: a subclass may have the slots of another base
+@dataclass(frozen=True)  # no slots, because a subclass also inherits from a class with slots
 class LockParameters:
-    """The settings of the clients and of the lease, whatever grants it."""
+    """The client and lease parameters that `lock-server` and `replicated-lock` share."""
 
     nodes: int = parameter(3, "count", "Number of contenders.", 1)
-    ttl: int = parameter(30 * SECOND, "duration", "Length of the lease.", 1, kind="lease")
-    renew_fraction: float = parameter(
-        1 / 3, "ratio", "The holder renews after this share of the lease.", 0, kind="renewal"
+    ttl: int = parameter(
+        30 * SECOND,
+        "duration",
+        "Lease duration: the server frees the lock this long after the last grant or renewal.",
+        1,
+        kind="lease",
     )
-    rate_bound: float = parameter(0.001, "ratio", "Largest error of a clock's rate. Shortens the lease.", 0)
+    renew_fraction: float = parameter(
+        1 / 3,
+        "ratio",
+        "Interval between renewals, as a fraction of ttl. Must be shorter than the lease minus its safety "
+        "margins; 1/3 tolerates one missed renewal.",
+        0,
+        kind="renewal",
+    )
+    rate_bound: float = parameter(
+        0.001,
+        "ratio",
+        "Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder "
+        "shortens its lease by about twice this fraction.",
+        0,
+    )
     pause_bound: int = parameter(
-        0, "duration", "Longest pause to tolerate. It is taken off the lease.", 0, kind="pause_bound"
+        0,
+        "duration",
+        "Longest process pause to tolerate. The holder subtracts it from its lease.",
+        0,
+        kind="pause_bound",
     )
     validity_from: str = parameter(
         "send",
         "text",
-        "The holder counts its lease from the send, or the reply.",
+        "When the holder starts counting its lease: when it sends the request (send), or when the reply "
+        "arrives (reply, unsafe).",
         choices=VALIDITY,
         kind="validity",
         mitigation=("send", "nothing"),
     )
     client_clock: str = parameter(
-        "monotonic", "text", "On which clock the holder counts: monotonic or wall.", choices=CLOCKS
+        "monotonic",
+        "text",
+        "The clock on which the holder measures its lease: monotonic, or wall (unsafe).",
+        choices=CLOCKS,
     )
     server_clock: str = parameter(
-        "monotonic", "text", "On which clock the server counts: monotonic or wall.", choices=CLOCKS
+        "monotonic",
+        "text",
+        "The clock on which the server measures leases: monotonic, or wall (unsafe).",
+        choices=CLOCKS,
     )
-    request_timeout: int = parameter(SECOND, "duration", "A request unanswered for so long failed.", 1)
+    request_timeout: int = parameter(
+        SECOND,
+        "duration",
+        "How long a contender waits for a reply before it treats the request as failed.",
+        1,
+    )
     poll_interval: int = parameter(
-        SECOND, "duration", "A refused contender asks again after so long.", 1, kind="poll"
+        SECOND,
+        "duration",
+        "Interval between a waiting contender's attempts to acquire the lock.",
+        1,
+        kind="poll",
     )
     waiters: str = parameter(
         "poll",
         "text",
-        "How contenders learn that the lock is free: poll or notify.",
+        "How waiting contenders learn that the lock is free: by asking every poll_interval (poll), or from "
+        "a notification that the server sends to the longest waiter (notify).",
         choices=WAITERS,
         kind="poll",
         mitigation=("notify", "the server notifies each waiter"),
     )
     hold_for: int = parameter(
-        0, "duration", "The holder releases the lock after so long; 0: it keeps it.", 0, kind="hold_time"
+        0,
+        "duration",
+        "How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.",
+        0,
+        kind="hold_time",
     )
-    unsafe: bool = parameter(False, "flag", "Accept settings that break the rules, to see what happens.")
+    unsafe: bool = parameter(
+        False,
+        "flag",
+        "Accept settings that break the safety rules, in order to study the resulting failures.",
+    )
 
     @property
     def validity(self) -> int:
-        """Return how long a holder counts on a lease, in ns on its own clock."""
+        """Return how long a holder treats its lease as valid, in ns on its own clock."""
         return shortened(self.ttl, self.rate_bound) - self.pause_bound
 
     @property
@@ -106,18 +152,27 @@ class LockServerParameters(LockParameters):
     """The settings of one lock server and its clients."""
 
     durable: str = parameter(
-        "table", "text", "What survives a crash of the server: table, token or nothing.", choices=DURABLE
+        "table",
+        "text",
+        "What the server persists across a crash: the current grant (table), only the last fencing token "
+        "(token), or nothing (unsafe).",
+        choices=DURABLE,
     )
-    restart_wait: bool = parameter(True, "flag", "A restarted server waits for the end of the longest lease.")
+    restart_wait: bool = parameter(
+        True,
+        "flag",
+        "After a restart, grant no new lease until every earlier one must have expired. Disabling this is "
+        "unsafe.",
+    )
 
 
 def check_lease(parameters: LockParameters) -> Iterator[str]:
-    """Yield one sentence for each rule on leases that the settings break."""
+    """Yield an error message for each lease rule that the parameters break."""
     yield from one_of("validity_from", parameters.validity_from, VALIDITY)
     yield from one_of("client_clock", parameters.client_clock, CLOCKS)
     yield from one_of("server_clock", parameters.server_clock, CLOCKS)
     yield from one_of("waiters", parameters.waiters, WAITERS)
-    yield from rate_is_a_share(parameters.rate_bound)
+    yield from check_rate_bound(parameters.rate_bound)
     if parameters.renew_interval < 1:
         yield "renew_fraction must leave some time between two renewals"
     if not parameters.unsafe:
@@ -132,7 +187,7 @@ def check_lease(parameters: LockParameters) -> Iterator[str]:
 
 
 def check(parameters: LockServerParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings break."""
+    """Yield an error message for each rule that the parameters break."""
     yield from check_lease(parameters)
     yield from one_of("durable", parameters.durable, DURABLE)
     if parameters.unsafe:
@@ -147,7 +202,7 @@ def check(parameters: LockServerParameters) -> Iterator[str]:
 
 
 def assume(parameters: LockServerParameters) -> Assumptions:
-    """Return the bounds within which no two clients hold the lock at once."""
+    """Return the assumptions under which at most one client holds the lock at a time."""
     return replace(assume_bounds(parameters), stable_storage=parameters.durable != "nothing")
 
 
@@ -156,7 +211,7 @@ def assume(parameters: LockServerParameters) -> Assumptions:
 
 @message
 class Acquire:
-    """Grant the lock for `ttl` ns, or tell that it is taken; `notify`: tell also when it is free."""
+    """Request the lock for `ttl` ns. With `notify`, a refused contender is notified when it is free."""
 
     request: RequestId
     owner: NodeId
@@ -166,7 +221,7 @@ class Acquire:
 
 @message
 class AcquireReply:
-    """Whether the lock was granted; its holder, if there is a known one, and the token of the last grant."""
+    """Whether the lock was granted, its holder if known, and the token of the last grant."""
 
     request: RequestId
     granted: bool
@@ -176,7 +231,7 @@ class AcquireReply:
 
 @message
 class Watch:
-    """Sent while waiting for `Available`: asks for it again, since a notification may be lost."""
+    """Request an `Available` notification. Waiters repeat this, because a notification may be lost."""
 
     request: RequestId
     owner: NodeId
@@ -184,14 +239,14 @@ class Watch:
 
 @message
 class Available:
-    """The lock is free; the waiter with this request is the first to know."""
+    """Notifies the longest waiter that the lock is free."""
 
     request: RequestId
 
 
 @message
 class Renew:
-    """Let the lease under `token` last for its length from now on."""
+    """Restart the lease with this token for its full duration."""
 
     request: RequestId
     token: int
@@ -199,7 +254,7 @@ class Renew:
 
 @message
 class RenewReply:
-    """`renewed` is false when the lease under that token is over."""
+    """The result of a renewal. `renewed` is false if the lease has already ended."""
 
     request: RequestId
     renewed: bool
@@ -207,7 +262,7 @@ class RenewReply:
 
 @message
 class Release:
-    """Give the lock up."""
+    """Release the lock that is held with this token."""
 
     request: RequestId
     token: int
@@ -215,14 +270,14 @@ class Release:
 
 @message
 class Released:
-    """The lock is not held under that token (any more)."""
+    """Confirms that the lock is no longer held with the request's token."""
 
     request: RequestId
 
 
 @message
 class Elsewhere:
-    """Not here: ask the leader of the replicated service, if it is known."""
+    """Redirects a client to the leader of the replicated service, if one is known."""
 
     request: RequestId
     leader: NodeId | None
@@ -233,14 +288,14 @@ Command = Acquire | Renew | Release
 
 @record
 class Answer:
-    """Whether a command did what it is for; the holder after it, and the token of the last grant."""
+    """A command's result: whether it succeeded, the holder afterwards, and the token of the last grant."""
 
     done: bool
     holder: NodeId | None
     token: int
 
     def reply(self, asked: Command) -> AcquireReply | RenewReply | Released:
-        """Return what the client is told."""
+        """Return the reply message for the client."""
         if isinstance(asked, Acquire):
             return AcquireReply(asked.request, self.done, self.holder, self.token)
         if isinstance(asked, Renew):
@@ -250,7 +305,7 @@ class Answer:
 
 @record
 class Granted:
-    """What a lock server with a durable table must not forget, and the token, the least of it."""
+    """A grant of the lock, as the server persists it. With `durable: token`, only the token is restored."""
 
     token: int
     owner: NodeId
@@ -260,7 +315,7 @@ class Granted:
 
 @record
 class Freed:
-    """The lock was given up."""
+    """Records that the lock was released."""
 
     token: int
 
@@ -270,7 +325,7 @@ class Freed:
 
 @record
 class TableState:
-    """A snapshot of a table."""
+    """A snapshot of a `LockTable`."""
 
     token: int
     grant: Granted | None
@@ -279,9 +334,9 @@ class TableState:
 
 
 class LockTable:
-    """One lock: its holder, token and end. Deterministic; time is handed in.
+    """The state of one lock: holder, token and expiry. It is deterministic; callers pass in the time.
 
-    Tokens rise by one with every grant, so that a later holder has a higher one.
+    The token increases by one with every grant, so a later holder always has a higher token.
     """
 
     __slots__ = ("_newest", "expires_at", "grant", "token")
@@ -290,19 +345,19 @@ class LockTable:
         self.token = 0  # of the last grant
         self.grant: Granted | None = None
         self.expires_at = 0
-        self._newest: dict[NodeId, RequestId] = {}  # of each owner: the request acted upon last
+        self._newest: dict[NodeId, RequestId] = {}  # each owner's last granted request
 
     def holder(self, now: int) -> Granted | None:
-        """Return the grant that is valid at `now`; None when the lock is free."""
+        """Return the grant that is valid at `now`, or None if the lock is free."""
         return self.grant if now < self.expires_at else None
 
     def answer(self, now: int, done: bool = False) -> Answer:
-        """Return the answer to a command that was done, or not, at `now`."""
+        """Return the result, at `now`, of a command that succeeded (`done`) or failed."""
         held = self.holder(now)
         return Answer(done, held.owner if held else None, self.token)
 
     def apply(self, now: int, asked: Command) -> Answer:
-        """Do what is asked, if it is possible."""
+        """Execute a command and return its result."""
         if isinstance(asked, Acquire):
             return self.answer(now, self.acquire(now, asked))
         if isinstance(asked, Renew):
@@ -310,9 +365,10 @@ class LockTable:
         return self.answer(now, self.release(asked.token))
 
     def acquire(self, now: int, asked: Acquire) -> bool:
-        """Grant the lock under a new token, or under the same for a repeated request; false: it is taken.
+        """Grant the lock with a new token, and return whether that succeeded.
 
-        The holder itself is granted a new token: it asks because it lost track of its lease.
+        A duplicate of the granted request succeeds with the same token. A new request from the holder gets a
+        new token, because the holder only asks again if it has lost track of its lease.
         """
         held = self.holder(now)
         if held is not None and held.request == asked.request:
@@ -326,12 +382,12 @@ class LockTable:
         return True
 
     def _is_old(self, asked: Acquire) -> bool:
-        """Return whether this is a late copy of a request that was acted upon, or of an earlier one."""
+        """Return whether the request is a delayed copy of the last granted request or of an earlier one."""
         session, serial = self._newest.get(asked.owner, (-1, 0))
         return asked.request[0] == session and asked.request[1] <= serial
 
     def renew(self, now: int, token: int) -> bool:
-        """Let the lease under that token begin again; false, and nothing happens, if it is over."""
+        """Restart the lease with this token. Return False, changing nothing, if it has ended."""
         held = self.holder(now)
         if held is None or held.token != token:
             return False
@@ -339,14 +395,14 @@ class LockTable:
         return True
 
     def release(self, token: int) -> bool:
-        """Free the lock; false, and nothing happens, unless it is held under that token."""
+        """Free the lock. Return False, changing nothing, unless it is held with this token."""
         if self.grant is None or self.grant.token != token:
             return False
         self.grant, self.expires_at = None, 0
         return True
 
     def snapshot(self) -> TableState:
-        """Return the state; later changes do not change what was returned."""
+        """Return an immutable snapshot of the state."""
         return TableState(self.token, self.grant, self.expires_at, tuple(self._newest.items()))
 
     def restore(self, state: TableState) -> None:
@@ -356,52 +412,52 @@ class LockTable:
 
 
 class Waiters:
-    """Contenders that wait for the lock. The one that waits longest is told when the lock is free."""
+    """The queue of contenders that wait for the lock. The longest waiter is notified when it is free."""
 
-    def __init__(self, host: Host, parameters: LockParameters, left: Callable[[], int]) -> None:
+    def __init__(self, host: Host, parameters: LockParameters, remaining: Callable[[], int]) -> None:
         self._host = host
         self._notify = parameters.waiters == "notify"
-        self._left = left  # how long the lock is still held, in ns; 0 or less: it is free
+        self._remaining = remaining  # returns the remaining lease time in ns; at most 0 if the lock is free
         self._requests: dict[NodeId, RequestId] = {}  # by owner, the longest waiting first
         self._expiry = host.timer("expiry", self._on_expiry)
 
     def add(self, asked: Acquire | Watch) -> None:
-        """Let the owner wait; of one that waits already, note the latest request."""
+        """Queue the contender. If it is already queued, keep its position and update its request."""
         self._requests[asked.owner] = asked.request
 
     def remove(self, owner: NodeId) -> None:
-        """Let it wait no longer."""
+        """Remove a contender from the queue."""
         self._requests.pop(owner, None)
 
     def clear(self) -> None:
-        """Forget all; they ask again by themselves."""
+        """Empty the queue. Contenders retry on their own."""
         self._requests.clear()
         self._expiry.cancel()
 
-    def tell_next(self) -> None:
-        """Tell the one that waits longest that the lock is free."""
+    def notify_next(self) -> None:
+        """Notify the longest waiter that the lock is free."""
         owner = next(iter(self._requests), None)
         if owner is not None:
             self._host.send(owner, Available(self._requests.pop(owner)))
 
     def watch_expiry(self) -> None:
-        """Tell the next one when the lease ends."""
-        left = self._left()
-        if self._notify and left > 0:
-            self._expiry.set(left)
+        """Schedule a notification for when the lease expires."""
+        remaining = self._remaining()
+        if self._notify and remaining > 0:
+            self._expiry.set(remaining)
 
     def _on_expiry(self) -> None:
-        if self._left() > 0:
+        if self._remaining() > 0:
             self.watch_expiry()  # renewed meanwhile
         else:
-            self.tell_next()
+            self.notify_next()
 
 
 # The server ---------------------------------------------------------------------------------------
 
 
 class LockServer:
-    """Grants one lock as a lease under rising tokens."""
+    """A server that grants one lock as a lease, with increasing fencing tokens."""
 
     def __init__(self, host: Host, group: Group, parameters: LockServerParameters, image: Image) -> None:
         self.host = host
@@ -410,16 +466,17 @@ class LockServer:
         self.table = LockTable()
         self.waiters = Waiters(host, parameters, lambda: self.table.expires_at - self.clock())
         self._image = image
-        self._silent_until = 0  # by then, a lease that was granted before a crash is over
+        self._silent_until = 0  # when every lease granted before a crash has expired
         self.handlers: Mapping[type, Handler] = {
             **dict.fromkeys((Acquire, Renew, Release), self.on_command),
             Watch: self.on_watch,
         }
 
     def start(self) -> None:
-        """Take up what the disk knows, and wait out the leases that may still be held.
+        """Recover from disk, and wait for any lease that may still be held to expire.
 
-        Renewals are not saved, so that a lease known from the table begins again: it cannot last longer.
+        Renewals are not persisted, so a recovered lease restarts with its full duration, which is an upper
+        bound.
         """
         granted, freed, parameters = self._image.last(Granted), self._image.last(Freed), self.parameters
         until = self.clock() + max(parameters.ttl, granted.ttl if granted else 0)
@@ -436,7 +493,7 @@ class LockServer:
                 self._silent_until = until
 
     def on_command(self, source: NodeId, asked: Command) -> None:
-        """Do what is asked, save what must survive a crash, and answer."""
+        """Execute a command, persist any grant or release, and reply."""
         now, token = self.clock(), self.table.token
         if isinstance(asked, Acquire) and now < self._silent_until:
             answer = self.table.answer(now)
@@ -448,16 +505,16 @@ class LockServer:
             self.waiters.watch_expiry()
         elif isinstance(asked, Release) and answer.done:
             self._save(Freed(asked.token))
-            self.waiters.tell_next()
+            self.waiters.notify_next()
         if isinstance(asked, Acquire) and asked.notify and not answer.done:
             self.waiters.add(asked)
         self.host.send(source, answer.reply(asked))
 
     def on_watch(self, source: NodeId, asked: Watch) -> None:
-        """Tell the contender when the lock is free: at once, if it is."""
+        """Queue the contender, and notify the longest waiter immediately if the lock is free."""
         self.waiters.add(asked)
         if self.table.holder(self.clock()) is None and self.clock() >= self._silent_until:
-            self.waiters.tell_next()
+            self.waiters.notify_next()
 
     def _save(self, record: Granted | Freed) -> None:
         if self.parameters.durable != "nothing":
@@ -468,10 +525,10 @@ class LockServer:
 
 
 class LockContender(Contender):
-    """Leads while it holds the lock; its token names the leadership.
+    """A contender that leads while it holds the lock. The fencing token is its term.
 
-    Of a replicated service it asks the server that it takes for the leader. It follows a hint at once, and
-    turns to the next server when that one is silent.
+    With a replicated service, it sends requests to the presumed leader, follows redirects immediately, and
+    switches to the next server after a timeout.
     """
 
     replies = (AcquireReply, RenewReply, Released, Available, Elsewhere)
@@ -483,7 +540,7 @@ class LockContender(Contender):
         self.server: NodeId = group.servers[0]
 
     def run(self) -> Script:
-        """Acquire, keep, and start again when the lease is lost."""
+        """Acquire the lock, renew it until the lease is lost, and repeat."""
         parameters = self.parameters
         retry = min(parameters.renew_interval, parameters.poll_interval)
         yield from self.stagger(parameters.poll_interval)
@@ -505,7 +562,7 @@ class LockContender(Contender):
                 yield from self._wait(reply is not None)
 
     def _wait(self, answered: bool) -> Script:
-        """Wait until it is time to ask again, or until the server says that the lock is free."""
+        """Wait for the next poll, or for the server's notification that the lock is free."""
         if not answered or self.parameters.waiters == "poll":
             yield Sleep(self.parameters.poll_interval)
         else:
@@ -513,26 +570,26 @@ class LockContender(Contender):
             yield self.call(self.server, watch, self.parameters.poll_interval)
 
     def renew(self, token: int) -> Script:
-        """Renew the lease; an unanswered request failed."""
+        """Renew the lease. A timeout counts as a failure."""
         sent = self.clock()
         reply = yield from self._ask(Renew(self.next_request(), token))
         return reply is not None and self.settle(token, reply.renewed, self._valid_until(sent))
 
     def release(self, token: int | None) -> Script:
-        """Release the lock, and let others have it first."""
+        """Release the lock, then wait one poll interval so that another contender can acquire it."""
         if token is not None:
             yield from self._ask(Release(self.next_request(), token))
             yield Sleep(self.parameters.poll_interval)
 
     def _valid_until(self, sent: int) -> int:
-        """Return until when a lease counts that was asked for at `sent`."""
+        """Return the local expiry time of a lease that was requested at `sent`."""
         start = self.clock() if self.parameters.validity_from == "reply" else sent
         return start + self.parameters.validity
 
     def _ask(self, message: Any) -> Script:
-        """Return the reply of the server, or of the leader; None: there was none in time."""
+        """Send a request, following redirects. Return the reply, or None on a timeout or without a leader."""
         for _ in self.servers:
-            # The news that the lock is free may overtake the refusal.
+            # An `Available` notification may overtake the refusal, and must not count as the reply.
             reply = yield self.call(self.server, message, self.parameters.request_timeout, but=Available)
             if type(reply) is not Elsewhere:
                 if reply is None:
@@ -550,7 +607,7 @@ class LockContender(Contender):
 
 SPEC = ProtocolSpec(
     name="lock-server",
-    summary="One lock server: leases under rising fencing tokens, counted from the send",
+    summary="A single lock server that grants leases with increasing fencing tokens",
     parameters=LockServerParameters,
     roles=(contender_role(LockContender), server_role(LockServer)),
     check=check,

@@ -1,7 +1,7 @@
-"""PaxosLease: a majority of the nodes grants the lease, without a disk and without synchronised clocks.
+"""PaxosLease: a majority of the nodes grants the lease, without disk writes or synchronised clocks.
 
-Every node is acceptor and proposer. Source: Trencseni, Gazso and Reinhardt, "PaxosLease: Diskless Paxos for
-Leases", 2012 (arXiv:1209.4187).
+Every node is both acceptor and proposer. Source: Trencseni, Gazso and Reinhardt, "PaxosLease: Diskless Paxos
+for Leases", 2012 (arXiv:1209.4187).
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from protocols.lease.base import (
     Contender,
     Image,
     assume_bounds,
-    rate_is_a_share,
+    check_rate_bound,
     renewed_in_time,
     seconds,
     shortened,
@@ -40,31 +40,81 @@ from protocols.script import Gather, Script, Sleep
 class PaxosLeaseParameters:
     """The settings of one group; all nodes share them."""
 
-    nodes: int = parameter(3, "count", "Number of nodes.", 1)
-    lease: int = parameter(7 * SECOND, "duration", "Length of a lease (T).", 1, kind="lease")
-    max_lease: int = parameter(10 * SECOND, "duration", "Upper limit for the length of a lease (M).", 1)
-    renew_interval: int = parameter(2 * SECOND, "duration", "Time between two renewals.", 1, kind="renewal")
-    round_timeout: int = parameter(500 * MS, "duration", "A round without a majority ends after so long.", 1)
-    backoff: int = parameter(500 * MS, "duration", "Longest random wait after a round that failed.", 1)
-    rate_bound: float = parameter(0.001, "ratio", "Largest error of a clock's rate. Shortens the lease.", 0)
+    nodes: int = parameter(3, "count", "Number of nodes. Each is both proposer and acceptor.", 1)
+    lease: int = parameter(
+        7 * SECOND,
+        "duration",
+        "Lease duration (T in the paper). Must be shorter than max_lease.",
+        1,
+        kind="lease",
+    )
+    max_lease: int = parameter(
+        10 * SECOND,
+        "duration",
+        "Upper bound on the lease duration (M in the paper), and how long a restarted acceptor waits.",
+        1,
+    )
+    renew_interval: int = parameter(
+        2 * SECOND,
+        "duration",
+        "Interval between renewals. Must be shorter than lease minus the safety margins.",
+        1,
+        kind="renewal",
+    )
+    round_timeout: int = parameter(
+        500 * MS,
+        "duration",
+        "How long a proposer waits for a majority in each phase before it abandons the round.",
+        1,
+    )
+    backoff: int = parameter(
+        500 * MS,
+        "duration",
+        "Upper bound on the random delay before a proposer starts or retries a round.",
+        1,
+    )
+    rate_bound: float = parameter(
+        0.001,
+        "ratio",
+        "Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder "
+        "shortens its lease by about twice this fraction.",
+        0,
+    )
     pause_bound: int = parameter(
-        0, "duration", "Longest pause to tolerate. It is taken off the lease.", 0, kind="pause_bound"
+        0,
+        "duration",
+        "Longest process pause to tolerate. The holder subtracts it from its lease.",
+        0,
+        kind="pause_bound",
     )
-    silent_restart: bool = parameter(True, "flag", "A restarted acceptor is silent for max_lease.")
+    silent_restart: bool = parameter(
+        True,
+        "flag",
+        "After a restart, an acceptor ignores proposers for max_lease, because it has forgotten what it "
+        "accepted. Disabling this is unsafe.",
+    )
     hold_for: int = parameter(
-        0, "duration", "The owner stops renewing after so long; 0: it goes on.", 0, kind="hold_time"
+        0,
+        "duration",
+        "How long the owner holds the lease before it releases it voluntarily. 0 means indefinitely.",
+        0,
+        kind="hold_time",
     )
-    unsafe: bool = parameter(False, "flag", "Accept settings that break the rules, to see what happens.")
+    unsafe: bool = parameter(
+        False,
+        "flag",
+        "Accept settings that break the safety rules, in order to study the resulting failures.",
+    )
 
     @property
     def validity(self) -> int:
-        """Return how long an owner counts on its lease, in ns on its own clock."""
+        """Return how long an owner treats its lease as valid, in ns on its own clock."""
         return shortened(self.lease, self.rate_bound) - self.pause_bound
 
 
 def check(parameters: PaxosLeaseParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings break."""
-    yield from rate_is_a_share(parameters.rate_bound)
+    """Yield an error message for each rule that the parameters break."""
+    yield from check_rate_bound(parameters.rate_bound)
     if parameters.unsafe:
         return
     yield from renewed_in_time(parameters.renew_interval, parameters.validity)
@@ -84,14 +134,14 @@ def check(parameters: PaxosLeaseParameters) -> Iterator[str]:
 # Messages -----------------------------------------------------------------------------------------
 
 Ballot = int
-"""run x 1,000,000 + restarts x 100 + the node's number: unique, across restarts too."""
+"""A ballot number, unique even across restarts: run x 1,000,000 + restarts x 100 + node number."""
 
 RUN = 1_000_000
 
 
 @message
 class Accepted:
-    """A proposal that an acceptor holds: `term` is the ballot with which its owner began to own."""
+    """An accepted proposal. `term` is the ballot with which the owner first acquired the lease."""
 
     ballot: Ballot
     owner: NodeId
@@ -100,14 +150,14 @@ class Accepted:
 
 @message
 class Prepare:
-    """Promise to answer no lower ballot, and tell what was accepted."""
+    """Asks an acceptor to reject lower ballots and to report its accepted proposal."""
 
     ballot: Ballot
 
 
 @message
 class Promise:
-    """Promised; `accepted` is None when the acceptor holds no proposal (any more)."""
+    """An acceptor's promise. `accepted` is None if it holds no unexpired proposal."""
 
     ballot: Ballot
     accepted: Accepted | None
@@ -115,7 +165,7 @@ class Promise:
 
 @message
 class Propose:
-    """Accept this for `lease` ns, on the acceptor's own clock."""
+    """Asks an acceptor to accept the proposal for `lease` ns on its own clock."""
 
     ballot: Ballot
     proposal: Accepted
@@ -124,14 +174,14 @@ class Propose:
 
 @message
 class ProposeAccepted:
-    """It is accepted."""
+    """Confirms that the acceptor accepted the proposal."""
 
     ballot: Ballot
 
 
 @message
 class Rejected:
-    """The acceptor promised a higher ballot."""
+    """The acceptor has promised a higher ballot, or holds another node's lease."""
 
     ballot: Ballot
     promised: Ballot
@@ -139,14 +189,14 @@ class Rejected:
 
 @message
 class Release:
-    """The owner gives up the lease that it began under that ballot."""
+    """The owner releases the lease that it acquired with ballot `term`."""
 
     term: Ballot
 
 
 @record
 class Restarted:
-    """How often this node was started: all that it writes to its disk. It makes ballots unique."""
+    """The number of times this node has started, which keeps ballots unique. Nothing else is persisted."""
 
     count: int
 
@@ -155,7 +205,7 @@ class Restarted:
 
 
 class PaxosLeaseNode(Contender):
-    """Owns the lease from the moment when a majority accepted, until its own timer ends."""
+    """A node that owns the lease from when a majority accepts it until its local timer expires."""
 
     replies = (Promise, ProposeAccepted, Rejected)
 
@@ -169,9 +219,9 @@ class PaxosLeaseNode(Contender):
         self.accepted: Accepted | None = None
         self._restarts = restarted.count if restarted else 0
         self._number = group.contenders.index(host.id) + 1
-        self._run = 0  # of the highest ballot heard of
+        self._run = 0  # the highest run number seen in a ballot
         self._silent_until = 0
-        self._giving_way = False  # after a release: others first
+        self._giving_way = False  # true while yielding to other nodes after a release
         self._lease_over = host.timer("accepted lease", self._on_lease_over)
         self.handlers = {
             **self.handlers,
@@ -181,7 +231,7 @@ class PaxosLeaseNode(Contender):
         }
 
     def start(self) -> None:
-        """Count the start, be silent for the longest lease if it is a restart, and propose."""
+        """Persist the start count and start proposing. After a restart, do not vote for max_lease."""
         self.host.save(Restarted(self._restarts + 1))
         if self._restarts and self.parameters.silent_restart:
             self._silent_until = self.host.now() + self.parameters.max_lease
@@ -195,10 +245,10 @@ class PaxosLeaseNode(Contender):
             self.host.send(source, Promise(message.ballot, self.accepted))
 
     def on_propose(self, source: NodeId, message: Propose) -> None:
-        """Accept for the length of the lease, unless a higher ballot was promised or another node owns it.
+        """Accept for the lease duration, unless a higher ballot was promised or another node is the owner.
 
-        The source lets any higher ballot replace an accepted proposal. But a message may be older than the
-        last restart, which made ballots low again. It would end the lease of an owner that counts on it.
+        The paper lets any higher ballot replace an accepted proposal. However, restarts reset ballots to low
+        values, so a delayed message from before a restart could end a lease that its owner still relies on.
         """
         if not self._answers(source, message.ballot):
             return
@@ -211,7 +261,7 @@ class PaxosLeaseNode(Contender):
         self.host.send(source, ProposeAccepted(message.ballot))
 
     def on_release(self, source: NodeId, message: Release) -> None:
-        """Forget the lease that its owner gives up."""
+        """Forget the lease that its owner has released."""
         if self.accepted is not None and self.accepted.term == message.term:
             self._lease_over.cancel()
             self._on_lease_over()
@@ -227,7 +277,7 @@ class PaxosLeaseNode(Contender):
         return True
 
     def _on_lease_over(self) -> None:
-        """Forget what was accepted; a proposer that waits for that proposes at once."""
+        """Forget the accepted proposal, and wake the local proposer if it is waiting for the lease."""
         self.accepted = None
         if self.term is None and not self._giving_way:
             self._script.wake()
@@ -235,7 +285,7 @@ class PaxosLeaseNode(Contender):
     # Proposer -----------------------------------------------------------------------------------
 
     def run(self) -> Script:
-        """Get the lease, extend it, and start again when it is lost."""
+        """Acquire the lease, extend it until it is lost, and repeat."""
         parameters = self.parameters
         while True:
             yield from self.stagger(parameters.backoff)
@@ -249,7 +299,7 @@ class PaxosLeaseNode(Contender):
         return (yield from self._propose())
 
     def release(self, term: Ballot | None) -> Script:
-        """Tell all acceptors that the lease is free, and let others have it first."""
+        """Send the release to all acceptors, then wait so that another node can acquire the lease."""
         if term is not None:
             for node in self.nodes:
                 self.host.send(node, Release(term))
@@ -266,26 +316,26 @@ class PaxosLeaseNode(Contender):
         promises = yield self._gather(Prepare(ballot), ballot, Promise)
         if sum(self._is_open(reply) for reply in promises.values()) < self.majority:
             return False
-        start = self.clock()  # the own timer starts before any acceptor's can
+        start = self.clock()  # the proposer's timer must start before any acceptor's
         term = ballot if self.term is None else self.term
         proposal = Propose(ballot, Accepted(ballot, self.host.id, term), self.parameters.lease)
         replies = yield self._gather(proposal, ballot, ProposeAccepted)
         agreed = sum(type(reply) is ProposeAccepted for reply in replies.values())
-        # A lease that ran out meanwhile is a new one, under a ballot of its own.
+        # If the lease expired during this round, it must be acquired again with a new term.
         if agreed < self.majority or term not in (ballot, self.term):
             return False
         self.hold(term, start + self.parameters.validity)
         return self.term is not None
 
     def _is_open(self, reply: Promise | Rejected) -> bool:
-        """Return whether the acceptor would take a proposal: it holds none, or one of this node."""
+        """Return whether the acceptor is free to accept: it holds no proposal, or one from this node."""
         if isinstance(reply, Rejected):
             self._run = max(self._run, reply.promised // RUN)
             return False
         return reply.accepted is None or reply.accepted.owner == self.host.id
 
     def _gather(self, message: Prepare | Propose, ballot: Ballot, good: type) -> Gather:
-        """Ask all; enough are a majority of good answers, or one too many of others."""
+        """Send to all nodes, and wait until a majority has replied with `good` or all have replied."""
 
         def enough(replies: dict[NodeId, object]) -> bool:
             agreed = sum(type(reply) is good for reply in replies.values())
@@ -310,7 +360,7 @@ SPEC = ProtocolSpec(
     term_name="ballot",
     assume=assume_bounds,
     exclusive_leadership=True,
-    # Nothing is on a disk, so that a node which restarted begins with low ballots, which a fence refuses.
+    # Ballots are not persisted, so a restarted node uses low ballots, which a fenced resource rejects.
     conditions=lambda parameters: dict.fromkeys(
         ("token_order", "monotone_term", "convergence"), Assumptions(down_at_once=0)
     ),

@@ -1,8 +1,9 @@
-"""Redlock: a lock on a majority of independent Redis nodes, which know nothing of each other.
+"""Redlock: a lock held on a majority of independent Redis nodes.
 
-Source: Redis documentation, "Distributed Locks with Redis", "The Redlock Algorithm", steps 1 to 5. The random
-value of a lock names its holder and has no order. So a resource cannot fence by order (Kleppmann, "How to do
-distributed locking", 2016), only by compare-and-set (Sanfilippo, "Is Redlock safe?", 2016; README.md).
+Source: Redis documentation, "Distributed Locks with Redis", "The Redlock Algorithm", steps 1 to 5. A lock's
+random value identifies its holder but is unordered. A resource therefore cannot fence by comparing tokens
+(Kleppmann, "How to do distributed locking", 2016), only by compare-and-set (Sanfilippo, "Is Redlock safe?",
+2016; README.md).
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ from protocols.lease.base import (
 from protocols.script import Script, Sleep
 
 PRECISION = 2 * MS
-"""Added to the drift: 1 ms of Redis' expiry precision and 1 ms for short leases (redlock-rb, redlock.rb)."""
+"""Added to the drift: 1 ms for Redis' expiry precision and 1 ms for short leases (redlock-rb, redlock.rb)."""
 
 
 PERSISTENCE = ("none", "everysec", "always")
@@ -50,35 +51,93 @@ class RedlockParameters:
     """The settings of the clients and of the Redis nodes."""
 
     nodes: int = parameter(3, "count", "Number of contenders.", 1)
-    servers: int = parameter(5, "count", "Number of independent Redis nodes.", 1)
-    ttl: int = parameter(10 * SECOND, "duration", "Length of the lock.", 1, kind="lease")
-    node_timeout: int = parameter(50 * MS, "duration", "A node that is silent for so long counts as down.", 1)
-    drift_factor: float = parameter(0.01, "ratio", "Drift of the clocks, as a share of the lock.", 0)
-    count_elapsed: bool = parameter(True, "flag", "The time to lock, and the drift, shorten the validity.")
-    quorum: int = parameter(0, "count", "So many nodes must agree; 0: a majority.", 0)
-    retry_delay: int = parameter(200 * MS, "duration", "Longest random wait before a new try.", 1)
-    renew_fraction: float = parameter(
-        1 / 3, "ratio", "The holder extends after this share of the lock.", 0, kind="renewal"
+    servers: int = parameter(5, "count", "Number of independent Redis nodes. Must be odd.", 1)
+    ttl: int = parameter(
+        10 * SECOND,
+        "duration",
+        "Lock duration: each Redis node expires the key this long after it was set or extended.",
+        1,
+        kind="lease",
     )
-    release_failed: bool = parameter(True, "flag", "A client that failed releases the nodes that it locked.")
+    node_timeout: int = parameter(
+        50 * MS,
+        "duration",
+        "How long a client waits for each Redis node. servers x node_timeout must be shorter than ttl; "
+        "Redis suggests 5 to 50 ms for a 10 s lock.",
+        1,
+    )
+    drift_factor: float = parameter(
+        0.01,
+        "ratio",
+        "Allowance for clock drift, as a fraction of ttl. The holder subtracts it from the lock's validity.",
+        0,
+    )
+    count_elapsed: bool = parameter(
+        True,
+        "flag",
+        "Subtract the time spent acquiring the lock, and the drift allowance, from its validity. Disabling "
+        "this is unsafe.",
+    )
+    quorum: int = parameter(
+        0,
+        "count",
+        "Number of Redis nodes that must grant the lock. Must be at least a majority; 0 means exactly a "
+        "majority.",
+        0,
+    )
+    retry_delay: int = parameter(
+        200 * MS,
+        "duration",
+        "Upper bound on the random delay before a client retries a failed acquisition.",
+        1,
+    )
+    renew_fraction: float = parameter(
+        1 / 3,
+        "ratio",
+        "Interval between extensions of the lock, as a fraction of ttl. Must be shorter than the lock's "
+        "validity.",
+        0,
+        kind="renewal",
+    )
+    release_failed: bool = parameter(
+        True,
+        "flag",
+        "After a failed acquisition, unlock all nodes. Otherwise partial locks can block every client "
+        "indefinitely.",
+    )
     persistence: str = parameter(
         "none",
         "text",
-        "What survives a restart: none, everysec (all but the last second) or always.",
+        "What a Redis node persists across a restart: nothing (none), all but the last second (everysec), "
+        "or every write (always).",
         choices=PERSISTENCE,
         kind="safeguard",
         mitigation=("always", "each write waits for the disk"),
     )
     restart_wait: bool = parameter(
-        True, "flag", "A restarted node that may lack a lock stays out until all locks are over."
+        True,
+        "flag",
+        "After a restart, a Redis node ignores requests for ttl (delayed restart). Required for safety "
+        "unless persistence is always.",
     )
     client_clock: str = parameter(
-        "monotonic", "text", "On which clock the client counts: monotonic or wall.", choices=CLOCKS
+        "monotonic",
+        "text",
+        "The clock on which the holder measures the lock's validity: monotonic, or wall (unsafe).",
+        choices=CLOCKS,
     )
     hold_for: int = parameter(
-        0, "duration", "The holder releases the lock after so long; 0: it keeps it.", 0, kind="hold_time"
+        0,
+        "duration",
+        "How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.",
+        0,
+        kind="hold_time",
     )
-    unsafe: bool = parameter(False, "flag", "Accept settings that break the rules, to see what happens.")
+    unsafe: bool = parameter(
+        False,
+        "flag",
+        "Accept settings that break the safety rules, in order to study the resulting failures.",
+    )
 
     @property
     def majority(self) -> int:
@@ -87,7 +146,7 @@ class RedlockParameters:
 
     @property
     def drift(self) -> int:
-        """Return what is taken off the validity for the clocks, in ns."""
+        """Return the allowance for clock drift that is subtracted from the validity, in ns."""
         return int(self.ttl * self.drift_factor) + PRECISION
 
     @property
@@ -97,7 +156,7 @@ class RedlockParameters:
 
 
 def check(parameters: RedlockParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings break."""
+    """Yield an error message for each rule that the parameters break."""
     yield from one_of("persistence", parameters.persistence, PERSISTENCE)
     yield from one_of("client_clock", parameters.client_clock, CLOCKS)
     if parameters.renew_interval < 1:
@@ -133,9 +192,10 @@ def check(parameters: RedlockParameters) -> Iterator[str]:
 
 
 def conditions(parameters: RedlockParameters) -> dict[str, Assumptions | None]:
-    """Return when a holder is promised: a quorum above a majority bears fewer dead nodes.
+    """Return the conditions under which some client eventually holds the lock.
 
-    Clients that keep the nodes which they locked in vain can lock each other out for ever.
+    A quorum larger than a majority tolerates fewer crashed nodes. Clients that do not release partial locks
+    can block each other indefinitely.
     """
     if not parameters.release_failed:
         return {"convergence": None}
@@ -145,10 +205,11 @@ def conditions(parameters: RedlockParameters) -> dict[str, Assumptions | None]:
 
 
 def assume(parameters: RedlockParameters) -> Assumptions:
-    """Return the bounds within which no two clients hold the lock at once.
+    """Return the assumptions under which at most one client holds the lock at a time.
 
-    Half of the margin f T is for the rate of the holder's clock: (1 - f) / (1 - r) <= 1 - f / 2. The other
-    half is for the wall clocks of the nodes: a key ends too early by twice their error at most.
+    With drift factor f and TTL T, half of the margin f T is allotted to the rate error r of the holder's
+    clock: (1 - f) / (1 - r) <= 1 - f / 2. The other half is allotted to the nodes' wall clocks, which expire
+    a key early by at most twice their error.
     """
     factor = parameters.drift_factor if parameters.count_elapsed else 0
     rate = factor / 2 / (1 - factor / 2)
@@ -175,7 +236,7 @@ class SetIfAbsent:
 
 @message
 class ExtendIfEqual:
-    """The script that sets the expiry anew if the key has this value."""
+    """The Lua script that resets the key's expiry if the key has this value."""
 
     request: RequestId
     value: int
@@ -184,7 +245,7 @@ class ExtendIfEqual:
 
 @message
 class DeleteIfEqual:
-    """The script that deletes the key if it has this value."""
+    """The Lua script that deletes the key if it has this value."""
 
     request: RequestId
     value: int
@@ -192,7 +253,7 @@ class DeleteIfEqual:
 
 @message
 class Done:
-    """Whether the command did what it is for."""
+    """Whether the command succeeded."""
 
     request: RequestId
     ok: bool
@@ -200,7 +261,7 @@ class Done:
 
 @record
 class Key:
-    """The key as it is on disk: value and expiry on the node's wall clock; None: no key."""
+    """The key's value (None if the key is absent) and its expiry on the node's wall clock."""
 
     value: int | None
     expires_at: int
@@ -230,10 +291,10 @@ class RedisNode:
         }
 
     def start(self) -> None:
-        """Stay out for the longest lock after a restart that may have lost one."""
+        """After a restart that may have lost a lock, ignore requests for one TTL."""
         parameters = self.parameters
         if not self._restarted:
-            self.host.save(self.key)  # a file that a restart finds, whatever is persisted
+            self.host.save(self.key)  # marks later starts as restarts, even without persistence
         elif parameters.restart_wait and parameters.persistence != "always":
             self._silent_until = self.host.now() + parameters.ttl
         if parameters.persistence == "everysec":
@@ -245,7 +306,7 @@ class RedisNode:
         self._answer(source, asked.request, self._value(now) is None, Key(asked.value, now + asked.ttl))
 
     def on_extend_if_equal(self, source: NodeId, asked: ExtendIfEqual) -> None:
-        """Let the key live longer if it has that value."""
+        """Extend the key's expiry if it has the given value."""
         now = self.host.wall()
         self._answer(
             source, asked.request, self._value(now) == asked.value, Key(asked.value, now + asked.ttl)
@@ -279,7 +340,7 @@ class RedisNode:
 
 
 class RedlockContender(Contender):
-    """Locks a majority of the nodes and leads while the lock is valid; its value names the leadership."""
+    """A contender that leads while its lock on a majority is valid. The lock's value is its term."""
 
     replies = (Done,)
 
@@ -289,7 +350,7 @@ class RedlockContender(Contender):
         self.servers = group.servers
 
     def run(self) -> Script:
-        """Lock, keep, and start again when the lock is lost."""
+        """Acquire the lock, extend it until it is lost, and repeat."""
         parameters = self.parameters
         retry = min(parameters.renew_interval, parameters.retry_delay)
         yield from self.stagger(parameters.retry_delay)
@@ -297,7 +358,7 @@ class RedlockContender(Contender):
             yield from self._lock()
             value = self.term
             if value is None:
-                # Random, so that clients which locked a part each do not do it again and again (step 5).
+                # A random delay keeps clients from splitting the nodes between them repeatedly (step 5).
                 yield from self.stagger(parameters.retry_delay)
             else:
                 yield from self.keep(parameters.hold_for, parameters.renew_interval, lambda: retry)
@@ -305,7 +366,7 @@ class RedlockContender(Contender):
                 yield Sleep(parameters.retry_delay)
 
     def _lock(self) -> Script:
-        """Steps 1 to 5."""
+        """Make one attempt to acquire the lock (steps 1 to 5)."""
         value = self.host.random.randrange(1, 1 << 62)
         self.host.note("acquiring", value)
         start = self.clock()
@@ -322,11 +383,11 @@ class RedlockContender(Contender):
         return extended >= self.parameters.majority and self.settle(value, True, self._valid_until(start))
 
     def _unlock(self, value: int) -> Script:
-        """Release all nodes, those too that seemed not to grant it: their answers may be lost."""
+        """Unlock all nodes, including those that seemed not to grant the lock: a reply may have been lost."""
         yield from self._ask_all(lambda request: DeleteIfEqual(request, value))
 
     def _ask_all(self, command: Callable[[RequestId], Any]) -> Script:
-        """Ask one node after the other (step 2); return how many said yes."""
+        """Send the command to each node in turn (step 2), and return the number of successes."""
         agreed = 0
         for server in self.servers:
             reply = yield self.call(server, command(self.next_request()), self.parameters.node_timeout)
@@ -334,7 +395,7 @@ class RedlockContender(Contender):
         return agreed
 
     def _valid_until(self, start: int) -> int:
-        """Return until when a lock is valid whose first node was asked at `start` (step 4)."""
+        """Return the local expiry time of a lock whose first node was asked at `start` (step 4)."""
         if self.parameters.count_elapsed:
             return start + self.parameters.ttl - self.parameters.drift
         return self.clock() + self.parameters.ttl
@@ -342,7 +403,7 @@ class RedlockContender(Contender):
 
 SPEC = ProtocolSpec(
     name="redlock",
-    summary="Redlock: a lock on a majority of independent Redis nodes, without ordered tokens",
+    summary="Redlock: a lock on a majority of independent Redis nodes, without fencing tokens",
     parameters=RedlockParameters,
     roles=(contender_role(RedlockContender), server_role(RedisNode, lambda parameters: parameters.servers)),
     check=check,

@@ -1,7 +1,7 @@
-"""The lock of `lock_server`, replicated on this project's Raft, so that it survives its server.
+"""The lock of `lock_server`, replicated with Raft so that it survives a server crash.
 
-The clients are those of the lock server. The time of the lock comes with the commands: each carries what its
-leader saw pass since its previous one. README.md shows why no lease ends early.
+The clients are the same as the lock server's. The state machine has no clock of its own: each command carries
+the time that elapsed on the leader since its previous command. README.md shows why no lease expires early.
 """
 
 from __future__ import annotations
@@ -39,11 +39,11 @@ class ReplicatedLockParameters(LockParameters, RaftParameters):
     """The settings of the contenders n1, n2 ... and of the servers s1, s2 ..."""
 
     nodes: int = parameter(3, "count", "Number of contenders.", minimum=1)
-    servers: int = parameter(3, "count", "Number of servers of the lock service.", minimum=1)
+    servers: int = parameter(3, "count", "Number of Raft servers that replicate the lock.", minimum=1)
 
 
 def check(parameters: ReplicatedLockParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings break."""
+    """Yield an error message for each rule that the parameters break."""
     yield from check_lease(parameters)
     yield from check_raft(replace(parameters, nodes=parameters.servers))
     if not parameters.unsafe:
@@ -55,7 +55,7 @@ def check(parameters: ReplicatedLockParameters) -> Iterator[str]:
 
 @record
 class Timed:
-    """A command, and how much time its leader saw pass on its own clock since its previous one."""
+    """A command, with the time in ns that elapsed on the leader's clock since its previous command."""
 
     elapsed: int
     command: Command
@@ -70,10 +70,10 @@ class LockMachineState:
 
 
 class LockMachine:
-    """One lock whose clock is the sum of what the leaders saw pass.
+    """The replicated lock. Its clock is the sum of the elapsed times in the commands.
 
-    The time between two leaderships is not counted, so that leases end late and never early: a command that
-    is in a new leader's log was proposed before that leader began to count.
+    Time between two leaderships is not counted, so a lease may expire late but never early: every command in
+    a new leader's log was proposed before that leader started counting.
     """
 
     def __init__(self) -> None:
@@ -81,7 +81,7 @@ class LockMachine:
         self.table = LockTable()
 
     def apply(self, command: Timed) -> Answer:
-        """Let the time pass, then do it."""
+        """Advance the clock, then execute the command."""
         self.now += command.elapsed
         return self.table.apply(self.now, command.command)
 
@@ -99,48 +99,48 @@ class LockMachine:
 
 
 class LockService(NoService):
-    """The leader answers when a command is applied. Other servers send the client to the leader."""
+    """The lock's client interface. The leader replies once a command is applied; other servers redirect."""
 
     def __init__(self, member: Member, parameters: ReplicatedLockParameters) -> None:
         self.member = member
         self.host = member.host
         self.clock = clock_of(self.host, parameters.server_clock)
-        self.waiters = Waiters(self.host, parameters, self._left)
-        self._stamped_at = 0  # on this clock: until when time is counted
+        self.waiters = Waiters(self.host, parameters, self._remaining)
+        self._stamped_at = 0  # the local time up to which elapsed time has been proposed
         self.handlers: Mapping[type, Handler] = {
             **dict.fromkeys((Acquire, Renew, Release), self.on_command),
             Watch: self.on_watch,
         }
 
     def became_leader(self, term: int) -> None:
-        """Count time from here on: what earlier leaders counted is in the log; what lies between is lost."""
+        """Start counting time. Earlier leaders' time is in the log, and the gap since is not counted."""
         self._stamped_at = self.clock()
         self.waiters.watch_expiry()
 
     def stopped_leading(self) -> None:
-        """Forget the waiting contenders; they ask again by themselves."""
+        """Drop the waiting contenders, which retry on their own."""
         self.waiters.clear()
 
     def applied(self, index: int, entry: Entry, result: Any) -> None:
-        """Tell the next one when the lock was given up."""
+        """Notify the next waiter after a release, and reschedule the expiry notification."""
         command = entry.command
         if type(command) is Proposal and type(command.command) is Timed:
             if type(command.command.command) is Release and result.done:
-                self.waiters.tell_next()
+                self.waiters.notify_next()
             if self.member.is_leader:
                 self.waiters.watch_expiry()
 
     def on_command(self, source: NodeId, asked: Command) -> None:
-        """Replicate the command with the time that passed since the last one; answer when it is applied.
+        """Replicate the command with the time elapsed since the last one, and reply when it is applied.
 
-        A lock that is held by another is refused at once: that needs no agreement.
+        A request for a lock that another client holds is refused immediately, which needs no consensus.
         """
 
-        def answer(outcome: str, found: Answer) -> None:
+        def answer(outcome: str, result: Answer) -> None:
             if outcome == "ok":
-                if isinstance(asked, Acquire) and asked.notify and not found.done:
+                if isinstance(asked, Acquire) and asked.notify and not result.done:
                     self.waiters.add(asked)
-                self.host.send(source, found.reply(asked))
+                self.host.send(source, result.reply(asked))
 
         if not self._leads(source, asked):
             return
@@ -153,14 +153,14 @@ class LockService(NoService):
         self.member.propose(Timed(elapsed, asked), answer)
 
     def on_watch(self, source: NodeId, asked: Watch) -> None:
-        """Tell the contender when the lock is free: at once, if it is."""
+        """Queue the contender, and notify the longest waiter immediately if the lock is free."""
         if self._leads(source, asked):
             self.waiters.add(asked)
             if self._holder() is None:
-                self.waiters.tell_next()
+                self.waiters.notify_next()
 
     def _leads(self, source: NodeId, asked: Command | Watch) -> bool:
-        """Return whether this server leads; if not, send the client to the leader."""
+        """Return whether this server is the leader. If it is not, redirect the client."""
         if not self.member.is_leader:
             self.host.send(source, Elsewhere(asked.request, self.member.leader_id))
         return self.member.is_leader
@@ -177,13 +177,13 @@ class LockService(NoService):
         """Return the grant that is valid now, as far as this server has applied the log."""
         return self._machine.table.holder(self._machine.now + self._elapsed())
 
-    def _left(self) -> int:
+    def _remaining(self) -> int:
         return self._machine.table.expires_at - self._machine.now - self._elapsed()
 
 
 SPEC = ProtocolSpec(
     name="replicated-lock",
-    summary="The lock service on Raft: leases under fencing tokens that survive the crash of a server",
+    summary="A lock service replicated with Raft: leases and fencing tokens survive a server crash",
     parameters=ReplicatedLockParameters,
     roles=(
         contender_role(LockContender),

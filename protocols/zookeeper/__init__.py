@@ -31,7 +31,7 @@ _SERVER = partial(QuorumPeer, service=ClientService)
 
 ENSEMBLE = ProtocolSpec(
     name="zookeeper-ensemble",
-    summary="ZooKeeper's servers alone: fast leader election and Zab",
+    summary="Leader election among ZooKeeper servers: fast leader election and Zab",
     parameters=ZabParameters,
     roles=(Role("contender", "n", lambda parameters: parameters.nodes, _ENSEMBLE_SERVER, ZooKeeperStorage),),
     check=check_ensemble,
@@ -42,7 +42,7 @@ ENSEMBLE = ProtocolSpec(
 
 
 def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> ProtocolSpec:
-    """Return the specification of such contenders, which are clients of an ensemble."""
+    """Return the specification of an ensemble whose clients are instances of `contender`."""
     return ProtocolSpec(
         name=name,
         summary=summary,
@@ -61,18 +61,18 @@ def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> 
 
 SPEC = with_clients(
     "zookeeper-election",
-    "Ephemeral sequential nodes in ZooKeeper: the first leads, each watches the one before it",
+    "Leader election among ZooKeeper clients, using ephemeral sequential znodes",
     Contender,
 )
 CREATE_WATCH = with_clients(
     "zk-create-watch",
-    "One ephemeral node in ZooKeeper; when it is deleted, all try to create it",
+    "ZooKeeper clients race to create one ephemeral znode, and retry when it is deleted",
     partial(Contender, recipe=CreateWatch),
 )
 NAIVE_CREATE = replace(
     with_clients(
         "zk-naive-create",
-        "UNSAFE: the same, but each contender that sees the deletion leads without a node",
+        "UNSAFE: like zk-create-watch, but every client that sees the deletion leads",
         partial(Contender, recipe=NaiveCreate),
     ),
     conditions=lambda parameters: {"exclusive_leadership": None, "token_order": None},

@@ -1,7 +1,7 @@
-"""A client's handle on the ensemble: its connection, session and watches (ClientCnxn.java).
+"""The ZooKeeper client handle: its connection, session and watches (ClientCnxn.java).
 
-It knows only what a real client knows: that its server is silent or gone (Disconnected), and that it is
-connected again. That its session has expired it can only hear from a server.
+Like a real client, it can detect on its own only that it is disconnected or reconnected. It learns that its
+session has expired only from a server.
 """
 
 from __future__ import annotations
@@ -31,18 +31,19 @@ from protocols.zookeeper.parameters import ZooKeeperParameters
 DISCONNECTED, CONNECTED, EXPIRED = "disconnected", "connected", "expired"
 CONNECTION_LOSS, SESSION_EXPIRED = "connection_loss", "session_expired"
 PING_EARLY_NS = 1_000 * MS
-"""A ping leaves this much before it is due, so that the next one is not missed (ClientCnxn.run)."""
+"""Pings are sent this much earlier than they are due, to avoid missing one (ClientCnxn.run)."""
 PING_MAX_NS = 10_000 * MS
 """MAX_SEND_PING_INTERVAL."""
 
 Done = Callable[[str, Any], None]
-"""Called with an error ("": none) and a value."""
+"""Called with an error code ("" on success) and a value."""
 
 
 class ZooKeeperClient:
-    """One handle. `changed(state)` is called when its state changes, `event(event)` when a watch fires.
+    """A client handle. It calls `changed(state)` on a state change and `event(event)` when a watch fires.
 
-    `late()` is for checkers. It follows an answer that took more than a sixth of the session's timeout.
+    It calls `late()` after a reply that took more than a sixth of the session timeout. Only invariant
+    checking uses that.
     """
 
     def __init__(
@@ -60,7 +61,7 @@ class ZooKeeperClient:
         self._event = event
         self._late = late
         self.connections = Connections(host, self._delivered, self._closed, lambda port: False)
-        # The list of servers begins anywhere (StaticHostProvider shuffles it).
+        # Start at a random server (StaticHostProvider shuffles the list).
         first = host.random.randrange(0, len(servers))
         self._servers = servers[first:] + servers[:first]
         self._next = 0
@@ -71,8 +72,8 @@ class ZooKeeperClient:
         self.last_zxid = 0
         self._xid = 0
         self._connection: Connection | None = None
-        self._pending: dict[int, tuple[tuple[Any, ...], Done, int]] = {}  # with when it was sent
-        self._pinged_at: deque[int] = deque()  # of the pings that are not answered yet
+        self._pending: dict[int, tuple[tuple[Any, ...], Done, int]] = {}  # xid -> (call, callback, sent)
+        self._pinged_at: deque[int] = deque()  # send times of unanswered pings
         self._watched: dict[str, dict[str, None]] = {"data": {}, "exist": {}, "child": {}}
         self._sent_at = 0
         self._connect_timer = host.timer("connect", self._on_connect_timer)
@@ -81,7 +82,7 @@ class ZooKeeperClient:
 
     @property
     def read_timeout(self) -> int:
-        """Return after how long a silent server is given up: two thirds of the session's timeout."""
+        """Return how long the client waits for an unresponsive server: 2/3 of the session timeout."""
         return self.timeout * 2 // 3
 
     # Connecting ---------------------------------------------------------------------------------
@@ -95,7 +96,7 @@ class ZooKeeperClient:
         self._connect_timer.set(self.timeout // len(self._servers))
 
     def _on_connect_timer(self) -> None:
-        """The server did not answer in time, or the pause before the next attempt is over."""
+        """Start the next connection attempt after the delay, or abandon one that has timed out."""
         if self._connection is None:
             self.connect()
         else:
@@ -106,7 +107,7 @@ class ZooKeeperClient:
             self._lose()
 
     def _lose(self) -> None:
-        """The connection is lost. Calls under way may have had their effect; try another server."""
+        """Drop the connection and schedule a reconnect. Outstanding calls fail with an unknown outcome."""
         connection, self._connection = self._connection, None
         if connection is not None:
             self.connections.close(connection)
@@ -128,7 +129,7 @@ class ZooKeeperClient:
         for _, done, _ in pending.values():
             done(error, None)
 
-    # What the server says -----------------------------------------------------------------------
+    # Packets from the server --------------------------------------------------------------------
 
     def _delivered(self, connection: Connection, packet: Any) -> None:
         if connection is not self._connection:
@@ -153,7 +154,7 @@ class ZooKeeperClient:
                     self._expire()
 
     def _resume(self, connected: Connected) -> None:
-        """Go on with the session that the server grants, and renew the watches."""
+        """Adopt the session that the server granted, and register the watches again."""
         self.session, self._password = connected.session, connected.password
         self.timeout = connected.timeout
         self._silence_timer.set(self.read_timeout)
@@ -163,7 +164,7 @@ class ZooKeeperClient:
         self._become(CONNECTED)
 
     def _expire(self) -> None:
-        """The session is over, which only a server can say: begin a new one."""
+        """Handle the server's notice that the session has expired, and open a new session."""
         connection, self._connection = self._connection, None
         assert connection is not None
         self.connections.close(connection)
@@ -205,7 +206,7 @@ class ZooKeeperClient:
         self._connection.send(packet)
 
     def _schedule_ping(self) -> None:
-        """Ping after a third of the timeout, or a second earlier if that is long."""
+        """Schedule a ping after a third of the session timeout (at most 10 s), less 1 s if over 2 s."""
         gap = min(self.read_timeout // 2, PING_MAX_NS)
         self._ping_timer.set(gap - PING_EARLY_NS if gap > 2 * PING_EARLY_NS else gap)
 
@@ -219,7 +220,7 @@ class ZooKeeperClient:
 
 
 class KazooClient(ZooKeeperClient):
-    """kazoo 2.11's: pings a little before they are due, and gives up when the last was not answered.
+    """The client of kazoo 2.11, which pings slightly early and disconnects if a ping goes unanswered.
 
     Source: kazoo/protocol/connection.py, ConnectionHandler._connect_attempt.
     """

@@ -1,7 +1,7 @@
-"""Fast leader election: servers exchange votes until a quorum has the same one.
+"""Fast leader election: servers exchange votes until a quorum agrees on one.
 
-Sources: FastLeaderElection.java, Vote.java. The Java loop over a queue of notifications is a handler here,
-and its `poll` is a timer.
+Sources: FastLeaderElection.java, Vote.java. The Java loop over a notification queue is modelled as a message
+handler, and its `poll` timeout as a timer.
 """
 
 from __future__ import annotations
@@ -17,18 +17,18 @@ LOOKING, FOLLOWING, LEADING = 0, 1, 2
 
 @message
 class Vote:
-    """A candidate for leader. The newest history wins (epoch, then zxid), then the highest server number."""
+    """A vote for a leader. The newest history wins (epoch, then zxid), then the highest server number."""
 
     leader: int  # a server's number, from 1
     zxid: int
-    peer_epoch: int  # the epoch of the leader that the history is from
-    election_epoch: int  # the round of elections that it belongs to (logicalclock)
+    peer_epoch: int  # the candidate's current epoch
+    election_epoch: int  # the election round (logicalclock)
     state: int = LOOKING  # of the server that votes
 
 
 @message
 class Notification:
-    """A server's vote. From a server that has a leader: that leader."""
+    """A server's current vote. A server that already has a leader reports that leader."""
 
     vote: Vote
     round: int  # the sender's own (logicalclock)
@@ -40,10 +40,10 @@ def beats(new: Vote, old: Vote) -> bool:
 
 
 def agrees(vote: Vote, other: Vote) -> bool:
-    """Return whether two votes count together (Vote.equals).
+    """Return whether two votes count towards the same quorum (Vote.equals).
 
-    Servers that have a leader may have learned of it in different rounds, and the zxid in their votes may be
-    old. So only the leader and its epoch must be the same (ZOOKEEPER-1732, ZOOKEEPER-1805).
+    Servers that already have a leader may have learned of it in different rounds, and their votes may carry
+    stale zxids. For them, only the leader and its epoch must match (ZOOKEEPER-1732, ZOOKEEPER-1805).
     """
     if vote.leader != other.leader or vote.peer_epoch != other.peer_epoch:
         return False
@@ -54,11 +54,11 @@ def agrees(vote: Vote, other: Vote) -> bool:
 
 def supporters(votes: Iterable[Vote], vote: Vote) -> int:
     """Return how many of `votes` agree with `vote`."""
-    return sum(agrees(each, vote) for each in votes)
+    return sum(agrees(other, vote) for other in votes)
 
 
 class FastLeaderElection:
-    """One server's part: `send(server, notification)` reaches a peer, `elected(vote)` ends an election."""
+    """One server's election state. It messages peers with `send`, and calls `elected` with the final vote."""
 
     def __init__(
         self,
@@ -84,7 +84,7 @@ class FastLeaderElection:
         self._final = host.timer("finalize", lambda: self._finish(self.proposal))
 
     def start(self, zxid: int, peer_epoch: int) -> None:
-        """Look for a leader. The own history goes up to `zxid`, and is from the leader of `peer_epoch`."""
+        """Start an election. This server's history ends at `zxid`, and its current epoch is `peer_epoch`."""
         self.looking = True
         self.received.clear()
         self.outside.clear()
@@ -95,17 +95,18 @@ class FastLeaderElection:
         self._wait_or_finish()
 
     def on_notification(self, source: int, notification: Notification) -> None:
-        """Count a vote, and adopt it if it is better than the own one."""
+        """Count a vote, and adopt it if it beats the current proposal."""
         vote = notification.vote
         if self._has_quorum(self.received, self.proposal) and not beats(vote, self.proposal):
-            # A quorum agrees, and this vote changes nothing: wait for a better one from the beginning.
+            # A quorum agrees and this vote is no better, so restart the wait for a better one.
             self._final.set(self._parameters.finalize_wait)
             return
         if vote.state != LOOKING:
             if self._join(source, vote):
                 return
         elif self.received.get(source) == vote:
-            # Sent again. The source would wait anew, and never send its own vote if the other clock is fast.
+            # A repeated vote. ZooKeeper would restart its poll timeout here, and so never resend its own vote
+            # if the sender's clock is faster.
             return
         elif notification.round >= self.round:
             self._compare(vote, notification.round)
@@ -113,7 +114,7 @@ class FastLeaderElection:
         self._wait_or_finish()
 
     def _compare(self, vote: Vote, number: int) -> None:
-        """Enter the round of a vote if it is newer; propose the better of the vote and the own one."""
+        """Enter the vote's round if it is newer, and propose the vote if it beats this server's."""
         if number > self.round:
             self.round = number
             self.received.clear()
@@ -127,7 +128,7 @@ class FastLeaderElection:
         self._notify()
 
     def _notify(self) -> None:
-        """Send the own vote to all peers (sendNotifications)."""
+        """Send the current proposal to all peers (sendNotifications)."""
         for server in range(1, self._voters + 1):
             if server != self.me:
                 self._send(server, Notification(self.proposal, self.round))
@@ -150,7 +151,7 @@ class FastLeaderElection:
         return False
 
     def _is_established(self, votes: dict[int, Vote], vote: Vote) -> bool:
-        """Return whether a quorum follows the leader and the leader says that it leads (checkLeader)."""
+        """Return whether a quorum follows the leader and the leader reports LEADING (checkLeader)."""
         if not self._has_quorum(votes, vote):
             return False
         if vote.leader == self.me:
@@ -159,7 +160,7 @@ class FastLeaderElection:
         return leader is not None and leader.state == LEADING
 
     def _wait_or_finish(self) -> None:
-        """With a quorum, wait a moment for a better vote; without one, for any vote."""
+        """Wait finalize_wait for a better vote if there is a quorum; otherwise wait for more votes."""
         if self._has_quorum(self.received, self.proposal):
             self._poll.cancel()
             self._final.set(self._parameters.finalize_wait)
@@ -168,7 +169,7 @@ class FastLeaderElection:
             self._poll.set(self._timeout_ns)
 
     def _on_silence(self) -> None:
-        """Nothing came for a while: send the vote again, and wait twice as long."""
+        """Resend the vote after a timeout without notifications, and double the timeout."""
         self._notify()
         self._timeout_ns = min(2 * self._timeout_ns, self._parameters.notification_max)
         self._poll.set(self._timeout_ns)

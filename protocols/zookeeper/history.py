@@ -1,4 +1,4 @@
-"""A server's history: what it has promised, logged, committed and applied, and what of it is on disk.
+"""A server's epochs and transaction log, in memory and on disk.
 
 Source: "Zab: High-performance broadcast for primary-backup systems", Junqueira, Reed and Serafini, DSN 2011,
 §IV (f.a, f.e, h_f); ZooKeeper's files acceptedEpoch, currentEpoch, log and snapshot.
@@ -23,12 +23,12 @@ class TxnLog:
     def __init__(self) -> None:
         self._entries: list[Entry] = []
         self._zxids: list[int] = []
-        self.base_index = 0  # what a snapshot covers
+        self.base_index = 0  # the last index that the snapshot covers
         self.base_zxid = 0
 
     @property
     def first_index(self) -> int:
-        """Index of the oldest transaction still there."""
+        """Index of the oldest transaction in the log."""
         return self.base_index + 1
 
     @property
@@ -38,7 +38,7 @@ class TxnLog:
 
     @property
     def last_zxid(self) -> int:
-        """The newest transaction, or the snapshot's."""
+        """The zxid of the newest transaction, or of the snapshot."""
         return self._zxids[-1] if self._zxids else self.base_zxid
 
     def entry(self, index: int) -> Entry:
@@ -93,7 +93,7 @@ class AcceptedEpoch:
 
 @record
 class CurrentEpoch:
-    """The history is that of this epoch's leader (file currentEpoch)."""
+    """The epoch of the last leader that this server synchronised with (file currentEpoch)."""
 
     epoch: int
 
@@ -122,7 +122,7 @@ class SnapshotReceived:
 
 
 class ZooKeeperStorage:
-    """The disk of a server: two epochs, a log, a leader's snapshot; implements `protocols.api.Storage`."""
+    """A server's durable state: two epochs, a log and a snapshot; implements `protocols.api.Storage`."""
 
     __slots__ = ("accepted_epoch", "current_epoch", "log", "snapshot")
 
@@ -133,7 +133,7 @@ class ZooKeeperStorage:
         self.snapshot: SnapshotReceived | None = None
 
     def apply(self, record: Any) -> None:
-        """Take one record."""
+        """Apply one saved record."""
         match record:
             case Logged():
                 self.log.append(record.entries)
@@ -159,7 +159,7 @@ class ZooKeeperStorage:
 
 
 class History:
-    """The history of a running server, which begins with what is on its disk."""
+    """The history of a running server, initialised from its disk."""
 
     def __init__(
         self, host: Host, storage: ZooKeeperStorage, applied: Callable[[Txn, Outcome], None]
@@ -173,7 +173,7 @@ class History:
         self._rebuild(self.log.base_index)
 
     def _rebuild(self, index: int) -> None:
-        """Make the tree from the snapshot and the log up to `index`."""
+        """Rebuild the tree from the snapshot and the log up to `index`."""
         self.tree = DataTree()
         if self._snapshot is not None:
             self.tree.restore(self._snapshot.state)
@@ -182,14 +182,14 @@ class History:
         self.committed = index
 
     def report(self) -> None:
-        """Report what was found on the disk."""
+        """Record the state that was recovered from disk as trace events."""
         self._host.note("epoch_seen", self.accepted_epoch)
         if self._snapshot is not None:
             self._host.note("restored", self._snapshot.index, epoch_of(self._snapshot.zxid))
 
     @property
     def committed_zxid(self) -> int:
-        """The newest transaction that was applied."""
+        """The zxid of the last applied transaction."""
         return self.log.zxid_at(self.committed)
 
     def accept(self, epoch: int) -> None:
@@ -204,7 +204,7 @@ class History:
         self._host.save(CurrentEpoch(epoch))
 
     def append(self, entries: tuple[Entry, ...]) -> None:
-        """Log transactions at the end. They are durable before anything that is sent from now on."""
+        """Append transactions. They become durable before any later message is sent."""
         if not entries:
             return
         index = self.log.last_index
@@ -221,11 +221,11 @@ class History:
         self.log.truncate_from(index)
         self._host.note("truncated", index)
         self._host.save(Truncated(index))
-        if self.committed >= index:  # only after a disk has lost what it had confirmed
+        if self.committed >= index:  # possible only if a disk lost acknowledged writes
             self._rebuild(index - 1)
 
     def restore(self, snapshot: SnapshotReceived) -> None:
-        """Replace everything by a leader's state."""
+        """Replace the log and the tree with a leader's snapshot."""
         self._snapshot = snapshot
         self.log.reset(snapshot.index, snapshot.zxid)
         self._rebuild(snapshot.index)
@@ -233,7 +233,7 @@ class History:
         self._host.note("restored", snapshot.index, epoch_of(snapshot.zxid))
 
     def commit(self, index: int, epoch: int) -> None:
-        """Apply all up to `index`, which a quorum has logged, in order and once."""
+        """Apply the transactions up to `index`, which a quorum has logged, in order and exactly once."""
         first_index = self.committed + 1
         self._host.note("committed", index, epoch)
         if index < first_index:

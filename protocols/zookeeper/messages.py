@@ -26,7 +26,7 @@ def epoch_of(zxid: int) -> int:
 
 @record
 class Txn:
-    """A transaction: the operation that a client of `session` asked for under `xid`.
+    """A transaction: the operation that the client of `session` requested with ID `xid`.
 
     Source: "A simple totally ordered broadcast protocol", Reed and Junqueira, 2008 (zxid).
     """
@@ -42,7 +42,7 @@ class Txn:
 
 @message
 class FollowerInfo:
-    """A follower connects. It has promised to follow no leader of an older epoch than this."""
+    """A follower's first packet, with the highest epoch that it has accepted."""
 
     accepted_epoch: int
 
@@ -58,7 +58,7 @@ class LeaderInfo:
 class AckEpoch:
     """The follower promises to follow no older epoch, and describes its history."""
 
-    current_epoch: int  # -1: it had promised that epoch before, and the promise counts only once
+    current_epoch: int  # -1 if it had already accepted the epoch, so that it is not counted twice
     last_zxid: int
 
 
@@ -89,14 +89,14 @@ class Snap:
 
 @message
 class NewLeader:
-    """The follower has the whole history of the epoch. It acknowledges this once all is on its disk."""
+    """Marks the end of the history sent to a follower, which acknowledges once all of it is durable."""
 
     zxid: int
 
 
 @message
 class UpToDate:
-    """A quorum has acknowledged the epoch. All up to this index is committed; clients may be served."""
+    """A quorum has acknowledged the epoch: the log is committed up to `index`, and clients may be served."""
 
     index: int
 
@@ -117,7 +117,7 @@ class Ack:
 
 @message
 class OwnAck:
-    """The same of the leader's own disk: it sends this to itself."""
+    """The leader's acknowledgement of its own disk write, which it sends to itself."""
 
     epoch: int
     zxid: int
@@ -132,14 +132,14 @@ class Commit:
 
 @message
 class QuorumPing:
-    """The leader lives. A follower answers with the sessions that it heard from since the last ping."""
+    """The leader's heartbeat. A follower replies with the sessions that were active since the last ping."""
 
     sessions: tuple[tuple[int, int], ...] = ()  # session, timeout
 
 
 @message
 class Forward:
-    """A client's write or sync, which a server hands to the leader."""
+    """A client's write or sync, which a server forwards to the leader."""
 
     session: int
     xid: int
@@ -148,7 +148,7 @@ class Forward:
 
 @message
 class Synced:
-    """The leader's answer to a sync. All that was committed before the sync has arrived before this."""
+    """The leader's reply to a sync. It arrives after every commit that preceded the sync."""
 
     session: int
     xid: int
@@ -156,7 +156,7 @@ class Synced:
 
 @message
 class Revalidate:
-    """A client came with the session that it had at another server: does the session live?"""
+    """Asks the leader whether the session of a reconnecting client is still valid."""
 
     session: int
     timeout: int
@@ -164,7 +164,7 @@ class Revalidate:
 
 @message
 class Revalidated:
-    """The leader's answer. A session that lives gets its full timeout again."""
+    """The leader's reply to `Revalidate`. The timeout of a valid session is restarted."""
 
     session: int
     valid: bool
@@ -175,7 +175,7 @@ class Revalidated:
 
 @message
 class Connect:
-    """A client wants a session, new or old. It has seen the state after `last_zxid`."""
+    """A client's request to open or resume a session. `last_zxid` is the newest zxid that it has seen."""
 
     session: int  # 0: a new one
     password: int  # of the session
@@ -240,7 +240,7 @@ FIRED_BY = {
 
 
 def watch_left_by(read: str, value: Any) -> str:
-    """Return the kind of watch that a read leaves; "exist" waits for a node that is not there."""
+    """Return the kind of watch that a read sets. An "exist" watch waits for an absent znode."""
     if read == "get_children":
         return "child"
     return "exist" if value is None else "data"
@@ -248,9 +248,9 @@ def watch_left_by(read: str, value: Any) -> str:
 
 @message
 class ClientPing:
-    """The client lives."""
+    """A client's heartbeat."""
 
 
 @message
 class ClientPong:
-    """The server lives."""
+    """The server's reply to a `ClientPing`."""

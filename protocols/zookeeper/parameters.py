@@ -15,43 +15,80 @@ class EnsembleParameters:
     """The settings of the servers."""
 
     tick_time: int = parameter(
-        3000 * MS, "duration", "The unit of all timeouts (tickTime).", minimum=2, kind="tick"
+        3000 * MS,
+        "duration",
+        "The basic time unit (tickTime). init_limit, sync_limit and the bounds on session timeouts are "
+        "multiples of it.",
+        minimum=2,
+        kind="tick",
     )
-    init_limit: int = parameter(10, "count", "Ticks for followers to connect and synchronise (initLimit).", 1)
+    init_limit: int = parameter(
+        10,
+        "count",
+        "Number of ticks that followers have to connect to a new leader and synchronise with it (initLimit).",
+        1,
+    )
     sync_limit: int = parameter(
-        5, "count", "Ticks of silence after which leader and follower part (syncLimit).", 1
+        5,
+        "count",
+        "Number of ticks without a message after which a leader drops a follower, or a follower leaves its "
+        "leader (syncLimit).",
+        1,
     )
     finalize_wait: int = parameter(
-        200 * MS, "duration", "With a quorum for a vote, how long a server waits for a better one.", minimum=0
+        200 * MS,
+        "duration",
+        "How long a server waits for a better vote once a quorum agrees (finalizeWait). Must be shorter "
+        "than notification_max and than init_limit ticks.",
+        minimum=0,
     )
     notification_min: int = parameter(
-        200 * MS, "duration", "Votes are sent again after this time, which doubles each time.", minimum=1
+        200 * MS,
+        "duration",
+        "Initial timeout after which a server that receives no votes resends its own. It doubles after each "
+        "resend.",
+        minimum=1,
     )
     notification_max: int = parameter(
-        60_000 * MS, "duration", "Longest time until votes are sent again.", minimum=1
+        60_000 * MS,
+        "duration",
+        "Upper bound on the timeout for resending votes. Must be at least notification_min.",
+        minimum=1,
     )
     connect_retry: int = parameter(
         100 * MS,
         "duration",
-        "A follower tries again after this time if its leader does not listen yet.",
+        "Delay before a follower reconnects to a leader that is not yet listening.",
         minimum=1,
     )
     connect_tries: int = parameter(
-        5, "count", "How often it tries before it looks for another leader.", minimum=1
+        5,
+        "count",
+        "Number of attempts to connect to the leader before a follower starts a new election. The retries "
+        "must span at least finalize_wait.",
+        minimum=1,
     )
     commit_log: int = parameter(
-        500, "count", "A follower that lacks more transactions gets a snapshot (zookeeper.commitLogCount).", 1
+        500,
+        "count",
+        "Largest lag, in transactions, that a follower makes up from the log. Beyond it, the leader sends a "
+        "snapshot (zookeeper.commitLogCount).",
+        1,
     )
     warm_step: tuple[int, int] = parameter(
-        (0, 0), "duration_range", "How long the program works on each step of a change of roles."
+        (0, 0),
+        "duration_range",
+        "Processing time of each step of a role change (such as proposing an epoch), drawn from this range.",
     )
     cold_step: tuple[int, int] = parameter(
-        (0, 0), "duration_range", "The same when the process leads for the first time."
+        (0, 0),
+        "duration_range",
+        "Replaces warm_step the first time that a process becomes the leader, when that code is still cold.",
     )
 
     @property
     def longest_timer(self) -> int:
-        """Return the longest time that is set in ticks."""
+        """Return the longest timeout that is configured in ticks, in ns."""
         return max(self.init_limit, self.sync_limit) * self.tick_time
 
 
@@ -66,35 +103,43 @@ class ZabParameters(EnsembleParameters):
 class ZooKeeperParameters(EnsembleParameters):
     """The settings of the servers and of the contenders, which are clients."""
 
-    nodes: int = parameter(3, "count", "Number of contenders.", minimum=1)
-    servers: int = parameter(3, "count", "Number of servers of the ensemble.", minimum=1)
+    nodes: int = parameter(3, "count", "Number of contenders, which are ZooKeeper clients.", minimum=1)
+    servers: int = parameter(3, "count", "Number of servers in the ensemble.", minimum=1)
     recipe: str = parameter(
-        "sequential", "text", "How contenders elect: " + ", ".join(RECIPES) + ".", choices=RECIPES
+        "sequential",
+        "text",
+        "The election recipe: the documented one, in which each contender watches its predecessor "
+        "(sequential); a variant in which all watch the whole list (herd); Curator's LeaderLatch (curator); "
+        "or kazoo's Election, whose leader does not step down when its session is lost (kazoo).",
+        choices=RECIPES,
     )
     session_timeout: int = parameter(
         10_000 * MS,
         "duration",
-        "The timeout that clients ask for; servers grant 2 to 20 ticks.",
+        "The session timeout that clients request. Servers clamp it to between 2 and 20 ticks. A crashed "
+        "leader is replaced when its session expires.",
         minimum=1,
         kind="lease",
     )
     sync_reads: bool = parameter(
         False,
         "flag",
-        "Contenders call sync before they read, so that no server answers with old data.",
+        "Contenders call sync before each read, so that a lagging server does not return stale data.",
         kind="safeguard",
         mitigation=(True, "more messages in each election"),
     )
     reconnect_delay: tuple[int, int] = parameter(
-        (0, 1000 * MS), "duration_range", "How long clients wait before they connect again."
+        (0, 1000 * MS),
+        "duration_range",
+        "Delay before a client reconnects after losing its connection, drawn from this range.",
     )
 
 
 def ensemble_conditions(parameters: EnsembleParameters, servers: int) -> dict[str, Assumptions | None]:
-    """Return when no leader is promised.
+    """Return the conditions under which the ensemble is guaranteed to elect a leader.
 
-    A follower that connects too early needs time to try again. A server with a quorum needs `finalize_wait`
-    of silence between the votes that all others repeat; their clocks may be a quarter faster.
+    A follower that connects too early must have time to retry. A server that has a quorum needs a gap of
+    `finalize_wait` between the votes that all the others resend, even if their clocks run 25 % fast.
     """
     falls_silent = parameters.notification_max > 1.25 * (servers - 1) * parameters.finalize_wait
     tries_again = parameters.connect_retry < parameters.init_limit * parameters.tick_time
@@ -102,35 +147,38 @@ def ensemble_conditions(parameters: EnsembleParameters, servers: int) -> dict[st
 
 
 def conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions | None]:
-    """Return what the promises of the servers take, and those of their clients."""
+    """Return the conditional guarantees of the servers and of their clients."""
     return ensemble_conditions(parameters, parameters.servers) | _client_conditions(parameters)
 
 
 def _client_conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions | None]:
-    """Return when no two contenders lead at once, and tokens rise: a leader stops when it is Disconnected.
+    """Return the conditions for exclusive leadership and increasing tokens.
 
-    Nobody stands still, and sessions are longer than a server needs to notice that it serves alone. A
-    follower needs twice syncLimit ticks. A leader counts a follower that it brings up to date for initLimit.
-    A leader is Disconnected after two thirds of its session: with clocks 10 % off, a sixth is left.
-    No answer to a leader may take longer than that; the leader itself notes one that does.
+    Both rely on a leader stepping down when it is Disconnected. No process may pause, and a session must
+    outlast the time that a server needs to notice that it has lost its quorum. That is twice syncLimit ticks
+    for a follower, and initLimit ticks for a leader that is synchronising a follower.
+
+    A client is Disconnected after two thirds of its session timeout. With clock rates off by 10 %, that
+    leaves a sixth as the longest safe reply delay. The leading contender reports any slower reply itself.
     """
     ticks = max(2 * parameters.sync_limit, parameters.init_limit) + 3
     # Servers grant 2 to 20 ticks, whatever a client asks for.
     session = min(max(parameters.session_timeout, 2 * parameters.tick_time), 20 * parameters.tick_time)
-    kept = session >= ticks * parameters.tick_time
-    bounds = Assumptions(pause_ns=0) if kept else None
+    long_enough = session >= ticks * parameters.tick_time
+    bounds = Assumptions(pause_ns=0) if long_enough else None
     if parameters.recipe == "kazoo":
-        # Its leader goes on until its work is done, whatever becomes of its session.
+        # kazoo's leader continues until its function returns, even if the session is lost.
         return {"exclusive_leadership": None, "lasting_split": None, "token_order": bounds}
     if parameters.recipe == "herd":
-        # Its leader is told of every change, and so stays connected though no server hears it any more.
+        # This leader receives an event for every change, so it stays connected even if its own packets no
+        # longer reach a server.
         return {"exclusive_leadership": None, "token_order": bounds}
     exclusive = bounds and replace(bounds, clock_rate_ppm=100_000)
     return {"exclusive_leadership": exclusive, "token_order": bounds}
 
 
 def check_ensemble(parameters: EnsembleParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings of the servers break."""
+    """Yield an error message for each rule that the server parameters break."""
     if parameters.notification_max < parameters.notification_min:
         yield "notification_max is shorter than notification_min"
     if parameters.notification_max <= parameters.finalize_wait:
@@ -146,7 +194,7 @@ def check_ensemble(parameters: EnsembleParameters) -> Iterator[str]:
 
 
 def check(parameters: ZooKeeperParameters) -> Iterator[str]:
-    """Yield one sentence for each rule that the settings break."""
+    """Yield an error message for each rule that the parameters break."""
     yield from check_ensemble(parameters)
     if parameters.recipe not in RECIPES:
         yield f"recipe is {', '.join(RECIPES[:-1])} or {RECIPES[-1]}, not {parameters.recipe!r}"
@@ -169,7 +217,7 @@ _SERVERS = {
     "commit_log": Setting(500, "ZKDatabase.java: DEFAULT_COMMIT_LOG_COUNT = 500"),
     "warm_step": Setting(
         (2 * MS, 8 * MS),
-        "measured (real/failover.csv, zk_stop_tick2000): 25 to 40 ms beside finalizeWait in five steps",
+        "measured (real/failover.csv, zk_stop_tick2000): five steps add 25 to 40 ms to finalizeWait",
     ),
     "cold_step": Setting(
         (12 * MS, 32 * MS),
@@ -183,9 +231,11 @@ _CLIENTS = {
     "reconnect_delay": Setting((0, 1000 * MS), "ClientCnxn.java, startConnect: sleeps up to 1000 ms"),
 }
 
-ENSEMBLE_PRESETS = (Preset("zookeeper-3.8", "the sample configuration of ZooKeeper 3.8", _SERVERS),)
+ENSEMBLE_PRESETS = (Preset("zookeeper-3.8", "The sample configuration of ZooKeeper 3.8", _SERVERS),)
 PRESETS = (
     Preset(
-        "zookeeper-3.8", "the sample configuration of ZooKeeper 3.8, and its clients", _SERVERS | _CLIENTS
+        "zookeeper-3.8",
+        "The sample configuration of ZooKeeper 3.8, with client defaults",
+        _SERVERS | _CLIENTS,
     ),
 )

@@ -1,10 +1,10 @@
-"""Election recipes: scripts that contenders run as clients of ZooKeeper.
+"""Election recipes: the scripts that contenders run as ZooKeeper clients.
 
-A recipe yields an operation, and its value comes back. It yields `WAIT`, and goes on at the next event of a
-watch (which comes back) or change of the connection (None). An error of a server, a lost connection or an
-expired session is raised where the recipe yields.
+A recipe is a generator. It yields an operation and receives the result. If it yields `WAIT`, it resumes with
+the next watch event, or with None when the connection state changes. Server errors, connection loss and
+session expiry are raised at the yield.
 
-A leader's epoch is the czxid of its node: later nodes have higher ones. Sources: ZooKeeper Recipes and
+A leader's epoch is the czxid of its znode, which is higher for later znodes. Sources: ZooKeeper Recipes and
 Solutions, "Leader Election"; Curator, LeaderLatch.java; kazoo, recipe/lock.py and recipe/election.py.
 """
 
@@ -45,7 +45,7 @@ class ZooKeeperError(Exception):
 
 
 def unless(code: str, script: Script) -> Script:
-    """Return the value of a script, or None if it fails with that error."""
+    """Return the result of a script, or None if it fails with the error `code`."""
     try:
         return (yield from script)
     except ZooKeeperError as error:
@@ -55,19 +55,19 @@ def unless(code: str, script: Script) -> Script:
 
 
 class Recipe(Protocol):
-    """What a contender runs."""
+    """The interface of an election recipe."""
 
     client: type[ZooKeeperClient]
 
     def campaign(self) -> Script:
-        """Try to lead, and stay as long as the session lives."""
+        """Campaign for leadership, and hold it while the session is valid."""
 
     def interrupt(self, reason: str) -> None:
-        """The connection or the node is lost: stop leading, unless the recipe leads on."""
+        """Handle the loss of the connection or the znode. Most recipes step down."""
 
 
 class Contender:
-    """A client that runs one recipe over and over; implements `protocols.api.Process`."""
+    """A client that runs one recipe in a loop; implements `protocols.api.Process`."""
 
     def __init__(
         self,
@@ -75,7 +75,7 @@ class Contender:
         group: Group,
         parameters: ZooKeeperParameters,
         storage: Any,
-        recipe: Callable[[Contender], Recipe] | None = None,  # None: the parameters name it
+        recipe: Callable[[Contender], Recipe] | None = None,  # default: parameters.recipe
     ) -> None:
         self.host = host
         self.parameters = parameters
@@ -88,42 +88,45 @@ class Contender:
         self.resigned = False
         self._script: Script | None = None
         self._waits = False
-        self._asked = 0  # number of the operation whose answer the script waits for
-        self._news: deque[WatchedEvent | None] = deque()  # what happened while the script did not wait
+        self._asked = 0  # serial number of the operation that the script is waiting for
+        self._events: deque[WatchedEvent | None] = deque()  # events queued while the script was busy
 
     def start(self) -> None:
-        """Connect; the recipe begins with the session."""
+        """Connect. The recipe starts once the session is established."""
         self.client.connect()
 
     # Leading ------------------------------------------------------------------------------------
 
     def lead(self, epoch: int) -> None:
-        """Lead from now on."""
+        """Become the leader in `epoch`, unless already leading."""
         if self.leading is None:
             self.leading = epoch
             self.host.lead(epoch)
 
     def follow(self, reason: str) -> None:
-        """Lead no longer."""
+        """Step down, if leading."""
         if self.leading is not None:
             self.leading = None
             self.host.follow(reason)
 
     def _on_late(self) -> None:
-        """A leader counts silence from an answer's arrival, but its session runs from the request's."""
+        """Report that a slow reply has voided the guarantee of exclusive leadership.
+
+        The client's timeout runs from the arrival of the reply, but the session's from that of the request.
+        """
         if self.leading is not None:
             self.host.note("condition_broken", "exclusive_leadership")
 
     def resign(self) -> None:
-        """Wake the recipe, which leaves the lead to the next candidate."""
+        """Ask the recipe to hand the leadership to the next candidate."""
         if self.leading is not None:
             self.resigned = True
             self._wake(None)
 
-    # What recipes ask for -----------------------------------------------------------------------
+    # Operations for recipes ---------------------------------------------------------------------
 
     def ask(self, *operation: Any) -> Script:
-        """Return the value of an operation, which is repeated after every loss of the connection."""
+        """Return the result of an operation, retrying it after each connection loss."""
         while True:
             try:
                 return (yield operation)
@@ -154,7 +157,7 @@ class Contender:
             self.recipe.interrupt(state)
         if state == EXPIRED:
             self._script = None
-            self._news.clear()
+            self._events.clear()
         elif state == CONNECTED and self._script is None:
             self._script = self._run()
             self._waits = True
@@ -166,34 +169,34 @@ class Contender:
                 yield from self.recipe.campaign()
             except ZooKeeperError as error:
                 if error.code == SESSION_EXPIRED:
-                    return  # the client will hear so too, and come back with another session
+                    return  # the state change to EXPIRED follows, and a new session restarts the script
 
-    def _wake(self, news: WatchedEvent | None) -> None:
+    def _wake(self, event: WatchedEvent | None) -> None:
         if self._script is None:
             return
         if self._waits:
             self._waits = False
-            self._resume(news)
+            self._resume(event)
         else:
-            self._news.append(news)
+            self._events.append(event)
 
     def _resume(self, value: Any, error: str = "") -> None:
-        """Run the script up to its next operation, or until it waits and there is no news."""
+        """Run the script until its next operation, or until it waits and no event is queued."""
         script = self._script
         assert script is not None
         try:
-            wish = script.throw(ZooKeeperError(error)) if error else script.send(value)
-            while wish == WAIT and self._news:
-                wish = script.send(self._news.popleft())
+            step = script.throw(ZooKeeperError(error)) if error else script.send(value)
+            while step == WAIT and self._events:
+                step = script.send(self._events.popleft())
         except StopIteration:
             self._script = None
             return
-        if wish == WAIT:
+        if step == WAIT:
             self._waits = True
         else:
             self._asked += 1
             number = self._asked
-            self.client.call(wish, lambda error, value: self._done(number, error, value))
+            self.client.call(step, lambda error, value: self._done(number, error, value))
 
     def _done(self, number: int, error: str, value: Any) -> None:
         if number == self._asked and self._script is not None:
@@ -204,10 +207,10 @@ class Contender:
 
 
 class Sequential:
-    """The documented recipe: create an ephemeral sequential node; lead if it is the first.
+    """The documented recipe: create an ephemeral sequential znode, and lead if it has the lowest number.
 
-    Any other candidate watches the node before its own. A leader that is Disconnected stops: its session may
-    end, and only a server could tell.
+    Every other candidate watches its predecessor. A leader steps down when it is Disconnected, because its
+    session may expire without it being notified.
     """
 
     client: type[ZooKeeperClient] = ZooKeeperClient
@@ -225,7 +228,7 @@ class Sequential:
         self.contender.follow(reason)
 
     def campaign(self) -> Script:
-        """Enter, and look at the candidates ahead; again whenever something changes."""
+        """Create a znode, then check the preceding candidates after every change."""
         contender = self.contender
         yield from contender.prepare()
         own, epoch = yield from self.enter()
@@ -248,16 +251,16 @@ class Sequential:
                 return
 
     def leave(self, own: str) -> Script:
-        """Stop leading, then delete the node, which tells the next candidate."""
+        """Step down, then delete the znode, which notifies the next candidate."""
         self.contender.resigned = False
         self.contender.follow("resigned")
         yield from self.contender.ask("delete", own, ANY_VERSION)
 
     def enter(self) -> Script:
-        """Return the path and the czxid of a new node.
+        """Create this contender's znode, and return its path and czxid.
 
-        Its name begins with a unique id. If the connection is lost before the answer comes, the id tells
-        whether the node was created ("Recoverable Errors and the GUID"). So there are never two of them.
+        The name starts with a unique ID. If the connection is lost before the reply arrives, the contender
+        searches for that ID instead of creating a duplicate ("Recoverable Errors and the GUID").
         """
         host = self.contender.host
         prefix = f"{ROOT}/{host.id}.{host.random.randrange(0, 1 << GUID_BITS):x}-n_"
@@ -267,14 +270,14 @@ class Sequential:
             except ZooKeeperError as error:
                 if error.code != CONNECTION_LOSS:
                     raise
-            found = yield from self.find(prefix)
-            if found:
-                return found
+            existing = yield from self.find(prefix)
+            if existing:
+                return existing
 
     def find(self, prefix: str) -> Script:
-        """Return the path and the czxid of the node whose name begins so; None if there is none.
+        """Return the path and czxid of the znode whose path starts with `prefix`, or None.
 
-        The create may still be under way, and the server may lag behind; after a sync neither is possible.
+        The sync ensures that the create is no longer in flight and that the server has caught up.
         """
         ask = self.contender.ask
         yield from ask("sync")
@@ -289,22 +292,22 @@ class Sequential:
         return (yield from self.contender.read("get_children", ROOT, False))
 
     def ahead(self, children: Iterable[str], own: int) -> str:
-        """Return the node with the largest number below the own one; "" if there is none."""
+        """Return the path with the largest sequence number below `own`, or "" if there is none."""
         return max((path for path in children if self.number(path) < own), key=self.number, default="")
 
     def wait_behind(self, predecessor: str) -> Script:
-        """Wait until the candidate ahead is gone; not at all if it is gone already."""
+        """Wait until the predecessor's znode is deleted, if it still exists."""
         if (yield from self.contender.read("exists", predecessor, True)) is not None:
             yield WAIT
 
     def confirm(self, own: str) -> Script:
-        """Return whether the first node really belongs to this contender. It does: nothing else could be."""
+        """Return whether the first znode belongs to this contender. This recipe assumes that it does."""
         return True
         yield
 
 
 class Herd(Sequential):
-    """Every candidate watches the whole list: one change wakes all (the documentation warns of it)."""
+    """A variant in which all candidates watch the whole list, so every change wakes all (the herd effect)."""
 
     def candidates(self) -> Script:
         """Return the paths of all candidates, and watch them."""
@@ -316,10 +319,10 @@ class Herd(Sequential):
 
 
 class Curator(Sequential):
-    """LeaderLatch: the first node must belong to the session in use (CURATOR-696)."""
+    """Curator's LeaderLatch, which checks that the current session owns the first znode (CURATOR-696)."""
 
     def wait_behind(self, predecessor: str) -> Script:
-        """Watch by getData, which leaves no watch where there is no node."""
+        """Watch the predecessor with getData, which sets no watch if the znode is absent."""
         if (yield from unless("no_node", self.contender.read("get_data", predecessor, True))):
             yield WAIT
 
@@ -330,12 +333,12 @@ class Curator(Sequential):
 
 
 class Kazoo(Sequential):
-    """kazoo's Election: the leadership function runs to its end, whatever becomes of the session."""
+    """kazoo's Election, whose leadership function runs to completion even if the session is lost."""
 
     client = KazooClient
 
     def interrupt(self, reason: str) -> None:
-        """Lead on: the function is not interrupted."""
+        """Keep leading, because kazoo does not interrupt the function."""
 
     def campaign(self) -> Script:
         """Wait for the lock, then run the function, which never ends."""
@@ -347,11 +350,11 @@ class Kazoo(Sequential):
 BY_NAME: Mapping[str, type[Sequential]] = dict(zip(RECIPES, (Sequential, Herd, Curator, Kazoo), strict=True))
 
 
-# One node for all -------------------------------------------------------------------------------
+# A single contended znode -----------------------------------------------------------------------
 
 
 class CreateWatch:
-    """All try to create one ephemeral node. Those that fail watch it, and try again when it is deleted."""
+    """A recipe in which all contenders race to create one ephemeral znode, and retry when it is deleted."""
 
     client: type[ZooKeeperClient] = ZooKeeperClient
 
@@ -363,7 +366,7 @@ class CreateWatch:
         self.contender.follow(reason)
 
     def campaign(self) -> Script:
-        """Lead while the node is the own one; wait for its end while it is another's."""
+        """Lead while this contender owns the znode; otherwise wait for its deletion."""
         contender = self.contender
         yield from contender.prepare()
         while True:
@@ -378,7 +381,7 @@ class CreateWatch:
                     yield from self.on_deletion(event.zxid)
 
     def claim(self) -> Script:
-        """Return the czxid of the node if it is the own one, created now or before; None otherwise."""
+        """Try to create the znode. Return its czxid if this session owns it, and None otherwise."""
         contender = self.contender
         create = contender.ask("create", LEADER, contender.host.id, True, False)
         created = yield from unless("node_exists", create)
@@ -388,16 +391,16 @@ class CreateWatch:
         return node[2] if node and node[1] == contender.client.session else None
 
     def on_deletion(self, zxid: int) -> Script:
-        """Try again: of all that were notified, only one can create the node."""
+        """Do nothing: `campaign` retries the create, which only one contender can win."""
         return
         yield
 
 
 class NaiveCreate(CreateWatch):
-    """UNSAFE, from tutorials: each contender that is notified of the deletion leads, without a node."""
+    """An unsafe recipe from tutorials: every contender that sees the deletion leads, without a znode."""
 
     def on_deletion(self, zxid: int) -> Script:
-        """Lead at once: all that watched do."""
+        """Become the leader immediately, as every other watcher does too."""
         self.contender.lead(zxid)
         while self.contender.leading is not None:
             yield WAIT

@@ -1,12 +1,12 @@
-"""A server of an ensemble: it looks for a leader, then leads or follows, and then looks again.
+"""A ZooKeeper server, which alternates between electing a leader and leading or following.
 
-A server gives up its role in `QuorumPeer.look`. A leader does so when it has no quorum of followers: not
-within initLimit ticks, or later at the end of a tick. A follower does so when its leader is silent for
-syncLimit ticks, or when the connection is gone.
+A server abandons its role in `QuorumPeer.look`. A leader does so if it does not gain a quorum of followers
+within initLimit ticks, or later lacks one at the end of a tick. A follower does so if it hears nothing from
+its leader for syncLimit ticks, or loses the connection.
 
-Phases are those of "Zab: High-performance broadcast for primary-backup systems", Junqueira, Reed and
-Serafini, DSN 2011, §IV: discovery, synchronisation, broadcast. An epoch is what Raft calls a term. Names are
-those of QuorumPeer.java, Leader.java, LearnerHandler.java, Follower.java and Learner.java.
+The phases (discovery, synchronisation, broadcast) are those of "Zab: High-performance broadcast for
+primary-backup systems", Junqueira, Reed and Serafini, DSN 2011, §IV. An epoch corresponds to a Raft term.
+Names follow QuorumPeer.java, Leader.java, LearnerHandler.java, Follower.java and Learner.java.
 """
 
 from __future__ import annotations
@@ -62,18 +62,18 @@ class QuorumPeer:
         self.me = group.servers.index(host.id) + 1
         self.service = service(self)
         self.history = History(host, storage, self.service.applied)
-        self.log = self.history.log  # for checkers
+        self.log = self.history.log  # read by the invariants
         self.connections = Connections(host, self._on_packet, self._on_closed, self._listens)
         self.election = FastLeaderElection(
             host, self.me, len(self.servers), parameters, self._notify, self._on_elected
         )
-        self.role: Leader | Follower | None = None  # None: it looks for a leader
-        self.vote = Vote(self.me, 0, 0, 0)  # what a server with a role tells those that look
-        self.serving = False  # it is in an established epoch, and takes clients
+        self.role: Leader | Follower | None = None  # None while LOOKING
+        self.vote = Vote(self.me, 0, 0, 0)  # the final vote, sent in reply to LOOKING servers
+        self.serving = False  # true once the epoch is established and clients are accepted
         self._cold = True  # this process has not led yet
-        self._early: list[tuple[int, Notification]] = []  # what came before the election began
-        self._channels: dict[int, Connection] = {}  # by server: for notifications to it
-        # Timers of either role: the limit of its patience, and what recurs.
+        self._early: list[tuple[int, Notification]] = []  # received before the election started
+        self._channels: dict[int, Connection] = {}  # election connections, by server number
+        # Timers that both roles use: `limit` for the role's timeout, and `beat` for periodic work.
         self.limit = host.timer("limit", lambda: self.role.on_limit() if self.role else None)
         self.beat = host.timer("beat", lambda: self.role.on_beat() if self.role else None)
         self._step: Callable[[], None] = self._look
@@ -86,7 +86,7 @@ class QuorumPeer:
 
     @property
     def leading(self) -> Leader | None:
-        """The leadership of this server, once its epoch is established."""
+        """This server's `Leader` role once its epoch is established, and None otherwise."""
         return self.role if self.serving and isinstance(self.role, Leader) else None
 
     def start(self) -> None:
@@ -95,7 +95,7 @@ class QuorumPeer:
         self._look()
 
     def stays_out_of(self, term: int) -> bool:
-        """Return whether it has promised a newer epoch: then it waits for a later leader, however long."""
+        """Return whether this server has accepted a newer epoch, and so can never follow `term`."""
         return term < self.history.accepted_epoch
 
     # Changes of role ----------------------------------------------------------------------------
@@ -127,7 +127,7 @@ class QuorumPeer:
         self.after_step(self.role.start)
 
     def after_step(self, then: Callable[[], None]) -> None:
-        """Go on when the program has done the work between two steps of a change of roles."""
+        """Call `then` after the processing time of one step of a role change."""
         cold = self._cold and isinstance(self.role, Leader)
         low, high = self.parameters.cold_step if cold else self.parameters.warm_step
         if high == 0:
@@ -137,7 +137,7 @@ class QuorumPeer:
         self._step_timer.set(self.host.random.randrange(low, max(high, low + 1)))
 
     def establish(self, epoch: int) -> None:
-        """Begin to serve, and tell servers that look for a leader of this epoch (updateElectionVote)."""
+        """Start serving, and put the new epoch in the vote sent to LOOKING servers (updateElectionVote)."""
         self.serving = True
         self._cold = self._cold and not isinstance(self.role, Leader)
         self.vote = replace(self.vote, peer_epoch=epoch)
@@ -148,14 +148,14 @@ class QuorumPeer:
     def _notify(self, server: int, notification: Notification) -> None:
         channel = self._channels.get(server)
         if channel is not None and channel.is_open and not channel.opened:
-            # Only the newest notification waits for a connection, and not for ever (QuorumCnxManager).
+            # Only the newest notification waits for a connection, and only briefly (QuorumCnxManager).
             self.connections.close(channel)
         if channel is None or not channel.is_open:
             channel = self._channels[server] = self.connections.open(self.servers[server - 1], ELECTION)
         channel.send(notification)
 
     def _on_notification(self, source: NodeId, notification: Notification) -> None:
-        """Take a vote, and tell its sender what it needs to know (WorkerReceiver.run)."""
+        """Process a vote, and reply if the sender is LOOKING and behind (WorkerReceiver.run)."""
         server, election = self.servers.index(source) + 1, self.election
         looks = notification.vote.state == LOOKING
         if self.role is not None:
@@ -171,7 +171,7 @@ class QuorumPeer:
     # Connections --------------------------------------------------------------------------------
 
     def _listens(self, port: str) -> bool:
-        """Return whether this server takes connections on that port just now."""
+        """Return whether this server currently accepts connections on `port`."""
         if port == QUORUM:
             return isinstance(self.role, Leader) and self.role.listening
         return port == ELECTION or self.serving
@@ -200,21 +200,21 @@ class QuorumPeer:
 
 @dataclass(slots=True)
 class Learner:
-    """What a leader knows of one connection of a follower (LearnerHandler)."""
+    """The leader's state for one follower connection (LearnerHandler)."""
 
     server: int
     connection: Connection
-    deadline_tick: int  # of the next word from it (tickOfNextAckDeadline)
+    deadline_tick: int  # when its next packet is due (tickOfNextAckDeadline)
     heard_at: int
     last_zxid: int = 0
     acked_epoch: bool = False
-    forwarding: bool = False  # it was sent the history, and is sent what follows
+    forwarding: bool = False  # it has been sent the history, and now receives the broadcast
     up_to_date: bool = False
     closed_at: int | None = None
 
 
 class Leader:
-    """One leadership, from the end of the election on."""
+    """The leader role, from the end of an election until the server steps down."""
 
     def __init__(self, peer: QuorumPeer) -> None:
         self.peer = peer
@@ -224,23 +224,23 @@ class Leader:
         self.listening = False
         self.learners: list[Learner] = []
         self.epoch = 0  # of this leadership; 0: not yet known
-        # 0: waits for promises, 1: for acknowledgements of the epoch, 2: of the history, 3: leads.
+        # Waiting for a quorum of FollowerInfo (0), AckEpoch (1) or NewLeader acks (2); or established (3).
         self._stage = 0
         self._promised: dict[int, int] = {peer.me: self.history.accepted_epoch}
         self._acked_epoch: dict[int, None] = {peer.me: None}
         self._acked: dict[int, int] = {}  # by server: everything up to this zxid is on its disk
-        self._syncs: list[tuple[int, Callable[[], None]]] = []  # wait for the commit of that index
+        self._syncs: list[tuple[int, Callable[[], None]]] = []  # callbacks awaiting the commit of an index
         self._counter = 0  # of transactions in this epoch
         self._tick = 0
-        self._beats = 0  # two a tick
+        self._beats = 0  # two per tick
 
     @property
     def new_leader_zxid(self) -> int:
-        """The beginning of the epoch: everything older is its initial history."""
+        """The first zxid of the epoch. All earlier transactions form its initial history."""
         return zxid_of(self.epoch, 0)
 
     def start(self) -> None:
-        """Listen for followers; without a quorum of them in time, look again."""
+        """Listen for followers, and start the initLimit timeout for gaining a quorum."""
         self.listening = True
         self.peer.limit.set(self.parameters.init_limit * self.parameters.tick_time)
         self._count_promises()
@@ -251,24 +251,24 @@ class Leader:
             self.peer.connections.close(learner.connection)
 
     def send(self, request: Any) -> None:
-        """Take a request of a client of this server."""
+        """Handle a request from one of this server's own clients."""
         self.peer.service.on_request(self.peer.me, request, self.peer.service.on_answer)
 
     def on_limit(self) -> None:
-        """No quorum of followers within initLimit ticks."""
+        """Step down, because no quorum of followers formed within initLimit ticks."""
         self.peer.look("no quorum of followers in time")
 
     def on_packet(self, connection: Connection, packet: Any) -> None:
-        """Take what a follower says."""
-        if not self.listening:  # an earlier leadership accepted that connection, and heard nothing on it
+        """Handle a packet from a follower."""
+        if not self.listening:  # the connection was accepted during an earlier leadership, but never used
             self.peer.connections.close(connection)
             return
         now = self.host.now()
         learner: Learner | None = connection.owner
         if learner is None:
             server = self.peer.servers.index(connection.peer) + 1
-            patience = self._tick + self.parameters.init_limit + self.parameters.sync_limit
-            learner = connection.owner = Learner(server, connection, patience, now)
+            deadline_tick = self._tick + self.parameters.init_limit + self.parameters.sync_limit
+            learner = connection.owner = Learner(server, connection, deadline_tick, now)
             self.learners.append(learner)
         elif learner.up_to_date:
             learner.deadline_tick = self._tick + self.parameters.sync_limit
@@ -286,7 +286,7 @@ class Leader:
                 self.peer.service.on_request(learner.server, packet, learner.connection.send)
 
     def on_closed(self, connection: Connection) -> None:
-        """A follower is gone, or its connection is."""
+        """Record that a follower's connection has closed."""
         learner: Learner | None = connection.owner
         if learner is not None:
             learner.closed_at = self.host.now()
@@ -301,7 +301,7 @@ class Leader:
             self._count_promises()
 
     def _count_promises(self) -> None:
-        """With a quorum, propose an epoch that none of it has promised to follow (getEpochToPropose)."""
+        """Once a quorum has connected, propose an epoch above all that it accepted (getEpochToPropose)."""
         if self._stage == 0 and len(self._promised) >= self.peer.majority:
             self._stage = 1
             self.peer.after_step(self._propose_epoch)
@@ -314,7 +314,7 @@ class Leader:
         self._count_epoch_acks()
 
     def _on_ack_epoch(self, learner: Learner, ack: AckEpoch) -> None:
-        """Count a promise; refuse a follower whose history is newer than the own one (waitForEpochAck)."""
+        """Count an AckEpoch, or reject a follower that is ahead of the leader (waitForEpochAck)."""
         learner.last_zxid = ack.last_zxid
         learner.acked_epoch = True
         own = self.history.current_epoch, self.history.log.last_zxid
@@ -343,7 +343,7 @@ class Leader:
                 self._synchronise(learner)
 
     def _synchronise(self, learner: Learner) -> None:
-        """Send what makes the follower's history equal to the own one (LearnerHandler.syncFollower)."""
+        """Send what the follower needs to match the leader's history (LearnerHandler.syncFollower)."""
         log, send = self.history.log, learner.connection.send
         index = log.index_up_to(learner.last_zxid)
         if learner.last_zxid < log.base_zxid or self.history.committed - index > self.parameters.commit_log:
@@ -356,7 +356,7 @@ class Leader:
         learner.forwarding = True
 
     def acknowledge(self, server: int, zxid: int) -> None:
-        """Everything up to this zxid is on the disk of that server."""
+        """Record that `server` has durably logged everything up to `zxid`."""
         self._acked[server] = max(zxid, self._acked.get(server, 0))
         if self.peer.serving:
             self._advance()
@@ -370,7 +370,7 @@ class Leader:
         return acked[self.peer.majority - 1] if len(acked) >= self.peer.majority else 0
 
     def _establish(self) -> None:
-        """A quorum has the initial history: it is committed, and this server leads (startZkServer)."""
+        """Commit the initial history, which a quorum now has, and start leading (startZkServer)."""
         self.peer.limit.cancel()
         self.host.lead(self.epoch)
         self.peer.establish(self.epoch)
@@ -393,7 +393,7 @@ class Leader:
         self._counter += 1
         zxid = zxid_of(self.epoch, self._counter)
         entry = Entry(self.epoch, Txn(zxid, session, xid, operation))
-        self._tell_learners(Proposal(entry))
+        self._broadcast(Proposal(entry))
         self.history.append((entry,))
         self.host.send(self.host.id, OwnAck(self.epoch, zxid))
         return zxid
@@ -403,20 +403,20 @@ class Leader:
         index = self.history.log.index_up_to(self._quorum_zxid())
         if index <= self.history.committed:
             return
-        self._tell_learners(Commit(self.history.log.zxid_at(index)))
+        self._broadcast(Commit(self.history.log.zxid_at(index)))
         self.history.commit(index, self.epoch)
         while self._syncs and self._syncs[0][0] <= index:
             self._syncs.pop(0)[1]()
 
     def after_commit(self, then: Callable[[], None]) -> None:
-        """Go on when all that is proposed now is committed (processSync)."""
+        """Call `then` once everything proposed so far is committed (processSync)."""
         last = self.history.log.last_index
         if last == self.history.committed:
             then()
         else:
             self._syncs.append((last, then))
 
-    def _tell_learners(self, packet: Any) -> None:
+    def _broadcast(self, packet: Any) -> None:
         for learner in self.learners:
             if learner.forwarding:
                 learner.connection.send(packet)
@@ -424,9 +424,9 @@ class Leader:
     # Ticks --------------------------------------------------------------------------------------
 
     def on_beat(self) -> None:
-        """Ping the followers twice a tick; look again if a tick ends without a quorum (Leader.lead)."""
+        """Ping the followers twice per tick, and step down if a tick ends without a quorum (Leader.lead)."""
         self.peer.beat.set(self.parameters.tick_time // 2)
-        self._drop_the_silent()
+        self._drop_timed_out()
         self._beats += 1
         if self._beats % 2 == 0:
             self._tick += 1
@@ -434,12 +434,12 @@ class Leader:
             if 1 + synced < self.peer.majority:
                 self.peer.look("not enough followers")
                 return
-        self._tell_learners(QuorumPing())
+        self._broadcast(QuorumPing())
 
-    def _drop_the_silent(self) -> None:
-        """Close connections on which nothing came for too long: the timeout of the socket.
+    def _drop_timed_out(self) -> None:
+        """Close the follower connections whose socket timeout has expired.
 
-        It is initLimit ticks until the follower is up to date (LearnerCnxAcceptor), and syncLimit then.
+        The timeout is initLimit ticks until the follower is up to date (LearnerCnxAcceptor), then syncLimit.
         """
         now, parameters = self.host.now(), self.parameters
         for learner in self.learners:
@@ -447,16 +447,18 @@ class Leader:
             if learner.closed_at is None and now - learner.heard_at > limit * parameters.tick_time:
                 self.peer.connections.close(learner.connection)
                 learner.closed_at = now
-        # The thread of a connection ends a moment after it, and counts until then (LearnerHandler.run).
+        # A handler thread briefly outlives its connection, and counts until it ends (LearnerHandler.run).
         since = now - parameters.warm_step[0]
-        self.learners = [each for each in self.learners if each.closed_at is None or each.closed_at > since]
+        self.learners = [
+            learner for learner in self.learners if learner.closed_at is None or learner.closed_at > since
+        ]
 
 
 # Following --------------------------------------------------------------------------------------
 
 
 class Follower:
-    """One time of following one leader."""
+    """The follower role, from the end of an election until the server leaves that leader."""
 
     def __init__(self, peer: QuorumPeer, leader: NodeId) -> None:
         self.peer = peer
@@ -466,21 +468,21 @@ class Follower:
         self.epoch = 0
         self.connection: Connection | None = None
         self._tries = 0
-        self._patience = self.parameters.init_limit * self.parameters.tick_time
+        self._timeout = self.parameters.init_limit * self.parameters.tick_time
 
     def start(self) -> None:
         """Connect within initLimit ticks."""
-        self.peer.limit.set(self._patience)
+        self.peer.limit.set(self._timeout)
         self.on_beat()
 
     def on_beat(self) -> None:
-        """Connect; again when the leader did not listen yet."""
+        """Make one attempt to connect to the leader."""
         self._tries += 1
         self.connection = self.peer.connections.open(self.leader, QUORUM)
         self.send(FollowerInfo(self.history.accepted_epoch))
 
     def stop(self) -> None:
-        """Follow no longer."""
+        """Close the connection to the leader."""
         if self.connection is not None:
             self.peer.connections.close(self.connection)
 
@@ -490,11 +492,11 @@ class Follower:
         self.connection.send(packet)
 
     def on_limit(self) -> None:
-        """The leader was silent for too long: initLimit ticks at first, then syncLimit."""
+        """Leave a leader that timed out: after initLimit ticks until synchronised, then after syncLimit."""
         self.peer.look("the leader is silent")
 
     def on_closed(self, connection: Connection) -> None:
-        """Try again if the leader did not listen yet; look again if an open connection was lost."""
+        """Retry if the leader was not yet listening; otherwise start a new election."""
         if connection is not self.connection:
             return
         if not connection.opened and self._tries < self.parameters.connect_tries:
@@ -503,9 +505,9 @@ class Follower:
             self.peer.look("lost the leader")
 
     def on_packet(self, connection: Connection, packet: Any) -> None:
-        """Take what the leader says."""
+        """Handle a packet from the leader."""
         if connection is self.connection:
-            self.peer.limit.set(self._patience)
+            self.peer.limit.set(self._timeout)
             self._take(packet)
 
     def _take(self, packet: Any) -> None:
@@ -535,13 +537,13 @@ class Follower:
                 self.peer.service.on_answer(packet)
 
     def _promise(self, epoch: int) -> None:
-        """Promise to follow that epoch, unless a newer one was promised (Learner.registerWithLeader)."""
+        """Accept the leader's epoch, unless a newer one was accepted (Learner.registerWithLeader)."""
         history = self.history
         if self.peer.stays_out_of(epoch):
             self.peer.look("promised a newer epoch")
             return
         self.epoch = epoch
-        current = -1  # promised before: this promise does not count towards a quorum again
+        current = -1  # already accepted, so this ack must not count towards a quorum again
         if epoch > history.accepted_epoch:
             current = history.current_epoch
             history.accept(epoch)
@@ -550,9 +552,9 @@ class Follower:
     def _synchronised(self, zxid: int) -> None:
         """Acknowledge the history, once it and its epoch are durable (Learner.syncWithLeader)."""
         self.history.enter(self.epoch)
-        self._patience = self.parameters.sync_limit * self.parameters.tick_time
+        self._timeout = self.parameters.sync_limit * self.parameters.tick_time
         self.send(Ack(zxid))
-        if self.history.log.last_zxid > zxid:  # proposals that are under way were among it
+        if self.history.log.last_zxid > zxid:  # the history included uncommitted proposals
             self.send(Ack(self.history.log.last_zxid))
 
     def _commit(self, index: int) -> None:
@@ -564,7 +566,7 @@ class Follower:
 
 
 class Service:
-    """What a server does for its clients (`protocols.zookeeper.service`). By itself it does nothing."""
+    """Base class for a server's client-facing layer (`protocols.zookeeper.service`). Its hooks do nothing."""
 
     def __init__(self, peer: QuorumPeer) -> None:
         self.peer = peer
@@ -572,25 +574,25 @@ class Service:
         self.handlers: dict[type, Handler] = {}
 
     def lead(self) -> None:
-        """Begin to keep what only a leader keeps: this server leads an established epoch."""
+        """Called when this server becomes the leader of an established epoch."""
 
     def stop(self) -> None:
-        """Serve no clients: this server looks for a leader."""
+        """Called when this server stops serving clients to start an election."""
 
     def applied(self, txn: Txn, outcome: Outcome) -> None:
-        """Take note that a transaction was applied here."""
+        """Called after this server has applied a transaction."""
 
     def on_packet(self, connection: Connection, packet: Any) -> None:
-        """Take what a client says."""
+        """Handle a packet from a client."""
 
     def on_closed(self, connection: Connection) -> None:
-        """A client is gone."""
+        """Called when a client's connection closes."""
 
     def on_request(self, server: int, request: Any, answer: Callable[[Any], None]) -> None:
-        """Do, as the leader, what a server asks for one of its clients."""
+        """Handle, as the leader, a request that a server makes on behalf of a client."""
 
     def on_answer(self, packet: Any) -> None:
-        """Take the leader's answer to such a request."""
+        """Handle the leader's reply to such a request."""
 
     def touched(self) -> tuple[tuple[int, int], ...]:
         """Return the sessions that a follower heard from since the last call, with their timeouts."""

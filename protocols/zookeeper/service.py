@@ -1,8 +1,7 @@
-"""What servers do for clients: sessions, reads, writes and watches; and plain key-value commands.
+"""The client-facing layer of a server: sessions, reads, writes, watches and plain key-value commands.
 
-The server that a client is connected to answers its reads. Writes and syncs go to the leader first; the
-server answers them when it has applied them. Names are those of ZooKeeperServer.java,
-FinalRequestProcessor.java and WatchManager.java.
+A server answers its clients' reads locally. It forwards writes and syncs to the leader, and replies once it
+has applied them. Names follow ZooKeeperServer.java, FinalRequestProcessor.java and WatchManager.java.
 """
 
 from __future__ import annotations
@@ -38,71 +37,71 @@ from protocols.zookeeper.server import Leader, QuorumPeer, Service
 from protocols.zookeeper.tree import Outcome, SessionTracker
 
 SECRET = 0xB3415C00
-"""Passwords are made of session ids with this (ZooKeeperServer.superSecret)."""
+"""The constant from which session passwords are derived (ZooKeeperServer.superSecret)."""
 Result = Literal["ok", "not_leader", "unknown"]
 
 
 class Watches:
-    """The one-shot watches of a server's clients; `tell(connection, event, path)` fires one."""
+    """The one-shot watches of a server's clients; `notify(connection, event, path)` fires one."""
 
-    def __init__(self, tell: Callable[[Connection, str, str], None]) -> None:
-        self._tell = tell
+    def __init__(self, notify: Callable[[Connection, str, str], None]) -> None:
+        self._notify = notify
         self._watchers: dict[tuple[str, str], dict[Connection, None]] = {}  # by kind and path
 
     def add(self, kind: str, path: str, connection: Connection) -> None:
-        """Tell this client of the next event that fires such a watch."""
+        """Register a watch for a client."""
         self._watchers.setdefault((kind, path), {})[connection] = None
 
     def trigger(self, event: str, path: str) -> None:
-        """Tell each client that watches for this event once, and forget its watch."""
-        told: dict[Connection, None] = {}
+        """Notify each client that watches for this event once, and remove its watch."""
+        watchers: dict[Connection, None] = {}
         for kind in FIRED_BY[event]:
-            told |= self._watchers.pop((kind, path), {})
-        for connection in told:
-            self._tell(connection, event, path)
+            watchers |= self._watchers.pop((kind, path), {})
+        for connection in watchers:
+            self._notify(connection, event, path)
 
     def forget(self, connection: Connection) -> None:
-        """Remove the watches of a client that is gone."""
+        """Remove the watches of a disconnected client."""
         for watchers in self._watchers.values():
             watchers.pop(connection, None)
 
 
 @dataclass(slots=True)
 class Client:
-    """What a server knows of one client that is connected to it."""
+    """A server's state for one connected client."""
 
     connection: Connection
-    session: int = 0  # 0: not yet
+    session: int = 0  # 0 until the session is established
     timeout: int = 0
-    waiting: int = 0  # xid of the write or sync that is under way; what follows it waits
+    waiting: int = 0  # xid of the outstanding write or sync, which blocks later calls
     queue: deque[Call] = field(default_factory=deque)
 
 
 class ClientService(Service):
-    """Serves the clients that are connected to this server; on the leader, keeps the time of all sessions."""
+    """Serves the clients connected to this server. On the leader, it also tracks session expiry."""
 
     def __init__(self, peer: QuorumPeer) -> None:
         super().__init__(peer)
         self.tracker = SessionTracker(self.host, peer.parameters.tick_time, self._expire)
-        self.watches = Watches(self._tell)
+        self.watches = Watches(self._notify)
         self.clients: dict[Connection, Client] = {}
-        self.sessions: dict[int, Client] = {}  # those of `clients`
-        self._opening: dict[int, Client] = {}  # by the number under which a session was asked for
-        self._touched: dict[int, int] = {}  # sessions that the leader has not been told of, with timeouts
+        self.sessions: dict[int, Client] = {}  # the same clients, by session ID
+        self._opening: dict[int, Client] = {}  # clients awaiting a new session, by request number
+        self._touched: dict[int, int] = {}  # session -> timeout, not yet reported to the leader
 
     def lead(self) -> None:
-        """Begin to keep the time of all sessions."""
+        """Start tracking the expiry of all sessions."""
         self.tracker.start(self.peer.history.tree.sessions.items())
 
     def stop(self) -> None:
-        """Close all clients' connections; they find another server."""
+        """Close all client connections, so that the clients move to another server."""
         self.tracker.stop()
         self._touched.clear()
         for client in tuple(self.clients.values()):
             self._dismiss(client)
 
     def on_packet(self, connection: Connection, packet: Any) -> None:
-        """Take what a client says."""
+        """Handle a packet from a client."""
         if not self.peer.serving:
             self.peer.connections.close(connection)
             return
@@ -123,7 +122,7 @@ class ClientService(Service):
                 self._on_set_watches(connection, packet)
 
     def on_closed(self, connection: Connection) -> None:
-        """Forget a client and its watches. Its session lives on, here or at another server."""
+        """Forget a client and its watches. Its session remains valid, and can be resumed on any server."""
         client = self.clients.pop(connection, None)
         if client is not None:
             self.watches.forget(connection)
@@ -137,7 +136,7 @@ class ClientService(Service):
     # Sessions -----------------------------------------------------------------------------------
 
     def _on_connect(self, client: Client, connect: Connect) -> None:
-        """Open a session or resume one; not for a client that has seen a newer state than this server."""
+        """Open or resume a session, unless the client has seen a newer zxid than this server."""
         if connect.last_zxid > self.peer.history.committed_zxid:
             self._dismiss(client)
             return
@@ -163,7 +162,7 @@ class ClientService(Service):
         client.connection.send(Connected(session, session ^ SECRET, client.timeout))
 
     def _touch(self, client: Client) -> None:
-        """A client was heard from. A follower tells its leader with the answer to the next ping."""
+        """Record a client's activity. A follower reports it to the leader in its next ping reply."""
         if self.peer.leading:
             self.tracker.touch(client.session)
         else:
@@ -175,7 +174,7 @@ class ClientService(Service):
         return tuple(touched.items())
 
     def _expire(self, session: int) -> None:
-        """Close a session that was silent for too long; its ephemeral nodes go in the same transaction."""
+        """Propose closing an expired session. The same transaction deletes its ephemeral znodes."""
         assert self.peer.leading is not None
         self.host.note("session_expired", session)
         self.peer.leading.propose(session, 0, ("close_session",))
@@ -187,7 +186,7 @@ class ClientService(Service):
         self.peer.role.send(request)
 
     def on_request(self, server: int, request: Any, answer: Callable[[Any], None]) -> None:
-        """Do, as the leader, what a server asks for one of its clients."""
+        """Handle, as the leader, a request that a server makes on behalf of a client."""
         leader = self.peer.leading
         assert leader is not None
         match request:
@@ -205,7 +204,7 @@ class ClientService(Service):
                 self._propose(leader, server, request)
 
     def _propose(self, leader: Leader, server: int, request: Forward) -> None:
-        """Propose a write, unless its session is at another server by now (SessionMovedException)."""
+        """Propose a write, or an error if the session has moved to another server (SessionMovedException)."""
         operation = request.operation
         if self.tracker.servers.get(request.session, server) != server:
             operation = ("error", "session_moved")
@@ -215,7 +214,7 @@ class ClientService(Service):
             self.tracker.servers[zxid] = server
 
     def on_answer(self, packet: Any) -> None:
-        """Take the leader's answer to a sync, or whether a session lives."""
+        """Handle the leader's reply to a sync or to a session revalidation."""
         client = self.sessions.get(packet.session)
         if client is None:
             return
@@ -231,7 +230,7 @@ class ClientService(Service):
     # Reads and writes ---------------------------------------------------------------------------
 
     def _serve(self, client: Client) -> None:
-        """Execute a client's calls in their order: what comes after a write waits for it."""
+        """Execute a client's calls in order. Calls that follow a write wait for it to complete."""
         while client.queue and not client.waiting and client.connection.is_open:
             call = client.queue.popleft()
             if call.operation[0] in READS:
@@ -250,14 +249,14 @@ class ClientService(Service):
         client.connection.send(Answer(xid, self.peer.history.committed_zxid, error, value))
 
     def _done(self, client: Client, xid: int, error: str, value: Any) -> None:
-        """A write or a sync is done: answer, and go on with the calls that waited for it."""
+        """Reply to a completed write or sync, and resume the calls queued behind it."""
         if client.waiting == xid:
             client.waiting = 0
             self._answer(client, xid, error, value)
             self._serve(client)
 
     def applied(self, txn: Txn, outcome: Outcome) -> None:
-        """Fire watches, then answer: so no client sees the new state before the event of its watch."""
+        """Fire watches before replying, so that no client sees the new state before its watch event."""
         for event, path in outcome.events:
             self._note(txn, event, path)
             self.watches.trigger(event, path)
@@ -284,17 +283,17 @@ class ClientService(Service):
     # Watches ------------------------------------------------------------------------------------
 
     def _on_set_watches(self, connection: Connection, wanted: SetWatches) -> None:
-        """Renew the watches of a client that was elsewhere; tell it at once what it has missed."""
+        """Register a reconnected client's watches, immediately firing those whose event it missed."""
         for kind, paths in (("data", wanted.data), ("exist", wanted.exist), ("child", wanted.child)):
             for path in paths:
                 missed = self._missed(kind, path, wanted.since_zxid)
                 if missed:
-                    self._tell(connection, missed, path)
+                    self._notify(connection, missed, path)
                 else:
                     self.watches.add(kind, path, connection)
 
     def _missed(self, kind: str, path: str, since_zxid: int) -> str:
-        """Return the event that would have fired a watch since then; "" if there was none."""
+        """Return the event that would have fired the watch since `since_zxid`, or "" if there was none."""
         node = self.peer.history.tree.nodes.get(path)
         if kind == "exist":
             return "created" if node else ""
@@ -304,25 +303,25 @@ class ClientService(Service):
             return "changed" if node.mzxid > since_zxid else ""
         return "children" if node.pzxid > since_zxid else ""
 
-    def _tell(self, connection: Connection, event: str, path: str) -> None:
+    def _notify(self, connection: Connection, event: str, path: str) -> None:
         connection.send(WatchedEvent(event, path, self.peer.history.committed_zxid))
 
 
 class KeyValueService(Service):
-    """Takes commands of clients that know no znodes: a key-value store beside the tree.
+    """A plain key-value store, replicated alongside the znode tree.
 
-    So a workload for replicated logs runs on an ensemble too. Only the leader answers, through the log.
+    It lets workloads for replicated logs run on an ensemble. Only the leader serves commands, through the
+    log.
     """
 
     def __init__(self, peer: QuorumPeer) -> None:
         super().__init__(peer)
         self.handlers[Request] = self._on_command
-        self._waiting: dict[
-            tuple[NodeId, int], tuple[NodeId, Request]
-        ] = {}  # by client and serial: what was proposed here
+        # The commands proposed by this server, by client and serial.
+        self._waiting: dict[tuple[NodeId, int], tuple[NodeId, Request]] = {}
 
     def _on_command(self, source: NodeId, request: Request) -> None:
-        """Propose a command once, however often it comes."""
+        """Propose a command once, even if the client retries it."""
         leader = self.peer.leading
         if leader is None:
             self._reply(source, request, "not_leader")
@@ -344,13 +343,13 @@ class KeyValueService(Service):
             self._reply(*self._waiting.pop(key), "ok", outcome.value)
 
     def stop(self) -> None:
-        """Tell the clients that wait that this server cannot say what becomes of their commands."""
+        """Reply to all waiting clients that the outcome of their commands is unknown."""
         for source, request in self._waiting.values():
             self._reply(source, request, "unknown")
         self._waiting.clear()
 
     def _reply(self, to: NodeId, request: Request, outcome: Result, value: Any = None) -> None:
-        if value is STALE:  # the client has given the command up, and its result is forgotten
+        if value is STALE:  # the client has abandoned the command, and its result was discarded
             outcome, value = "unknown", None
         peer = self.peer
         leader = peer.servers[peer.vote.leader - 1] if peer.serving else None

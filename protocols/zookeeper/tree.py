@@ -1,8 +1,8 @@
-"""The replicated state: a tree of znodes, and the sessions of clients. And when a session expires.
+"""The replicated state (the znode tree and the client sessions), and session expiry.
 
-An ephemeral node is removed when a client deletes it, or together with the session that created it
-(`DataTree._close_session`). The leader closes a session when it has heard nothing from the client for the
-session's timeout (`SessionTracker`).
+An ephemeral znode is removed when a client deletes it, or when the session that created it closes
+(`DataTree._close_session`). The leader closes a session whose client has been inactive for the session
+timeout (`SessionTracker`).
 
 Sources: "ZooKeeper: Wait-free coordination for Internet-scale systems", USENIX ATC 2010, §2.2; DataTree.java,
 SessionTrackerImpl.java, ExpiryQueue.java.
@@ -28,8 +28,8 @@ class Znode:
     data: Any
     owner: int  # 0: none, the node is persistent
     czxid: int  # of the transaction that created it
-    mzxid: int  # of the newest that changed its data
-    pzxid: int  # of the newest that changed its children
+    mzxid: int  # of the last transaction that changed its data
+    pzxid: int  # of the last transaction that changed its children
     version: int = 0
     created_children: int = 0  # the number of the next sequential child
 
@@ -45,7 +45,7 @@ class Outcome:
 
 @record
 class TreeState:
-    """A snapshot."""
+    """A snapshot of a `DataTree`."""
 
     nodes: tuple[tuple[str, Znode], ...]
     sessions: tuple[tuple[int, int], ...]  # id, timeout
@@ -58,7 +58,7 @@ def parent_of(path: str) -> str:
 
 
 class DataTree:
-    """The state machine: equal transactions in equal order make equal trees."""
+    """The deterministic state machine: the same transactions in the same order produce the same tree."""
 
     def __init__(self) -> None:
         self.nodes: dict[str, Znode] = {"": Znode(None, 0, 0, 0, 0)}  # by path, in the order of creation
@@ -128,7 +128,7 @@ class DataTree:
         return Outcome(value=node.version + 1, events=(("changed", path),))
 
     def _refusal(self, path: str, version: int) -> str:
-        """Return why a node cannot be changed; "" if it can. Version -1 stands for any."""
+        """Return the error code that prevents changing a znode, or "". Version -1 matches any version."""
         node = self.nodes.get(path)
         if node is None:
             return "no_node"
@@ -154,7 +154,7 @@ class DataTree:
         return Outcome(events=tuple(event for path in paths for event in self._remove(path, txn.zxid)))
 
     def _error(self, txn: Txn, error: str) -> Outcome:
-        """Do nothing: the leader found that the transaction must not happen."""
+        """Return the error with which the leader rejected the request, changing nothing."""
         return Outcome(error)
 
     # Snapshots ----------------------------------------------------------------------------------
@@ -175,42 +175,42 @@ class DataTree:
 
 
 class SessionTracker:
-    """The leader's clock of all sessions: `expire(session)` is called when one was silent for its timeout.
+    """The leader's session timers. It calls `expire(session)` when a session times out.
 
-    Sessions expire at ticks, so that one look at the clock expires many: each lives up to a tick longer than
-    its timeout. The clock is the monotonic one (ZOOKEEPER-1366).
+    Expiry times are rounded up to a tick so that sessions expire in batches. A session can therefore outlive
+    its timeout by up to one tick. The tracker uses the monotonic clock (ZOOKEEPER-1366).
     """
 
     def __init__(self, host: Host, tick_ns: int, expire: Callable[[int], None]) -> None:
         self._now = host.now
         self._note_renewed = host.noter("session_renewed")
         self._tick_ns = tick_ns
-        self._phase_ns = host.random.randrange(0, tick_ns)  # System.nanoTime begins anywhere
+        self._phase_ns = host.random.randrange(0, tick_ns)  # System.nanoTime has an arbitrary origin
         self._expire = expire
         self._timer = host.timer("expiry", self._look)
         self._timeouts: dict[int, int] = {}
-        self._due: dict[int, int] = {}  # the tick at which a session expires if nothing is heard from it
-        self._sessions_at: dict[int, dict[int, None]] = {}  # the same by tick
+        self._due: dict[int, int] = {}  # session -> the tick at which it expires unless touched
+        self._sessions_at: dict[int, dict[int, None]] = {}  # tick -> the sessions that expire then
         self.servers: dict[int, int] = {}  # the server that a session's client is connected to
 
     def start(self, sessions: Iterable[tuple[int, int]]) -> None:
-        """Give every session its full timeout: a new leader does not know when their clients were heard."""
+        """Give every session its full timeout, because a new leader does not know their last activity."""
         for table in (self._timeouts, self._due, self._sessions_at, self.servers):
             table.clear()
         for session, timeout in sessions:
             self.open(session, timeout)
 
     def stop(self) -> None:
-        """Let no session expire: this server does not lead any more."""
+        """Stop expiring sessions, because this server is no longer the leader."""
         self._timer.cancel()
 
     def open(self, session: int, timeout: int) -> None:
-        """Begin with a session."""
+        """Start tracking a session."""
         self._timeouts[session] = timeout
         self.touch(session)
 
     def touch(self, session: int) -> bool:
-        """Begin its timeout anew. Return False if the session is unknown or is being closed."""
+        """Restart a session's timeout. Return False if the session is unknown or is being closed."""
         if session not in self._timeouts:
             return False
         self._note_renewed(session, self._timeouts[session])
