@@ -113,7 +113,7 @@ def check_timeout(name: str, timeout: tuple[int, int], heartbeat_interval: int) 
     """Yield an error message for each rule that a timeout range breaks."""
     shortest, longest = timeout
     if longest < shortest:
-        yield f"{name} ends ({longest} ns) before it begins ({shortest} ns)"
+        yield (f"{name}: the upper bound ({longest} ns) is less than the lower bound ({shortest} ns)")
     if heartbeat_interval >= shortest:
         yield f"heartbeat_interval must be shorter than the shortest {name}"
 

@@ -58,7 +58,10 @@ def check(parameters: BullyParameters) -> Iterator[str]:
     if parameters.answer_timeout <= 0:
         yield "answer_timeout must be longer than 0"
     if parameters.coordinator_timeout <= parameters.answer_timeout:
-        yield "coordinator_timeout must be longer than answer_timeout: the highest waits that long itself"
+        yield (
+            "coordinator_timeout must be longer than answer_timeout, because the winner may itself wait for "
+            "answer_timeout"
+        )
 
 
 @message

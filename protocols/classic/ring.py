@@ -58,7 +58,10 @@ def check(parameters: RingParameters) -> Iterator[str]:
     if parameters.failure_timeout <= parameters.heartbeat_interval:
         yield "failure_timeout must be longer than heartbeat_interval, or live leaders seem dead"
     if parameters.fault_tolerant and parameters.failure_timeout <= parameters.hop_timeout:
-        yield "failure_timeout must be longer than hop_timeout: an election must get round the dead first"
+        yield (
+            "failure_timeout must be longer than hop_timeout, or an election restarts before it can skip a "
+            "crashed member"
+        )
 
 
 def conditions(parameters: RingParameters) -> dict[str, Assumptions | None]:

@@ -200,15 +200,15 @@ def check(parameters: EtcdParameters) -> Iterator[str]:
     yield from one_of("deadline", parameters.deadline, DEADLINES)
     yield from check_rate_bound(parameters.rate_bound)
     if parameters.ttl % SECOND:
-        yield f"ttl is a whole number of seconds in etcd, not {seconds(parameters.ttl)}"
+        yield (f"ttl must be a whole number of seconds in etcd, not {seconds(parameters.ttl)}")
     if not parameters.obey_done:
-        yield "obey_done: a leader that ignores the end of its session leads beside the next one"
+        yield ("obey_done: a leader that ignores the end of its session causes split brain")
     yield from check_request_timeout(parameters, parameters.request_timeout)
     # etcd refuses less than five (`server/embed/config.go`, Validate).
     if 5 * heartbeat(parameters) > parameters.election:
         yield (
-            f"an election timeout lasts at least 5 heartbeats in etcd, not "
-            f"{seconds(parameters.election)} where a heartbeat comes every {seconds(heartbeat(parameters))}"
+            "etcd requires an election timeout of at least 5 heartbeats, but it is "
+            f"{seconds(parameters.election)} with a heartbeat every {seconds(heartbeat(parameters))}"
         )
 
 

@@ -74,27 +74,27 @@ def assume_bounds(parameters: Any) -> Assumptions:
 def one_of(name: str, value: str, known: tuple[str, ...]) -> Iterator[str]:
     """Yield an error message unless a text parameter has one of the known values."""
     if value not in known:
-        yield f"{name} is one of {', '.join(known)}, not {value!r}"
+        yield f"{name} must be one of {', '.join(known)}, not {value!r}"
 
 
 def clock_must_not_step(name: str, clock: str) -> Iterator[str]:
     """Yield an error message if a lease is measured on a wall clock, which can step."""
     if clock == "wall":
-        yield f"{name}: a wall clock may be set, and a lease measured on it then ends early or late"
+        yield f"{name}: a wall clock can step, so a lease measured on it can end early or late"
 
 
 def check_rate_bound(rate_bound: float) -> Iterator[str]:
     """Yield an error message unless the bound on clock drift is in [0, 1)."""
     if not 0 <= rate_bound < 1:
-        yield f"rate_bound is a share of at least 0 and less than 100%, not {rate_bound:g}"
+        yield f"rate_bound must be a fraction of at least 0 and less than 100%, not {rate_bound:g}"
 
 
 def renewed_in_time(interval_ns: int, validity_ns: int) -> Iterator[str]:
     """Yield an error message if a lease would expire before its first renewal."""
     if interval_ns >= validity_ns:
         yield (
-            f"a lease that its holder counts on for {seconds(validity_ns)} must be renewed earlier than "
-            f"{seconds(interval_ns)} after it was granted, or it ends before its first renewal"
+            f"the holder treats its lease as valid for {seconds(validity_ns)}, but renews it only after "
+            f"{seconds(interval_ns)}, so it ends before its first renewal"
         )
 
 

@@ -181,21 +181,29 @@ def check(parameters: DatabaseRowParameters) -> Iterator[str]:
     yield from one_of("validity_from", parameters.validity_from, VALIDITY)
     yield from check_rate_bound(parameters.rate_bound)
     if parameters.replicas > 1:
-        yield f"replicas: there is one standby at most, not {parameters.replicas}"
+        yield (f"replicas must be 0 or 1, not {parameters.replicas}")
     if parameters.unsafe:
         return
     yield from renewed_in_time(parameters.renew_interval, parameters.validity)
     if parameters.time == "client":
-        yield "time: clients compare clocks that differ; let the database read its own"
+        yield (
+            "time: client is unsafe because the clients' clocks differ; use the database's clock (statement)"
+        )
     if parameters.validity_from == "reply":
-        yield "validity_from: the lease begins in the database before the reply arrives; count from the send"
+        yield (
+            "validity_from: reply is unsafe because the lease starts in the database before the reply "
+            "arrives; use send"
+        )
     if parameters.method == "select-then-update":
         yield (
-            "method: two clients may both see a free row, and under READ COMMITTED both update it; "
-            "let one UPDATE test and set"
+            "method: under READ COMMITTED, two clients may both see a free row and both update it; use a "
+            "single conditional UPDATE (update)"
         )
     if parameters.replicas and not parameters.synchronous:
-        yield "synchronous: a standby that lacks the last commit takes over without the lease in it"
+        yield (
+            "synchronous: an asynchronous standby may be promoted without the commit that granted the "
+            "current lease"
+        )
 
 
 def assume(parameters: DatabaseRowParameters) -> Assumptions:

@@ -134,7 +134,7 @@ def check(parameters: KubernetesParameters) -> Iterator[str]:
     yield from one_of("is_leader", parameters.is_leader, IS_LEADER)
     yield from one_of("clock", parameters.clock, CLOCKS)
     if parameters.lease_duration < SECOND:
-        yield "lease_duration must be at least 1 s: the record counts whole seconds"
+        yield ("lease_duration must be at least 1 s, because the Lease stores it in whole seconds")
     if parameters.unsafe:
         return
     lease, deadline, retry = parameters.lease_duration, parameters.renew_deadline, parameters.retry_period
@@ -146,14 +146,18 @@ def check(parameters: KubernetesParameters) -> Iterator[str]:
     if deadline <= JITTER_FACTOR * retry:
         yield (
             f"renew_deadline ({seconds(deadline)}) must be greater than retry_period x {JITTER_FACTOR} "
-            f"({seconds(int(JITTER_FACTOR * retry))}), or the leader has no second try"
+            f"({seconds(int(JITTER_FACTOR * retry))}), or the leader cannot retry a failed renewal"
         )
     if lease % SECOND:
-        yield f"lease_duration ({seconds(lease)}) must be whole seconds, since the record counts them"
+        yield (
+            f"lease_duration ({seconds(lease)}) must be whole seconds, because the Lease stores it that way"
+        )
     yield from clock_must_not_step("clock", parameters.clock)
     names = [parameters.identity(number) or f"n{number + 1}" for number in range(parameters.nodes)]
     if len(dict.fromkeys(names)) < len(names):
-        yield f"identities must differ, or several take the Lease for their own: {', '.join(names)}"
+        yield (
+            f"identities must differ, or several contenders treat the Lease as their own: {', '.join(names)}"
+        )
 
 
 def assume(parameters: KubernetesParameters) -> Assumptions:

@@ -174,15 +174,15 @@ def check_lease(parameters: LockParameters) -> Iterator[str]:
     yield from one_of("waiters", parameters.waiters, WAITERS)
     yield from check_rate_bound(parameters.rate_bound)
     if parameters.renew_interval < 1:
-        yield "renew_fraction must leave some time between two renewals"
+        yield ("renew_fraction must give a renewal interval greater than 0")
     if not parameters.unsafe:
         yield from renewed_in_time(parameters.renew_interval, parameters.validity)
         yield from clock_must_not_step("client_clock", parameters.client_clock)
         yield from clock_must_not_step("server_clock", parameters.server_clock)
         if parameters.validity_from == "reply":
             yield (
-                "validity_from: a lease begins at the server before the reply arrives, so that a holder "
-                "which counts from the reply believes longer than the server; count from the send"
+                "validity_from: reply is unsafe because the lease starts at the server before the reply "
+                "arrives, so the holder would outlast it; use send"
             )
 
 
@@ -194,11 +194,13 @@ def check(parameters: LockServerParameters) -> Iterator[str]:
         return
     if not parameters.restart_wait:
         yield (
-            f"restart_wait: a server does not know which leases it had renewed before a crash, and must wait "
-            f"for the longest of them ({seconds(parameters.ttl)}) before it grants one"
+            "restart_wait: renewals are not persisted, so a restarted server must wait for the longest "
+            f"possible lease ({seconds(parameters.ttl)}) before it grants a new one"
         )
     if parameters.durable == "nothing":
-        yield "durable: a server that forgets its token gives the same out again; save at least the token"
+        yield (
+            "durable: a server that forgets its fencing token issues the same token again; use token or table"
+        )
 
 
 def assume(parameters: LockServerParameters) -> Assumptions:

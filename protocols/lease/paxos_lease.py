@@ -121,13 +121,13 @@ def check(parameters: PaxosLeaseParameters) -> Iterator[str]:
     lease, longest = seconds(parameters.lease), seconds(parameters.max_lease)
     if parameters.lease >= parameters.max_lease:
         yield (
-            f"lease ({lease}) must be shorter than max_lease ({longest}), or a restarted acceptor speaks "
-            "while a lease lasts that it forgot"
+            f"lease ({lease}) must be shorter than max_lease ({longest}), or a restarted acceptor votes "
+            "while a lease that it has forgotten is still valid"
         )
     if not parameters.silent_restart:
         yield (
-            "silent_restart: a restarted acceptor forgot what it accepted, and must be silent for max_lease "
-            f"({longest})"
+            "silent_restart: a restarted acceptor has forgotten what it accepted, and must not vote for "
+            f"max_lease ({longest})"
         )
 
 

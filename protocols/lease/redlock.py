@@ -160,34 +160,37 @@ def check(parameters: RedlockParameters) -> Iterator[str]:
     yield from one_of("persistence", parameters.persistence, PERSISTENCE)
     yield from one_of("client_clock", parameters.client_clock, CLOCKS)
     if parameters.renew_interval < 1:
-        yield "renew_fraction must leave some time between two extensions"
+        yield ("renew_fraction must give an extension interval greater than 0")
     if parameters.unsafe:
         return
     yield from clock_must_not_step("client_clock", parameters.client_clock)
     ttl, count, needed = parameters.ttl, parameters.servers, parameters.majority
     left, slowest = ttl - parameters.drift, count * parameters.node_timeout
     if count % 2 == 0:
-        yield f"servers: {count} is even: one node more than {count - 1} tolerates no more failures"
+        yield (f"servers: {count} is even, and tolerates no more failures than {count - 1}")
     if 2 * needed <= count:
-        yield f"quorum: {needed} of {count} is no majority, so that two clients can have one each"
+        yield (f"quorum: {needed} of {count} is not a majority, so two clients can each have a quorum")
     if needed > count:
-        yield f"quorum: there are {count} servers, so that {needed} can never agree"
+        yield (f"quorum: {needed} can never agree, because there are only {count} servers")
     if parameters.renew_interval >= left:
         yield (
-            f"renew_fraction: the lock is valid for {seconds(left)} at most and must be extended earlier "
-            f"than after {seconds(parameters.renew_interval)}"
+            f"renew_fraction: the lock is valid for at most {seconds(left)}, so it expires before it is "
+            f"extended after {seconds(parameters.renew_interval)}"
         )
     if slowest >= left:
         yield (
-            f"node_timeout must be small beside ttl: {count} silent nodes cost {seconds(slowest)} of "
-            f"{seconds(ttl)}"
+            f"node_timeout must be small compared with ttl: {count} unresponsive nodes take "
+            f"{seconds(slowest)} of {seconds(ttl)}"
         )
     if not parameters.count_elapsed:
-        yield "count_elapsed: the first node began to count before the last one was asked"
+        yield (
+            "count_elapsed: the key starts to expire on the first node before the last node is asked, so "
+            "the elapsed time must be subtracted"
+        )
     if not parameters.restart_wait and parameters.persistence != "always":
         yield (
-            "restart_wait: a restarted node that forgot a lock gives it to another client; it must stay out "
-            f"for {seconds(ttl)}, or have persistence: always"
+            "restart_wait: a restarted node that has forgotten a lock grants it to another client; it must "
+            f"wait for {seconds(ttl)}, or use persistence: always"
         )
 
 

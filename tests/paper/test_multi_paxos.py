@@ -139,7 +139,10 @@ def test_campaigns_begin_above_the_promise_of_the_disk() -> None:
 
 @pytest.mark.parametrize(
     ("settings", "word"),
-    [({"election_timeout": (2 * MS, MS)}, "before it begins"), ({"heartbeat_interval": 150 * MS}, "shorter")],
+    [
+        ({"election_timeout": (2 * MS, MS)}, "is less than the lower bound"),
+        ({"heartbeat_interval": 150 * MS}, "shorter"),
+    ],
 )
 def test_settings_that_make_no_sense_are_refused(settings: dict[str, Any], word: str) -> None:
     """Each with the rule that it breaks."""
