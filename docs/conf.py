@@ -29,6 +29,7 @@ exclude_patterns = [
     "gallery.md",
     "glossary.md",
     "leases.md",
+    "modelling.md",
     "corpus.md",
     "alarms.md",
     "explain.md",
