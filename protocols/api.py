@@ -424,6 +424,7 @@ def parameter(
             - "hold_time": the time after which a leader resigns voluntarily. It is not a timeout.
         mitigation: For a flag or text, the value to try as a mitigation, and its cost in words.
         requires: The name of another parameter. This one has no effect while that one is 0 or false.
+            With "not " before the name, it has an effect only then.
 
     Returns:
         A dataclass field whose metadata holds all arguments but `default`.
@@ -444,6 +445,11 @@ def parameter(
     metadata = {"unit": unit, "doc": doc, "minimum": minimum, "choices": tuple(choices)}
     tuning = {"kind": kind, "mitigation": mitigation, "requires": requires}
     return field(default=default, metadata=metadata | tuning)
+
+
+def has_effect(requires: str | None, is_set: Callable[[str], Any]) -> bool:
+    """Return whether a parameter's `requires` is met; `is_set` tells whether a named parameter is on."""
+    return requires is None or bool(is_set(requires.removeprefix("not "))) != requires.startswith("not ")
 
 
 def fields_of_kind(parameters: Any, kind: ParameterKind) -> list[Field[Any]]:

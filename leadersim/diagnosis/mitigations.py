@@ -9,9 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import Field, dataclass, fields, replace
+from functools import partial
 from typing import Any
 
-from protocols.api import Assumptions, ParameterKind, ProtocolSpec, fields_of_kind
+from protocols.api import Assumptions, ParameterKind, ProtocolSpec, fields_of_kind, has_effect
 from sim.faults.process import Pause
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import quantiles
@@ -79,8 +80,7 @@ def _repairs(protocol: Choice) -> Iterator[Mitigation]:
 def _changes(protocol: Choice) -> Iterator[Mitigation]:
     """Yield the changes of single parameters that have an effect and are allowed."""
     for field, change, cost in _candidates(protocol.parameters):
-        required = field.metadata["requires"]
-        if required is None or getattr(protocol.parameters, required):
+        if has_effect(field.metadata["requires"], partial(getattr, protocol.parameters)):
             value = getattr(protocol.parameters, field.name)
             new = _changed(field, value, change)
             if new != value and _is_allowed(protocol, field, new):

@@ -19,7 +19,7 @@ import click
 
 from analysis.measures.metrics import METRICS, anomaly_metric
 from leadersim.cli.output.console import Exit, color_option, current_look, json_of, say
-from protocols.api import SECOND, ParameterKind
+from protocols.api import SECOND, ParameterKind, has_effect
 from sim.errors import UserError
 from sim.trace.expectation import VIOLATION_PREFIX
 
@@ -301,7 +301,8 @@ def _protocol_details(protocol: Item, verbose: bool) -> str:
     name, parameters = protocol["name"], protocol["parameters"]
     counts = [setting for setting in parameters if setting["name"] in NODE_COUNTS]
     disabled = {setting["name"] for setting in parameters if setting["default"] in (0, "0s")}  # False == 0
-    main = [setting for setting in parameters if setting["kind"] and setting["requires"] not in disabled]
+    main = [setting for setting in parameters if setting["kind"]]
+    main = [setting for setting in main if has_effect(setting["requires"], lambda name: name not in disabled)]
     main.sort(key=lambda setting: get_args(ParameterKind).index(setting["kind"]))
     main = main or parameters  # without kinds, any setting may matter
     main = counts + [setting for setting in main if setting not in counts]
