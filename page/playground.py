@@ -1,9 +1,9 @@
-"""Make a folder of files out of `leadersim play`: the same page, with the engine in the browser.
+"""Build `leadersim play` as a static site, in which the engine runs in the browser.
 
     python page/playground.py FOLDER
 
-Python comes from npm's Pyodide, what is compiled for it from PyPI, all else from this environment: so both
-run the same code. Any web server can serve the folder.
+Pyodide comes from npm and its compiled packages from PyPI. Everything else is copied from this environment,
+so that the browser runs the same code as a local installation. Any web server can serve the folder.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ PARTS = (
     "python_stdlib.zip",
 )
 COMPILED = {
-    # For the Python and the platform of that Pyodide. The first numpy that has wheels for it is a candidate.
+    # Compiled for Pyodide's Python and platform. The first numpy with such wheels is a release candidate.
     "numpy": "2.6.0rc1",
     "pydantic-core": version("pydantic-core"),
 }
@@ -44,22 +44,22 @@ TARGET = (
 )
 PURE = ("annotated-types", "pydantic", "PyYAML", "simpy", "typing-extensions", "typing-inspection")
 UNUSED = {"tests", "testing", "random", "f2py", "fft", "ma", "polynomial", "v1", "cli", "sboms"}
-"""Folders that nothing here imports: a third of all."""
-WAITING = """<main><div class="story"><h1>Python starts in your browser.</h1>
-<p>The first time it loads 12 MB.
-From disk it cannot start: serve this folder, as with python3 -m http.server.</p></div></main>"""
+"""Folders that the page never imports. They make up a third of the size."""
+WAITING = """<main><div class="headline">
+<h1>Starting Python in your browser.</h1>
+<p>The first visit downloads 12 MB.
+The page cannot start from disk: serve this folder, for example with python3 -m http.server.
+</p></div></main>"""
 
 
 def build(folder: Path) -> None:
-    """Fill the folder."""
+    """Write the site into a folder."""
     python = folder / "python"
     python.mkdir(parents=True, exist_ok=True)
     for name in ("play.js", "play.css"):
         copy(HERE.parent / "leadersim" / "play" / name, folder)
     copy(HERE / "worker.js", folder)
-    policy = (
-        f"{POLICY.partition('; frame-ancestors')[0]}; worker-src 'self'"  # a page cannot say who frames it
-    )
+    policy = f"{POLICY.partition('; frame-ancestors')[0]}; worker-src 'self'"  # not allowed in a meta tag
     page = (HERE.parent / "leadersim" / "play" / "index.html").read_text("utf-8")
     for old, new in (
         ('<html lang="en">', '<html lang="en" data-worker="worker.js">'),
@@ -69,16 +69,16 @@ def build(folder: Path) -> None:
         assert page.count(old) == 1, old
         page = page.replace(old, new)
     (folder / "index.html").write_text(page, "utf-8")
-    with TemporaryDirectory() as place:
-        _get_pyodide(Path(place), python)
+    with TemporaryDirectory() as scratch:
+        _get_pyodide(Path(scratch), python)
         with ZipFile(python / "libraries.zip", "w", ZIP_DEFLATED, compresslevel=9) as archive:
-            for name, content in _libraries(Path(place)):
+            for name, content in _libraries(Path(scratch)):
                 archive.writestr(name, content)
 
 
-def _get_pyodide(place: Path, python: Path) -> None:
-    _run("npm", "pack", "--silent", f"pyodide@{PYODIDE}", "--pack-destination", place)
-    with tarfile.open(next(place.glob("*.tgz"))) as package:
+def _get_pyodide(scratch: Path, python: Path) -> None:
+    _run("npm", "pack", "--silent", f"pyodide@{PYODIDE}", "--pack-destination", scratch)
+    with tarfile.open(next(scratch.glob("*.tgz"))) as package:
         for name in PARTS:
             member = package.extractfile(f"package/{name}")
             assert member is not None, name
@@ -88,12 +88,12 @@ def _get_pyodide(place: Path, python: Path) -> None:
             (python / name).write_bytes(content)
 
 
-def _libraries(place: Path) -> Iterator[tuple[str, bytes]]:
-    """Yield the name and the content of each file that Python imports or reads there."""
+def _libraries(scratch: Path) -> Iterator[tuple[str, bytes]]:
+    """Yield the name and the content of each file that Python needs in the browser."""
     wanted = [f"{name}=={number}" for name, number in COMPILED.items()]
-    _run(sys.executable, "-m", "pip", "download", "--quiet", "--no-deps", *TARGET, "--dest", place, *wanted)
-    _run(sys.executable, "-m", "hatchling", "build", "--target", "wheel", "--directory", place)
-    for wheel in place.glob("*.whl"):
+    _run(sys.executable, "-m", "pip", "download", "--quiet", "--no-deps", *TARGET, "--dest", scratch, *wanted)
+    _run(sys.executable, "-m", "hatchling", "build", "--target", "wheel", "--directory", scratch)
+    for wheel in scratch.glob("*.whl"):
         with ZipFile(wheel) as archive:
             yield from ((name, archive.read(name)) for name in archive.namelist() if _is_used(Path(name)))
     for library in PURE:

@@ -1,16 +1,16 @@
-// The engine in a worker of the browser: Python itself, and the calls that the local process answers otherwise.
+// Runs the engine in a web worker with Pyodide, and answers the same calls as the server of `leadersim play`.
 import { loadPyodide } from './python/pyodide.mjs';
 
-// No server is relied upon to compress Python's 10 MB: they come compressed.
-const fetched = self.fetch;
+// The 10 MB WebAssembly file is stored compressed, because a static server may not compress it.
+const originalFetch = self.fetch;
 self.fetch = async (address, ...options) => {
-  if (!String(address).endsWith('.wasm')) return fetched(address, ...options);
-  const packed = await fetched(`${address}.packed`);
+  if (!String(address).endsWith('.wasm')) return originalFetch(address, ...options);
+  const packed = await originalFetch(`${address}.packed`);
   return new Response(packed.body.pipeThrough(new DecompressionStream('gzip')), { headers: { 'Content-Type': 'application/wasm' } });
 };
 
 async function begin() {
-  const [python, libraries] = await Promise.all([loadPyodide(), fetched('python/libraries.zip').then((found) => found.arrayBuffer())]);
+  const [python, libraries] = await Promise.all([loadPyodide(), originalFetch('python/libraries.zip').then((response) => response.arrayBuffer())]);
   python.unpackArchive(libraries, 'zip', { extractDir: '/libraries' });
   python.globals.set('link', self.name);
   return python.runPython(`

@@ -1,7 +1,6 @@
-"""Pictures: one function per figure, which draws on the axes it is given, or on new ones, and returns them.
+"""Plots of results. They are public as `leadersim.plots`.
 
-Every function takes a *source* as the tables do (see `analysis.tables`); `lanes` takes one run. Save a
-picture with `save(ax, path)`; in a notebook it shows itself.
+Each plot is a function that draws on the axes that it is given, or on new ones, and returns the axes.
 """
 
 from __future__ import annotations
@@ -22,28 +21,28 @@ from analysis.measures.availability import VIEWS
 from analysis.measures.metrics import METRICS
 from analysis.measures.state_history import nodes_of
 from analysis.plots.style import (
-    DAMAGE,
+    ANOMALY,
     FAINT,
     HUES,
     INK,
     QUIET,
     SERIES,
     SOFT,
-    axes,
+    annotate_row,
+    axes_or_new,
     bar,
-    beside,
-    draw_cells,
     draw_faults,
+    draw_heat_map,
+    duration_axis,
     label,
+    label_rows,
     legend_below,
     line_style,
-    name_rows,
-    nothing,
-    picture,
+    placeholder,
     rows_of,
-    seconds,
-    shortened,
+    styled,
     title,
+    truncated,
 )
 from analysis.plots.style import save as save
 from analysis.result import Result
@@ -54,34 +53,51 @@ from analysis.tables.phase_breakdown import PHASES
 from sim.errors import UserError
 from sim.trace.records import Violated
 
-# Which node led when -----------------------------------------------------------------------------
+# Leadership over time ----------------------------------------------------------------------------
 
 CONDITIONS: dict[str, str] = {"partitioned": "////", "paused": "||||", "crashed": "xxx"}
-"""The hatching of each condition of a node."""
+"""The hatch pattern for each node condition."""
 
 
-@picture
+@styled
 def lanes(run: Result, ax: Axes | None = None) -> Axes:
-    """Draw who led whom over the run; faults are bands, violations red lines.
+    """Plot the state of each node over one run, with time in seconds on the x axis.
 
-    A leader has a thick bar in a colour of its own, and who follows it a thin one in the same colour. The
-    hatching is the condition of a node. x: seconds since the start of the run.
+    Each leadership has its own colour: the leader's bar is thick, and its followers' bars are thin. Hatching
+    marks a node that is partitioned, paused or crashed. Faults are grey bands, and invariant violations are
+    red lines.
+
+    Args:
+        run: The result of one run.
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        UserError: `run` is not a single `Result`.
+
+    Example:
+        >>> from leadersim import examples, plots
+        >>> ax = plots.lanes(examples.split_brain())
+        >>> [label.get_text() for label in ax.get_yticklabels()]
+        ['n1', 'n2', 'n3']
     """
     if not isinstance(run, Result):
-        raise UserError("lanes shows one run: name its directory or trace file")
+        raise UserError("lanes shows one run: pass the directory or trace file of a single run")
     nodes = nodes_of(run.records)
-    ax = axes(ax, 1.1 + 0.3 * len(nodes))
-    length = max(1, run.records[-1].at_ns - run.records[0].at_ns) / 1e9
-    found = [part for part in parts(run.records) if part.condition != "not started"]
-    for part in found:
+    ax = axes_or_new(ax, 1.1 + 0.3 * len(nodes))
+    duration_s = max(1, run.records[-1].at_ns - run.records[0].at_ns) / 1e9
+    segments = [part for part in parts(run.records) if part.condition != "not started"]
+    for part in segments:
         color = QUIET if part.reign < 0 else HUES[part.reign % len(HUES)]
         color = {"campaigns": INK, "none": "white"}.get(part.role, color)
         height = {"leads": 0.7, "serves": 0.3, "none": 0.3}.get(part.role, 0.14)
-        place, since, to = nodes.index(part.node), part.from_ns / 1e9, part.to_ns / 1e9
+        row, since, to = nodes.index(part.node), part.from_ns / 1e9, part.to_ns / 1e9
         edge = SOFT if part.role == "none" else "white"
         hatch = CONDITIONS.get(part.condition, "")
         ax.barh(
-            place,
+            row,
             to - since,
             height,
             left=since,
@@ -93,71 +109,100 @@ def lanes(run: Result, ax: Axes | None = None) -> Axes:
         )
     for record in run.records:
         if type(record) is Violated:
-            ax.axvline(record.at_ns / 1e9, color=DAMAGE, linewidth=1.2, zorder=4)
-    name_rows(ax, [shortened(node) for node in nodes])
-    there: set[str] = {part.condition for part in found}
-    looks: dict[str, tuple[str, str]] = {
-        name: (QUIET, hatch) for name, hatch in CONDITIONS.items() if name in there
+            ax.axvline(record.at_ns / 1e9, color=ANOMALY, linewidth=1.2, zorder=4)
+    label_rows(ax, [truncated(node) for node in nodes])
+    present: set[str] = {part.condition for part in segments}
+    styles: dict[str, tuple[str, str]] = {
+        name: (QUIET, hatch) for name, hatch in CONDITIONS.items() if name in present
     }
-    legend_below(ax, 5, looks)
-    return _finished(ax, run, length)
+    legend_below(ax, 5, styles)
+    return _decorate(ax, run, duration_s)
 
 
-def _finished(ax: Axes, run: Result, length: float) -> Axes:
+def _decorate(ax: Axes, run: Result, duration_s: float) -> Axes:
+    """Add the faults, title and time axis of a run."""
     draw_faults(ax, run.records)
     ax.set_title(title(run.records), pad=16)
-    ax.set_xlim(0, length)
+    ax.set_xlim(0, duration_s)
     ax.set_xlabel("time (s)")
     return ax
 
 
-# Service -----------------------------------------------------------------------------------------
+# Availability ------------------------------------------------------------------------------------
 
-_SERVED, _JUSTIFIED, _UNJUSTIFIED = (FAINT, ""), (SOFT, "////"), (INK, "")
+_AVAILABLE, _NO_QUORUM, _WITH_QUORUM = (FAINT, ""), (SOFT, "////"), (INK, "")
 
 
-@picture
+@styled
 def availability_over_time(source: Source, by: str = "protocol", ax: Axes | None = None) -> Axes:
-    """Draw when system, leadership and clients were served, with the faults of the run as bands.
+    """Plot availability over time, in seconds since the start of the run.
 
-    The bar of an outage shows how much of it no majority ran and was connected, and how much one did; not in
-    what order. Of several runs: the share of them in which the system was available at each time.
+    For one `Result` there is a bar for each view of `outages` (system, leadership and client), and faults
+    are grey bands. Each outage is divided into the time without a quorum and the time with one; the two
+    parts show amounts, not their order. For any other source, a curve per group shows the fraction of runs
+    that had a working leader.
+
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these.
+        by: The column that groups the runs, such as "protocol" or "vary.network.loss".
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> from leadersim import examples, plots
+        >>> ax = plots.availability_over_time(examples.three_elections())
+        >>> [label.get_text() for label in ax.get_yticklabels()]
+        ['system', 'leadership', 'client']
     """
-    found, rows = tables.outages(source), tables.elections(source)
-    length = float((rows["fault_at_s"] + rows["end_s"]).max()) if len(rows) else 0.0
-    if length <= 0:
-        return nothing(axes(ax), "no run")
+    outages, elections = tables.outages(source), tables.elections(source)
+    duration_s = float((elections["fault_at_s"] + elections["end_s"]).max()) if len(elections) else 0.0
+    if duration_s <= 0:
+        return placeholder(axes_or_new(ax), "no runs")
     if isinstance(source, Result):
-        return _of_one(found, source, length, axes(ax, 2.2))
-    return _of_many(found[found["view"] == "system"], rows, length, by, axes(ax))
+        return _availability_of_run(outages, source, duration_s, axes_or_new(ax, 2.2))
+    return _availability_of_runs(
+        outages[outages["view"] == "system"], elections, duration_s, by, axes_or_new(ax)
+    )
 
 
-def _of_one(found: pd.DataFrame, run: Result, length: float, ax: Axes) -> Axes:
-    for place, view in enumerate(VIEWS):
+def _availability_of_run(outages: pd.DataFrame, run: Result, duration_s: float, ax: Axes) -> Axes:
+    for y, view in enumerate(VIEWS):
         if view == "client" and not run.tally.ended:
-            ax.text(length / 2, place, "no client commands", ha="center", va="center", color=QUIET)
+            ax.text(duration_s / 2, y, "no client commands", ha="center", va="center", color=QUIET)
             continue
-        bar(ax, place, 0, length, _SERVED)
-        for row in rows_of(found[found["view"] == view]):
-            bar(ax, place, row["from_s"], row["no_majority_s"], _JUSTIFIED)
-            bar(ax, place, row["from_s"] + row["no_majority_s"], row["with_majority_s"], _UNJUSTIFIED)
-    name_rows(ax, list(VIEWS))
-    looks = {"served": _SERVED, "outage, no majority": _JUSTIFIED, "outage, a majority existed": _UNJUSTIFIED}
-    legend_below(ax, 3, looks)
-    return _finished(ax, run, length)
+        bar(ax, y, 0, duration_s, _AVAILABLE)
+        for outage in rows_of(outages[outages["view"] == view]):
+            bar(ax, y, outage["from_s"], outage["no_majority_s"], _NO_QUORUM)
+            bar(ax, y, outage["from_s"] + outage["no_majority_s"], outage["with_majority_s"], _WITH_QUORUM)
+    label_rows(ax, list(VIEWS))
+    styles = {
+        "available": _AVAILABLE,
+        "outage without a quorum": _NO_QUORUM,
+        "outage despite a quorum": _WITH_QUORUM,
+    }
+    legend_below(ax, 3, styles)
+    return _decorate(ax, run, duration_s)
 
 
-def _of_many(gaps: pd.DataFrame, rows: pd.DataFrame, length: float, by: str, ax: Axes) -> Axes:
-    at = np.linspace(0, length, 400, endpoint=False)
-    for number, (group, runs) in enumerate(grouped(rows, [by])):
-        count = int((runs["cause"] == "start").sum())  # each run begins with one
-        begun, over = (np.sort(gaps[gaps[by] == group[0]][side]) for side in ("from_s", "to_s"))
-        down = np.searchsorted(begun, at, "right") - np.searchsorted(over, at, "right")
-        ax.plot(at, 1 - down / count, label=f"{label(group)} (n = {count} runs)", **line_style(number))
+def _availability_of_runs(
+    outages: pd.DataFrame, elections: pd.DataFrame, duration_s: float, by: str, ax: Axes
+) -> Axes:
+    times_s = np.linspace(0, duration_s, 400, endpoint=False)
+    for number, (group, group_rows) in enumerate(grouped(elections, [by])):
+        count = int((group_rows["cause"] == "start").sum())  # one initial election per run
+        starts, ends = (np.sort(outages[outages[by] == group[0]][side]) for side in ("from_s", "to_s"))
+        down = np.searchsorted(starts, times_s, "right") - np.searchsorted(ends, times_s, "right")
+        ax.plot(times_s, 1 - down / count, label=f"{label(group)} (n = {count} runs)", **line_style(number))
     ax.set_ylim(0, 1.02)
-    ax.set_xlim(0, length)
+    ax.set_xlim(0, duration_s)
     ax.set_xlabel("time (s)")
-    ax.set_ylabel("share of runs with service")
+    ax.set_ylabel("fraction of runs with a working leader")
     ax.legend(loc="lower right")
     return ax
 
@@ -165,247 +210,354 @@ def _of_many(gaps: pd.DataFrame, rows: pd.DataFrame, length: float, by: str, ax:
 # Split brain -------------------------------------------------------------------------------------
 
 _INCIDENTS = {
-    "overlap": ("two leaders", INK, "o"),
-    "same_term": ("two leaders in one term", DAMAGE, "D"),
-    "stale_write": ("stale write accepted", DAMAGE, "X"),
-    "lost_write": ("state lost or forked", DAMAGE, "P"),
+    "overlap": ("overlapping leaders", INK, "o"),
+    "same_term": ("two leaders in one term", ANOMALY, "D"),
+    "stale_write": ("stale write accepted", ANOMALY, "X"),
+    "lost_write": ("state lost or forked", ANOMALY, "P"),
 }
-SLICES = 120
+TIME_BINS = 120
 
 
-@picture
+@styled
 def split_brain(source: Source, ax: Axes | None = None) -> Axes:
-    """Draw every incident of split brain as an interval on the line of its kind, an instant as a marker.
+    """Plot the split brain incidents over time in seconds, with a row for each kind of incident.
 
-    Of several runs, each line has a column for each slice of time: the more runs had such an incident then,
-    the higher it is.
+    The kinds are those of `incidents`: overlapping leaders, two leaders in one term, stale writes, and lost
+    or forked state. If all incidents belong to one run, each is a marker with a line for its duration.
+    Otherwise each row is a histogram of the number of runs that had such an incident at each time. The
+    totals are on the right.
+
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these.
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> from leadersim import examples, plots
+        >>> ax = plots.split_brain(examples.split_brain())
+        >>> ax.get_yticklabels()[0].get_text()
+        'overlapping leaders'
     """
-    found = tables.incidents(source)
-    ax = axes(ax, 2.6)
-    if not len(found):
-        return nothing(ax, "no incidents of split brain")
-    found = found.assign(run=found.groupby(run_columns(found), sort=False, dropna=False).ngroup())
-    several = found["run"].max() > 0
-    heights = _runs_by_slice(found) if several else {}
-    for place, (kind, (_, color, marker)) in enumerate(_INCIDENTS.items()):
-        rows = found[found["kind"] == kind]
+    incidents = tables.incidents(source)
+    ax = axes_or_new(ax, 2.6)
+    if not len(incidents):
+        return placeholder(ax, "no split brain incidents")
+    incidents = incidents.assign(
+        run=incidents.groupby(run_columns(incidents), sort=False, dropna=False).ngroup()
+    )
+    several = incidents["run"].max() > 0
+    heights = _incident_histograms(incidents) if several else {}
+    for y, (kind, (_, color, marker)) in enumerate(_INCIDENTS.items()):
+        rows = incidents[incidents["kind"] == kind]
         if several:
             edges, counts = heights[kind]
-            ax.bar(edges[:-1], -0.8 * counts, np.diff(edges), place + 0.4, color=color, align="edge")
+            ax.bar(edges[:-1], -0.8 * counts, np.diff(edges), y + 0.4, color=color, align="edge")
         else:
-            ax.hlines([place] * len(rows), rows["from_s"], rows["to_s"], color=color, linewidth=3)
-            ax.plot(
-                rows["from_s"], [place] * len(rows), linestyle="", marker=marker, color=color, markersize=5
-            )
+            ax.hlines([y] * len(rows), rows["from_s"], rows["to_s"], color=color, linewidth=3)
+            ax.plot(rows["from_s"], [y] * len(rows), linestyle="", marker=marker, color=color, markersize=5)
         total = rows["duration_s"].sum()
-        told = (
-            f" in {rows['run'].nunique()} runs"
-            if several and len(rows)
-            else f" ({format_value(total, 'seconds')})"
-            if total
-            else ""
-        )
-        beside(ax, place, f"{len(rows)}{told}")
+        remark = f" ({format_value(total, 'seconds')})" if total else ""
+        if several and len(rows):
+            remark = f" in {rows['run'].nunique()} runs"
+        annotate_row(ax, y, f"{len(rows)}{remark}")
     if isinstance(source, Result):
         draw_faults(ax, source.records)
-    name_rows(ax, [name for name, _, _ in _INCIDENTS.values()])
+    label_rows(ax, [name for name, _, _ in _INCIDENTS.values()])
     ax.set_xlim(left=0)
     ax.set_xlabel("time (s)")
     return ax
 
 
-def _runs_by_slice(found: pd.DataFrame) -> dict[str, tuple[Any, Any]]:
-    """Return for each kind the edges of slices of time, and its share of the most runs that had one."""
-    edges = np.linspace(0, max(float(found["to_s"].max()), 1e-9), SLICES + 1)
-    counts = {kind: np.zeros(SLICES) for kind in _INCIDENTS}
-    for (kind, _), rows in found.groupby(["kind", "run"], sort=False):
-        hit = np.zeros(SLICES, dtype=bool)
+def _incident_histograms(incidents: pd.DataFrame) -> dict[str, tuple[Any, Any]]:
+    """Return the bin edges and the number of affected runs per bin for each kind, scaled to a peak of 1."""
+    edges = np.linspace(0, max(float(incidents["to_s"].max()), 1e-9), TIME_BINS + 1)
+    counts = {kind: np.zeros(TIME_BINS) for kind in _INCIDENTS}
+    for (kind, _), rows in incidents.groupby(["kind", "run"], sort=False):
+        hit = np.zeros(TIME_BINS, dtype=bool)
         for since, to in zip(rows["from_s"], rows["to_s"], strict=True):
-            hit[max(0, np.searchsorted(edges, since, "right") - 1) : np.searchsorted(edges, to, "right")] = (
-                True
-            )
+            first, last = np.searchsorted(edges, [since, to], "right")
+            hit[max(0, first - 1) : last] = True
         counts[str(kind)] += hit
-    most = max(float(each.max()) for each in counts.values()) or 1.0
-    return {kind: (edges, each / most) for kind, each in counts.items()}
+    peak = max(float(histogram.max()) for histogram in counts.values()) or 1.0
+    return {kind: (edges, histogram / peak) for kind, histogram in counts.items()}
 
 
-# Fail-over times ---------------------------------------------------------------------------------
+# Failover times ----------------------------------------------------------------------------------
 
 
-@picture
+@styled
 def failover_cdf(
     source: Source,
     metric: str = "failover_time",
     by: str | Sequence[str] = "protocol",
     ax: Axes | None = None,
 ) -> Axes:
-    """Draw which share of the losses of a leader was over after how long.
+    """Plot the empirical cumulative distribution of failover times, in seconds.
 
-    The legend has the median with its 95 % interval. metric: "failover_time", "election_time",
-    "recovery_time" or "handover_time".
+    The legend gives the median of each group and, if there are enough runs, its 95% confidence interval. A
+    failover that had not finished when its run ended counts with the time until then, a lower bound.
+
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these.
+        metric: "failover_time", "election_time", "recovery_time" or "handover_time".
+        by: The column or columns that group the failovers. Each group gets a curve.
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        UserError: `metric` is not one of the four.
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> from leadersim import examples, plots
+        >>> ax = plots.failover_cdf(examples.three_elections())
+        >>> ax.get_legend().get_texts()[0].get_text()
+        'raft: median 280ms (n = 2)'
     """
-    ax = axes(ax)
-    if not _curves(ax, source, metric, by, tail=False):
-        return nothing(ax, "no leader was lost")
+    ax = axes_or_new(ax)
+    if not _draw_distributions(ax, source, metric, by, tail=False):
+        return placeholder(ax, "no failovers")
     ax.set_ylim(0, 1.02)
-    ax.set_ylabel("share of losses that were over")
+    ax.set_ylabel("fraction of failovers completed")
     return ax
 
 
-@picture
+@styled
 def failover_tail(
     source: Source,
     metric: str = "failover_time",
     by: str | Sequence[str] = "protocol",
     ax: Axes | None = None,
 ) -> Axes:
-    """Draw which share of the losses lasted longer than each length, on a log scale: the tail."""
-    ax = axes(ax)
-    if not _curves(ax, source, metric, by, tail=True):
-        return nothing(ax, "no leader was lost")
+    """Plot the fraction of failovers that took longer than each duration, on a logarithmic scale.
+
+    This is the complement of `failover_cdf`, with the same data and legend. It shows the rare slow
+    failovers.
+
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these.
+        metric: "failover_time", "election_time", "recovery_time" or "handover_time".
+        by: The column or columns that group the failovers. Each group gets a curve.
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        UserError: `metric` is not one of the four.
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> from leadersim import examples, plots
+        >>> plots.failover_tail(examples.three_elections()).get_yscale()
+        'log'
+    """
+    ax = axes_or_new(ax)
+    if not _draw_distributions(ax, source, metric, by, tail=True):
+        return placeholder(ax, "no failovers")
     ax.set_yscale("log")
-    ax.yaxis.set_major_formatter(lambda share, _: "all" if share >= 1 else f"1 in {1 / share:,.0f}")
+    ax.yaxis.set_major_formatter(lambda p, _: "all" if p >= 1 else f"1 in {1 / p:,.0f}")
     ax.yaxis.set_minor_formatter("")
     ax.set_ylim(top=1.2)
-    ax.set_ylabel("losses that lasted longer")
+    ax.set_ylabel("failovers that took longer")
     return ax
 
 
-def _curves(ax: Axes, source: Source, metric: str, by: str | Sequence[str], tail: bool) -> bool:
-    """Draw a curve for each group; return whether there is any."""
+def _draw_distributions(ax: Axes, source: Source, metric: str, by: str | Sequence[str], tail: bool) -> bool:
+    """Draw the CDF or the tail of each group. Return False if there are no failovers."""
     keys = [by] if isinstance(by, str) else list(by)
-    found = tables.durations(source, metric)
-    for number, (key, rows) in enumerate(grouped(found, keys)):
+    durations = tables.durations(source, metric)
+    for number, (key, rows) in enumerate(grouped(durations, keys)):
         x = np.sort(rows["lasted_s"].to_numpy(dtype="float64"))
-        over = np.arange(1, len(x) + 1) / len(x)
-        # The last loss is over at the end of the curve: on a log scale there is no 0.
-        y = np.where(over < 1, 1 - over, np.nan) if tail else over
-        runs = [each["lasted_s"].tolist() for _, each in grouped(rows, run_columns(rows))]
+        cdf = np.arange(1, len(x) + 1) / len(x)
+        # The tail reaches 0 at the longest failover, which a log scale cannot show.
+        y = np.where(cdf < 1, 1 - cdf, np.nan) if tail else cdf
+        runs = [run["lasted_s"].tolist() for _, run in grouped(rows, run_columns(rows))]
         median = quantile(runs, 0.5)
-        limits = (
-            ""
-            if median.low is None or median.high is None
-            else (f", {format_value(median.low, 'seconds')} to {format_value(median.high, 'seconds')}")
+        legend = f"{label(key)}: median {format_value(median.value, 'seconds')}"
+        if median.low is not None and median.high is not None:
+            low, high = format_value(median.low, "seconds"), format_value(median.high, "seconds")
+            legend += f", 95% CI {low} to {high}"
+        ax.step(
+            [0.0, *x], [float(tail), *y], where="post", label=f"{legend} (n = {len(x)})", **line_style(number)
         )
-        told = f"{label(key)}: median {format_value(median.value, 'seconds')}{limits} (n = {len(x)})"
-        ax.step([0.0, *x], [float(tail), *y], where="post", label=told, **line_style(number))
-    if not len(found):
+    if not len(durations):
         return False
     ax.set_xlim(left=0)
-    seconds(ax.xaxis)
+    duration_axis(ax.xaxis)
     ax.set_xlabel(metric.replace("_", " "))
     ax.legend(loc="best")
     return True
 
 
-# Fail-overs --------------------------------------------------------------------------------------
+# Failover phases ---------------------------------------------------------------------------------
 
 _PHASES = dict(
     zip(PHASES, [(FAINT, "////"), *((str(grey), "") for grey in np.linspace(0.3, 0.88, 7))], strict=True)
 )
-"""While the old leader works on nobody waits. Then the shades go from dark to light, in the order of time."""
-MOST_FAILOVERS = 30
+"""The fill and hatch of each phase, from dark to light. The first is hatched because it is not downtime."""
+MAX_FAILOVERS = 30
 Row = tuple[str, dict[str, float], str]
 
 
-@picture
+@styled
 def failover_phases(
     source: Source, by: str | Sequence[str] | None = "protocol", ax: Axes | None = None
 ) -> Axes:
-    """Draw the phases of fail-overs end to end: the mean of each by group, or, with `by` None, every one.
+    """Plot the phases of failovers as stacked bars, in seconds since the fault.
 
-    A phase that no fail-over of the group completed is not drawn. The remark says how many were not finished.
+    The phases are the columns of the `failover_phases` table, and the initial election is left out. A phase
+    that no failover of a group completed is not drawn. The text beside a bar gives its total, the number of
+    failovers, and how many of them had not recovered by the end of their run.
+
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these.
+        by: The column or columns that group the failovers. Each group gets a bar with the mean of each phase.
+            With None, each of the first 30 failovers gets its own bar.
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> from leadersim import examples, plots
+        >>> ax = plots.failover_phases(examples.three_elections(), by=None)
+        >>> ax.get_yticklabels()[0].get_text()
+        'raft seed 1, crash at 10 s'
     """
     table = tables.failover_phases(source)
     table = table[table["cause"] != "start"]
     if not len(table):
-        return nothing(axes(ax), "no fail-overs")
-    rows = _every(table) if by is None else _means(table, [by] if isinstance(by, str) else list(by))
-    ax = axes(ax, 1.2 + 0.34 * len(rows))
-    for place, (_, lengths, remark) in enumerate(rows):
+        return placeholder(axes_or_new(ax), "no failovers")
+    rows = (
+        _individual_phases(table)
+        if by is None
+        else _mean_phases(table, [by] if isinstance(by, str) else list(by))
+    )
+    ax = axes_or_new(ax, 1.2 + 0.34 * len(rows))
+    for y, (_, durations, remark) in enumerate(rows):
         left = 0.0
         for phase in PHASES:
-            if lengths[phase] > 0:
-                bar(ax, place, left, lengths[phase], _PHASES[phase])
-                left += lengths[phase]
-        ax.text(left, place, f"  {format_value(left, 'seconds')}  {remark}", va="center", fontsize=8)
-    name_rows(ax, [name for name, _, _ in rows])
+            if durations[phase] > 0:
+                bar(ax, y, left, durations[phase], _PHASES[phase])
+                left += durations[phase]
+        ax.text(left, y, f"  {format_value(left, 'seconds')}  {remark}", va="center", fontsize=8)
+    label_rows(ax, [name for name, _, _ in rows])
     ax.margins(x=0.22)
-    seconds(ax.xaxis)
-    ax.set_xlabel("time from the fault")
-    drawn = [phase for phase in PHASES if any(lengths[phase] > 0 for _, lengths, _ in rows)]
+    duration_axis(ax.xaxis)
+    ax.set_xlabel("time since the fault")
+    drawn = [phase for phase in PHASES if any(durations[phase] > 0 for _, durations, _ in rows)]
     legend_below(ax, 4, {phase.replace("_", " "): _PHASES[phase] for phase in drawn})
     return ax
 
 
-def _means(table: pd.DataFrame, keys: list[str]) -> list[Row]:
+def _mean_phases(table: pd.DataFrame, keys: list[str]) -> list[Row]:
     rows: list[Row] = []
-    for key, found in grouped(tables.phases(table, keys), keys):
-        lengths = dict(zip(found["phase"], found["mean_s"], strict=True))
-        count, still_open = int(found["failovers"].max()), int(found["not_recovered"].iloc[0])
-        rows.append((label(key), lengths, f"n = {count}" + (f", {still_open} open" if still_open else "")))
+    for key, phases in grouped(tables.phases(table, keys), keys):
+        durations = dict(zip(phases["phase"], phases["mean_s"], strict=True))
+        count, censored = int(phases["failovers"].max()), int(phases["not_recovered"].iloc[0])
+        remark = f"n = {count}" + (f", {censored} not recovered" if censored else "")
+        rows.append((label(key), durations, remark))
     return rows
 
 
-def _every(table: pd.DataFrame) -> list[Row]:
+def _individual_phases(table: pd.DataFrame) -> list[Row]:
     return [
         (
             label((row["protocol"], f"seed {row['seed']}, {row['cause']} at {row['fault_at_s']:.4g} s")),
             {phase: row[f"{phase}_s"] for phase in PHASES},
-            "open" if row["not_recovered"] else "",
+            "not recovered" if row["not_recovered"] else "",
         )
-        for row in rows_of(table.head(MOST_FAILOVERS))
+        for row in rows_of(table.head(MAX_FAILOVERS))
     ]
 
 
 # Metrics -----------------------------------------------------------------------------------------
 
 
-LINEAR = 10
-"""Up to so many percent the axis of differences is linear, beyond it is logarithmic."""
+LINEAR_PERCENT = 10
+"""The axis of differences is linear up to this percentage and logarithmic beyond it."""
 
 
-@picture
+@styled
 def comparison_forest(source: Source, by: str = "protocol", ax: Axes | None = None) -> Axes:
-    """Draw the differences of `frames.compare` to the baseline, in percent of the baseline's mean.
+    """Plot the paired differences from a baseline as a forest plot, with a row for each metric and group.
 
-    `source` may be a table from `compare`. Without an interval all differences were alike. The number at the
-    right is the difference in the metric's own unit.
+    A marker shows the mean difference as a percentage of the baseline's mean, and a line shows its 95%
+    confidence interval, if `compare` gives one. The axis is linear within 10% and logarithmic beyond. The
+    text on the right is the difference in the metric's own unit, and the number of pairs. If the baseline's
+    mean is 0, the percentage is relative to 1.
+
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. It may also be a table from `runs` or from `compare`.
+        by: The column whose values are compared. The first value is the baseline.
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> import pandas as pd
+        >>> runs = pd.DataFrame({"scenario": "s", "protocol": ["raft", "zab"] * 2, "seed": [1, 1, 2, 2]})
+        >>> runs["downtime"] = [1.0, 1.5, 2.0, 2.6]
+        >>> ax = leadersim.plots.comparison_forest(leadersim.compare(runs, metrics=["downtime"]))
+        >>> ax.get_yticklabels()[0].get_text()
+        'downtime  zab'
     """
-    is_made = isinstance(source, pd.DataFrame) and "lower_fraction" in source.columns
-    found = source if isinstance(source, pd.DataFrame) and is_made else tables.compare(source, by=by)
-    found = found[found["pairs"] > 0]
-    ax = axes(ax, 1.2 + 0.3 * max(2, len(found)))
-    if not len(found):
-        return nothing(ax, "nothing to compare: one protocol, or no common seeds")
-    others = list(dict.fromkeys(found["other"]))
-    order = list(dict.fromkeys(found["metric"]))
-    rows = sorted(rows_of(found), key=lambda row: order.index(row["metric"]))
-    for place, row in enumerate(rows):
+    is_comparison = isinstance(source, pd.DataFrame) and "lower_fraction" in source.columns
+    table = source if isinstance(source, pd.DataFrame) and is_comparison else tables.compare(source, by=by)
+    table = table[table["pairs"] > 0]
+    ax = axes_or_new(ax, 1.2 + 0.3 * max(2, len(table)))
+    if not len(table):
+        return placeholder(ax, "nothing to compare: one protocol, or no common seeds")
+    others = list(dict.fromkeys(table["other"]))
+    order = list(dict.fromkeys(table["metric"]))
+    rows = sorted(rows_of(table), key=lambda row: order.index(row["metric"]))
+    for y, row in enumerate(rows):
         number, percent = others.index(row["other"]), 100 / (abs(row["baseline_mean"]) or 1.0)
         color = line_style(number)["color"]
         if not pd.isna(row["low"]):
-            ax.hlines(place, percent * row["low"], percent * row["high"], color=color, linewidth=2)
-        ax.plot(percent * row["difference"], place, marker="osD^v"[number % 5], color=color)
-        told = _told(row["difference"], row["unit"]).replace("%", " points")
-        beside(ax, place, f"{'+' if row['difference'] > 0 else ''}{told} (n = {row['pairs']})")
+            ax.hlines(y, percent * row["low"], percent * row["high"], color=color, linewidth=2)
+        ax.plot(percent * row["difference"], y, marker="osD^v"[number % 5], color=color)
+        text = _format_in_unit(row["difference"], row["unit"]).replace("%", " points")
+        annotate_row(ax, y, f"{'+' if row['difference'] > 0 else ''}{text} (n = {row['pairs']})")
     ax.axvline(0, color=INK, linewidth=0.8)
-    ax.set_xscale("symlog", linthresh=LINEAR, linscale=0.8)  # else one outlier would flatten all others
-    ax.xaxis.set_major_formatter(lambda share, _: f"{share:+,.0f}" if share else "0")
+    ax.set_xscale("symlog", linthresh=LINEAR_PERCENT, linscale=0.8)  # keeps outliers in check
+    ax.xaxis.set_major_formatter(lambda value, _: f"{value:+,.0f}" if value else "0")
     ax.set_yticks(range(len(rows)), [f"{row['metric']}  {row['other']}" for row in rows])
     ax.set_ylim(len(rows) - 0.5, -0.5)
     ax.margins(x=0.1)
-    ax.set_xlabel(f"difference to {found['baseline'].iloc[0]}, % of its mean (95 % interval)")
+    baseline = table["baseline"].iloc[0]
+    ax.set_xlabel(f"difference from {baseline}, % of its mean\n(95% confidence interval)")
     return ax
 
 
-def _told(value: float, unit: str) -> str:
+def _format_in_unit(value: float, unit: str) -> str:
     if unit == "seconds":
         return format_value(value, "seconds")
     return f"{value:.2%}" if unit == "fraction" else f"{value:.4g}"
 
 
-@picture
+@styled
 def heat_map(
     source: Source,
     metric: str = "failover_time",
@@ -413,33 +565,51 @@ def heat_map(
     y: str | None = None,
     ax: Axes | None = None,
 ) -> Axes:
-    """Draw the mean of a metric over two columns of a sweep, such as a timeout and a latency.
+    """Plot the mean of a metric over two settings of a sweep, such as a timeout and a latency.
 
-    x, y: columns of the table of runs; by default the first two of `vary.*`, `protocol` and `scenario` that
-    take several values. A cell without a number had nothing to measure.
+    A cell shows "-" if none of its runs has a value for the metric.
+
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. It may also be a table from `runs`.
+        metric: The name of a metric, as listed by `leadersim show metrics`.
+        x: The column of the `runs` table for the x axis. The default is the first of `vary.*`, `protocol` and
+            `scenario` that has several values.
+        y: The column for the y axis. The default is the next such column.
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
 
     Raises:
-        UserError: no such column or metric.
+        UserError: The `runs` table has no such column or metric.
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> from leadersim import examples, plots
+        >>> ax = plots.heat_map(examples.three_elections(), "downtime", x="seed", y="protocol")
+        >>> ax.get_xlabel(), ax.get_ylabel()
+        ('seed', 'protocol')
     """
     table = tables.runs(source)
     if not len(table):
-        return nothing(axes(ax), "no runs")
-    x, y = _sides(table, x, y)
+        return placeholder(axes_or_new(ax), "no runs")
+    x, y = _heat_map_columns(table, x, y)
     missing = next((name for name in (metric, x, y) if name not in table.columns), None)
     if missing is not None:
         raise UserError(f"no column {missing!r} in the table of runs")
-    found = table.assign(**{metric: table[metric].astype("float64")})
-    cells = found.pivot_table(index=y, columns=x, values=metric, aggfunc="mean", sort=False, dropna=False)
+    numeric = table.assign(**{metric: table[metric].astype("float64")})
+    cells = numeric.pivot_table(index=y, columns=x, values=metric, aggfunc="mean", sort=False, dropna=False)
     unit = METRICS[metric].unit if metric in METRICS else ""
-    ax = axes(ax, 1.6 + 0.42 * len(cells))
-    draw_cells(ax, cells, lambda value: _told(value, unit), unit, unit == "seconds")
+    ax = axes_or_new(ax, 1.6 + 0.42 * len(cells))
+    draw_heat_map(ax, cells, lambda value: _format_in_unit(value, unit), unit, unit == "seconds")
     ax.set_xlabel(x.removeprefix("vary."))
     ax.set_ylabel(y.removeprefix("vary."))
     ax.set_title(f"{metric}, mean over runs")
     return ax
 
 
-def _sides(table: pd.DataFrame, x: str | None, y: str | None) -> tuple[str, str]:
+def _heat_map_columns(table: pd.DataFrame, x: str | None, y: str | None) -> tuple[str, str]:
     varied = [name for name in table.columns if name.startswith("vary.")]
     several = [name for name in (*varied, "protocol", "scenario") if table[name].nunique() > 1]
     free = [name for name in (*several, "protocol", "scenario") if name not in (x, y)]
@@ -450,66 +620,103 @@ def _sides(table: pd.DataFrame, x: str | None, y: str | None) -> tuple[str, str]
 # Messages ----------------------------------------------------------------------------------------
 
 _HATCHES = ("", "///", "...", "\\\\\\", "xxx", "++")
-MOST_TYPES = 8
+MAX_MESSAGE_TYPES = 8
 
 
-@picture
+@styled
 def message_cost(source: Source, by: str = "protocol", ax: Axes | None = None) -> Axes:
-    """Draw messages per simulated second by group, and by type where the traces are `full`."""
+    """Plot the mean number of messages per simulated second, with a bar for each group of runs.
+
+    If the runs have trace level `full`, the bars are divided into the eight most frequent message types and
+    the rest.
+
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these.
+        by: The column that groups the runs, such as "protocol" or "vary.network.loss".
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> from leadersim import examples, plots
+        >>> plots.message_cost(examples.split_brain()).get_xlabel()
+        'messages per simulated second'
+    """
     table = tables.runs(source)
     if not len(table):
-        return nothing(axes(ax, 3), "no runs")
+        return placeholder(axes_or_new(ax, 3), "no runs")
     groups = list(grouped(table, [by]))
-    ax = axes(ax, 1.4 + 0.45 * len(groups))
-    shares = _types(source, by)
-    kinds = dict.fromkeys(kind for each in shares.values() for kind in each)
-    looks = {kind: (SERIES[i % len(SERIES)], _HATCHES[i % len(_HATCHES)]) for i, kind in enumerate(kinds)}
-    for place, (key, rows) in enumerate(groups):
+    ax = axes_or_new(ax, 1.4 + 0.45 * len(groups))
+    fractions = _type_fractions(source, by)
+    kinds = dict.fromkeys(kind for by_type in fractions.values() for kind in by_type)
+    styles = {kind: (SERIES[i % len(SERIES)], _HATCHES[i % len(_HATCHES)]) for i, kind in enumerate(kinds)}
+    for y, (key, rows) in enumerate(groups):
         mean, left = rows["messages_per_second"].mean(), 0.0
-        for kind, share in shares.get(key[0], {"": 1.0}).items():
-            bar(ax, place, left, mean * share, looks.get(kind, (SOFT, "")))
-            left += mean * share
-        ax.text(left, place, f"  {mean:.4g}/s (n = {len(rows)})", va="center", fontsize=8)
-    name_rows(ax, [label(key) for key, _ in groups])
+        for kind, fraction in fractions.get(key[0], {"": 1.0}).items():
+            bar(ax, y, left, mean * fraction, styles.get(kind, (SOFT, "")))
+            left += mean * fraction
+        ax.text(left, y, f"  {mean:.4g}/s (n = {len(rows)})", va="center", fontsize=8)
+    label_rows(ax, [label(key) for key, _ in groups])
     ax.margins(x=0.25)
     ax.set_xlabel("messages per simulated second")
-    legend_below(ax, 4, looks)
+    legend_below(ax, 4, styles)
     return ax
 
 
-def _types(source: Source, by: str) -> dict[object, dict[str, float]]:
-    """Return the share of each type of message by group; {} where no trace has messages."""
+def _type_fractions(source: Source, by: str) -> dict[object, dict[str, float]]:
+    """Return the fraction of each message type by group, or {} if the traces have no messages."""
     try:
         sent = tables.messages(source)
     except UserError:
         return {}
     if not len(sent) or by not in sent.columns or "type" not in sent.columns:
         return {}
-    order = sent["type"].value_counts().index[:MOST_TYPES]
-    found: dict[object, dict[str, float]] = {}
+    order = sent["type"].value_counts().index[:MAX_MESSAGE_TYPES]
+    fractions: dict[object, dict[str, float]] = {}
     for key, rows in grouped(sent, [by]):
         counts = rows["type"].value_counts(normalize=True)
-        found[key[0]] = {str(kind): float(counts.get(kind, 0.0)) for kind in order}
-        rest = 1 - sum(found[key[0]].values())
+        fractions[key[0]] = {str(kind): float(counts.get(kind, 0.0)) for kind in order}
+        rest = 1 - sum(fractions[key[0]].values())
         if rest > 1e-9:
-            found[key[0]]["others"] = rest
-    return found
+            fractions[key[0]]["others"] = rest
+    return fractions
 
 
-@picture
+@styled
 def latency_matrix(source: Source, ax: Axes | None = None) -> Axes:
-    """Draw the median time of delivered messages from each node (rows) to each other (columns).
+    """Plot the median latency of delivered messages, with senders as rows and receivers as columns.
 
-    Needs traces of level `full`.
+    Args:
+        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+            these.
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        UserError: A run does not have trace level `full`.
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> from leadersim import examples, plots
+        >>> ax = plots.latency_matrix(examples.split_brain())
+        >>> ax.get_ylabel(), ax.get_xlabel()
+        ('from', 'to')
     """
     sent = tables.messages(source)
     arrived = sent[sent["outcome"] == "delivered"]
     if not len(arrived):
-        return nothing(axes(ax), "no messages were delivered")
+        return placeholder(axes_or_new(ax), "no messages were delivered")
     table = arrived.pivot_table(index="source", columns="target", values="latency_s", aggfunc="median")
-    nodes = sorted({*table.index, *table.columns}, key=_natural)
-    ax = axes(ax, 1.2 + 0.42 * len(nodes))
-    draw_cells(
+    nodes = sorted({*table.index, *table.columns}, key=_natural_sort_key)
+    ax = axes_or_new(ax, 1.2 + 0.42 * len(nodes))
+    draw_heat_map(
         ax,
         table.reindex(index=nodes, columns=nodes),
         partial(format_value, unit="seconds"),
@@ -521,7 +728,7 @@ def latency_matrix(source: Source, ax: Axes | None = None) -> Axes:
     return ax
 
 
-def _natural(name: str) -> tuple[str, int]:
+def _natural_sort_key(name: str) -> tuple[str, int]:
     digits = name[len(name.rstrip("0123456789")) :]
     return name.removesuffix(digits), int(digits or 0)
 
@@ -540,19 +747,19 @@ KINDS: dict[str, Callable[..., Axes]] = {
     "forest": comparison_forest,
     "latency": latency_matrix,
 }
-"""The pictures as the command line names them."""
+"""The plots by their names in `leadersim report --kind`."""
 
 
 def draw(name: str, source: Any, **options: Any) -> Axes:
-    """Return the axes of a picture of that kind; options that are None are left to their defaults.
+    """Draw the plot that has this name in `KINDS`. Options that are None keep their defaults.
 
     Raises:
-        UserError: the picture takes no such option, or shows one run and there are several.
+        UserError: The plot has no such option, or it shows one run and `source` has several.
     """
     parameters = signature(KINDS[name]).parameters
     known = [f"--{option}" for option in parameters if option not in ("run", "source", "ax")]
     given = {option: value for option, value in options.items() if value is not None}
-    strange = next((option for option in given if f"--{option}" not in known), None)
-    if strange is not None:
-        raise UserError(f"{name} takes {', '.join(known) or 'no options'}, not --{strange}")
+    unknown = next((option for option in given if f"--{option}" not in known), None)
+    if unknown is not None:
+        raise UserError(f"{name} takes {', '.join(known) or 'no options'}, not --{unknown}")
     return KINDS[name](source, **given)

@@ -1,7 +1,8 @@
-"""One style for all pictures, readable in print and by colour-blind people, and what several of them draw.
+"""The style and the drawing helpers that all plots share.
 
-As everywhere: colour is whose leadership it is, pattern is the condition of a node, red is damage. Where
-nobody leads, colours tell series apart, which differ in their dashes too. They are those of lanes.css.
+The colours come from lanes.css, so they match the HTML pages: colour identifies a leadership, pattern shows a
+node's condition, and red marks an anomaly. In plots without leaderships, colours distinguish series. Series
+also differ in their dashes, so that they remain readable in print and for colour-blind readers.
 """
 
 from __future__ import annotations
@@ -26,8 +27,8 @@ from analysis.summary.lanes.element import asset
 from sim.trace.records import Record
 
 COLORS = dict(re.findall(r"--([\w-]+): light-dark\((#[0-9a-f]{6})", asset("lanes.css")))
-"""Every colour of the light theme by its name."""
-INK, SOFT, QUIET, FAINT, DAMAGE = (COLORS[name] for name in ("ink", "soft", "quiet", "faint", "damage"))
+"""The colours of the light theme, by name."""
+INK, SOFT, QUIET, FAINT, ANOMALY = (COLORS[name] for name in ("ink", "soft", "quiet", "faint", "anomaly"))
 HUES = tuple(COLORS[f"hue{i}"] for i in range(6))
 SERIES = (*HUES, INK, SOFT)
 DASHES = ("-", "--", "-.", ":")
@@ -59,27 +60,28 @@ STYLE: Any = {
 P = ParamSpec("P")
 
 
-def picture(draw: Callable[P, Axes]) -> Callable[P, Axes]:
-    """Let a function draw in the style of this module."""
+def styled(draw: Callable[P, Axes]) -> Callable[P, Axes]:
+    """Decorate a plot function so that it draws with `STYLE`."""
 
     @wraps(draw)
-    def drawn(*args: P.args, **options: P.kwargs) -> Axes:
+    def wrapper(*args: P.args, **options: P.kwargs) -> Axes:
         if _is_inline():
             import matplotlib.pyplot as plt
 
-            # The notebook's backend sets itself up when it is first used. Inside the context below its
-            # settings would be undone, and no figure would show.
+            # The inline backend configures itself on first use. If that happened inside `rc_context`, its
+            # settings would be reverted on exit and the notebook would display no figure.
             plt.draw_if_interactive()  # type: ignore[no-untyped-call]
         with matplotlib.rc_context(STYLE):
             return draw(*args, **options)
 
-    return drawn
+    return wrapper
 
 
-def axes(ax: Axes | None, height: float = 3.6) -> Axes:
-    """Return `ax`, or axes of a new figure that need not be closed.
+def axes_or_new(ax: Axes | None, height: float = 3.6) -> Axes:
+    """Return `ax`, or the axes of a new figure that is `height` inches high.
 
-    In a notebook pyplot makes the figure, so that it shows itself at the end of its cell.
+    In a notebook the figure is created through pyplot, so that it is displayed at the end of the cell.
+    Elsewhere pyplot is avoided, so that the caller does not have to close the figure.
     """
     if ax is not None:
         return ax
@@ -95,7 +97,25 @@ def _is_inline() -> bool:
 
 
 def save(ax: Axes, path: Any, kind: str | None = None) -> None:
-    """Write the figure of `ax` to a path or file; the bytes are the same every time."""
+    """Write the figure of a plot to a file. A PNG or SVG of the same plot always has the same bytes.
+
+    Args:
+        ax: The axes that a plot function returned.
+        path: A path or a binary file object.
+        kind: The format, such as "png", "svg" or "pdf". The default is the extension of `path`.
+
+    Raises:
+        OSError: The file cannot be written.
+        ValueError: matplotlib does not support the format.
+
+    Example:
+        >>> import io
+        >>> from leadersim import examples, plots
+        >>> file = io.BytesIO()
+        >>> plots.save(plots.lanes(examples.split_brain()), file, kind="svg")
+        >>> b"<svg" in file.getvalue()
+        True
+    """
     metadata = {"Date": None} if str(kind or path).endswith("svg") else None
     with matplotlib.rc_context(STYLE):
         figure_of(ax).savefig(path, format=kind, metadata=metadata)
@@ -108,8 +128,8 @@ def figure_of(ax: Axes) -> Figure:
     return figure
 
 
-def nothing(ax: Axes, what: str) -> Axes:
-    """Write on the axes that there is nothing to show, and return them."""
+def placeholder(ax: Axes, what: str) -> Axes:
+    """Replace an empty plot with a text that explains why it is empty, and return the axes."""
     ax.text(0.5, 0.5, what, transform=ax.transAxes, ha="center", va="center", color=QUIET, fontsize=11)
     ax.set_xticks([])
     ax.set_yticks([])
@@ -120,70 +140,70 @@ def nothing(ax: Axes, what: str) -> Axes:
 
 def rows_of(table: pd.DataFrame) -> list[dict[str, Any]]:
     """Return the rows of a data frame."""
-    found: Any = table.to_dict("records")
-    return list(found)
+    rows: Any = table.to_dict("records")
+    return list(rows)
 
 
-# Words -------------------------------------------------------------------------------------------
+# Labels ------------------------------------------------------------------------------------------
 
 
 def title(records: Sequence[Record]) -> str:
-    """Return the name of a run: scenario, protocol, seed."""
-    begun = started(records)
-    return f"{shortened(begun.scenario)}, {shortened(begun.protocol)}, seed {begun.seed}"
+    """Return the title for a run: its scenario, protocol and seed."""
+    start = started(records)
+    return f"{truncated(start.scenario)}, {truncated(start.protocol)}, seed {start.seed}"
 
 
-def shortened(text: str, most: int = 28) -> str:
-    """Return a text that leaves room for the picture."""
-    return text if len(text) <= most else text[: most - 1] + "…"
+def truncated(text: str, max_length: int = 28) -> str:
+    """Return the text, cut to `max_length` characters with an ellipsis."""
+    return text if len(text) <= max_length else text[: max_length - 1] + "…"
 
 
 def label(values: Sequence[Any]) -> str:
-    """Return the label of a group: its values, or "all" if it is the only one."""
-    return shortened(" ".join(str(value) for value in values) or "all", 40)
+    """Return the label of a group: its key values, or "all" if there are none."""
+    return truncated(" ".join(str(value) for value in values) or "all", 40)
 
 
-def seconds(axis: Any) -> None:
-    """Label an axis of lengths with ms, s or min."""
+def duration_axis(axis: Any) -> None:
+    """Format the ticks of an axis in seconds as durations, such as 250ms or 2s."""
     axis.set_major_formatter(FuncFormatter(lambda value, _: format_value(value, "seconds")))
 
 
-# Parts of pictures -------------------------------------------------------------------------------
+# Drawing helpers ---------------------------------------------------------------------------------
 
 
 def line_style(number: int) -> dict[str, Any]:
-    """Return colour and dashes of the line of that number."""
+    """Return the colour and dashes for the series with this index."""
     return {"color": SERIES[number % len(SERIES)], "linestyle": DASHES[number % len(DASHES)]}
 
 
-def bar(ax: Axes, place: int, since: float, length: float, look: tuple[str, str]) -> None:
-    """Draw a part of a horizontal bar; `look` is its fill and hatching."""
-    fill, hatch = look
-    ax.barh(place, length, 0.65, left=since, color=fill, hatch=hatch, edgecolor="white", linewidth=0.4)
+def bar(ax: Axes, y: int, left: float, width: float, style: tuple[str, str]) -> None:
+    """Draw one segment of a horizontal bar. `style` is (fill, hatch)."""
+    fill, hatch = style
+    ax.barh(y, width, 0.65, left=left, color=fill, hatch=hatch, edgecolor="white", linewidth=0.4)
 
 
-def name_rows(ax: Axes, names: Sequence[str]) -> None:
-    """Name the rows of a picture from top to bottom."""
+def label_rows(ax: Axes, names: Sequence[str]) -> None:
+    """Label the rows of a plot from top to bottom."""
     ax.set_yticks(range(len(names)), names)
     ax.set_ylim(len(names) - 0.5, -0.5)
     ax.grid(axis="y", visible=False)
 
 
-def beside(ax: Axes, place: float, text: str) -> None:
-    """Write a remark to the right of a row."""
-    ax.text(1.01, place, text, transform=ax.get_yaxis_transform(), va="center", fontsize=8)
+def annotate_row(ax: Axes, y: float, text: str) -> None:
+    """Write a text to the right of a row."""
+    ax.text(1.01, y, text, transform=ax.get_yaxis_transform(), va="center", fontsize=8)
 
 
-def legend_below(ax: Axes, columns: int, looks: dict[str, tuple[str, str]], edge: str = "white") -> None:
-    """Explain fill and hatching under the axes, or within them if the figure has other axes.
+def legend_below(ax: Axes, columns: int, styles: dict[str, tuple[str, str]], edge: str = "white") -> None:
+    """Add a legend of (fill, hatch) styles below the axes, or inside them if the figure has other axes.
 
-    `edge` is the colour of the hatching in the picture: an SVG has a large pattern for each.
+    `edge` should be the hatch colour used in the plot, because an SVG stores a large pattern for each colour.
     """
-    if not looks:
+    if not styles:
         return
     handles = [
         Patch(facecolor=fill, hatch=hatch, edgecolor=edge, linewidth=0.4, label=name)
-        for name, (fill, hatch) in looks.items()
+        for name, (fill, hatch) in styles.items()
     ]
     columns = min(columns, len(handles))
     if len(figure_of(ax).axes) == 1:
@@ -193,7 +213,7 @@ def legend_below(ax: Axes, columns: int, looks: dict[str, tuple[str, str]], edge
 
 
 def draw_faults(ax: Axes, records: Sequence[Record]) -> None:
-    """Shade the time in which each fault was on, and write what it did above the axes."""
+    """Shade the interval of each fault, and label it above the axes if there is room."""
     free_at = -1.0
     width = max(1, records[-1].at_ns - records[0].at_ns) / 1e9
     for band in bands(records):
@@ -201,28 +221,30 @@ def draw_faults(ax: Axes, records: Sequence[Record]) -> None:
         ax.axvspan(since, to, color=QUIET, alpha=0.25, linewidth=0, zorder=0)
         ax.axvline(since, color=QUIET, linewidth=0.8, linestyle=":", zorder=0)
         if since >= free_at:
-            text, above = shortened(band.about), ax.get_xaxis_transform()
+            text, above = truncated(band.about), ax.get_xaxis_transform()
             ax.text(since, 1.01, text, transform=above, fontsize=7, color=SOFT, va="bottom")
             free_at = since + width * (len(text) + 2) / 110
 
 
-def draw_cells(
-    ax: Axes, cells: pd.DataFrame, told: Callable[[float], str], scale: str, in_seconds: bool
+def draw_heat_map(
+    ax: Axes, cells: pd.DataFrame, format_cell: Callable[[float], str], scale_label: str, in_seconds: bool
 ) -> Axes:
-    """Draw a table of numbers, each in a cell with a colour, and the scale of the colours beside it."""
+    """Draw a table of numbers as coloured cells, with a colour bar beside it."""
     values = cells.to_numpy(dtype="float64")
     image = ax.imshow(values, cmap="cividis", aspect="auto")
     middle = (np.nanmin(values) + np.nanmax(values)) / 2 if np.isfinite(values).any() else 0.0
     for row, column in np.ndindex(values.shape):
         value = float(values[row, column])
         text, color = (
-            ("-", "black") if np.isnan(value) else (told(value), "black" if value > middle else "white")
+            ("-", "black")
+            if np.isnan(value)
+            else (format_cell(value), "black" if value > middle else "white")
         )
         ax.text(column, row, text, ha="center", va="center", fontsize=8, color=color)
     ax.set_xticks(range(len(cells.columns)), map(str, cells.columns))
     ax.set_yticks(range(len(cells.index)), map(str, cells.index))
     ax.grid(False)
-    colors = figure_of(ax).colorbar(image, ax=ax, label=scale)
+    colors = figure_of(ax).colorbar(image, ax=ax, label=scale_label)
     if in_seconds:
-        seconds(colors.ax.yaxis)
+        duration_axis(colors.ax.yaxis)
     return ax

@@ -30,19 +30,19 @@ if (frameElement) {
 """A script that fits the iframe's height to its content and copies the colour scheme of the page."""
 
 
-def card(metrics: Metrics, verdict: Verdict, looks: Sequence[Any]) -> str:
+def card(metrics: Metrics, verdict: Verdict, close_up: Sequence[Any]) -> str:
     """Return HTML with the summary sentences, the verdict, the lanes and the headline metrics."""
     measured = ((name, metrics[name]) for name in headlines())
     return template(Path(__file__).with_name("notebook_card.html")).render(
-        begun=started(metrics.facts.run.records),
+        start=started(metrics.facts.run.records),
         verdict=verdict,
         answer=answer(metrics),
-        lanes=framed(metrics, looks),
+        lanes=framed(metrics, close_up),
         metrics=[(name, format_metric(name, value)) for name, value in measured if value is not None],
     )
 
 
-def framed(metrics: Metrics, looks: Sequence[Any]) -> str:
+def framed(metrics: Metrics, close_up: Sequence[Any]) -> str:
     """Return the lanes and their script in an iframe.
 
     The iframe needs no notebook extension, is saved with the notebook, and is isolated from the page's
@@ -50,13 +50,13 @@ def framed(metrics: Metrics, looks: Sequence[Any]) -> str:
     """
     page = [
         "<!doctype html><meta charset=utf-8><style>body { margin: 0 }", asset("lanes.css"), "</style>",
-        element(metrics, looks), "<script type=module>", asset("lanes.js"), FITTED, "</script>",
+        element(metrics, close_up), "<script type=module>", asset("lanes.js"), FITTED, "</script>",
     ]  # fmt: skip
     lanes = len(nodes_of(metrics.facts.run.records))
     height = (
-        80 + 48 * lanes + (150 + 42 * lanes if looks else 0)
+        80 + 48 * lanes + (150 + 42 * lanes if close_up else 0)
     )  # an estimate, for viewers that run no scripts
-    style = f'title="Who led when" loading="lazy" style="width: 100%; height: {height}px; border: 0"'
+    style = f'title="Leadership over time" loading="lazy" style="width: 100%; height: {height}px; border: 0"'
     return f'<iframe {style} srcdoc="{escape("".join(page))}"></iframe>'
 
 

@@ -148,7 +148,7 @@ class Playground:
         workload = self.own.workload
         return {
             "name": self.own.name,
-            "about": self.own.description,
+            "description": self.own.description,
             "duration": self.own.duration_ns / 1e9,
             "protocols": {key: title for key, (title, _) in self.protocols.items()},
             "setup": {

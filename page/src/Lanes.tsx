@@ -1,44 +1,44 @@
-// The lanes of a run. Colour: whose leadership it is. Pattern: the condition of a node. Red: damage.
+// The lanes of a run. Colour identifies a leadership, pattern shows a node's condition, and red marks an anomaly.
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { type Drawing, type Moment, type Part, counted, hue, onHue, spoken } from './drawing';
+import { type Drawing, type Excerpt, type Part, counted, excerptHue, hue, onHue, formatDuration } from './drawing';
 import { type Layout, type Row, layout, ticks, useWidth } from './layout';
 
 interface Props {
   drawing: Drawing;
   fenced?: boolean;
-  /** The moment under the magnifier. */
-  open?: Moment | null;
-  onLook?: (moment: Moment) => void;
-  /** What lies on the lanes: faults. */
-  over?: (g: Layout) => ComponentChildren;
-  onGround?: () => void;
+  /** The excerpt that is open, if any. */
+  open?: Excerpt | null;
+  onOpen?: (excerpt: Excerpt) => void;
+  /** Draws the faults on top of the lanes. */
+  overlay?: (g: Layout) => ComponentChildren;
+  onBackground?: () => void;
 }
 
-export function Lanes({ drawing, fenced, open, onLook, over, onGround }: Props) {
+export function Lanes({ drawing, fenced, open, onOpen, overlay, onBackground }: Props) {
   const [ref, width] = useWidth();
   const g = useMemo(() => (width ? layout(drawing, width) : null), [drawing, width]);
-  // What does not change is not drawn again: only faults move with the hand.
+  // Memoised, so that dragging a fault redraws only the overlay.
   const run = useMemo(() => g && <g aria-hidden="true">
     <Patterns />
     <Axis g={g} end={drawing.end} />
-    <Ribbon g={g} drawing={drawing} />
-    {open && <rect class="slit" x={g.x(open[2]) - 2} width={g.x(open[3]) - g.x(open[2]) + 4} y={g.top} height={g.height - g.top} fill={hue(open[5])} />}
-    <Rain g={g} drawing={drawing} />
+    <Annotations g={g} drawing={drawing} />
+    {open && <rect class="window" x={g.x(open[2]) - 2} width={g.x(open[3]) - g.x(open[2]) + 4} y={g.top} height={g.height - g.top} fill={excerptHue(open)} />}
+    <OldLeaderWrites g={g} drawing={drawing} />
     {g.rows.map((row, lane) => (row.kind === 'store' ? <Store key="store" g={g} row={row} drawing={drawing} fenced={fenced} />
       : <Lane key={row.name} g={g} row={row} drawing={drawing} parts={drawing.parts.filter((part) => part[0] === lane)} />))}
   </g>, [g, fenced, open]);
-  const glasses = useMemo(() => g && onLook && apart(g, drawing.moments).map((moment) =>
-    <Glass key={moment.join()} g={g} moment={moment} drawing={drawing} onLook={onLook} />), [g]);
-  const table = useMemo(() => <Spoken drawing={drawing} />, [drawing]);
+  const zoomButtons = useMemo(() => g && onOpen && nonOverlapping(g, drawing.excerpts).map((excerpt) =>
+    <ZoomButton key={excerpt.join()} g={g} excerpt={excerpt} drawing={drawing} onOpen={onOpen} />), [g]);
+  const table = useMemo(() => <ScreenReaderTable drawing={drawing} />, [drawing]);
   return (
     <div class="lanes" ref={ref}>
       {g && (
-        <svg width={width} height={g.height} role="group" aria-label="Who led when"
-          onPointerDown={(e) => e.target === e.currentTarget && onGround?.()}>
+        <svg width={width} height={g.height} role="group" aria-label="Leadership over time"
+          onPointerDown={(e) => e.target === e.currentTarget && onBackground?.()}>
           {run}
-          {over?.(g)}
-          {glasses}
+          {overlay?.(g)}
+          {zoomButtons}
         </svg>
       )}
       {table}
@@ -62,33 +62,33 @@ function Axis({ g, end }: { g: Layout; end: number }) {
   ))}</>;
 }
 
-/** Above the lanes, in words: when two led, when nobody did, and what else was damaged. */
-function Ribbon({ g, drawing }: { g: Layout; drawing: Drawing }) {
+/** The labelled bands above the lanes: failovers, split brain and other anomalies. */
+function Annotations({ g, drawing }: { g: Layout; drawing: Drawing }) {
   const bands = [
-    ...drawing.losses.map(([from, to]) => ({ kind: 'none', words: 'no leader', from, to })),
-    ...drawing.two_leaders.map(([from, to]) => ({ kind: 'two', words: 'two leaders', from, to })),
-    ...drawing.harms.map(([at, words]) => ({ kind: 'harm', words, from: at, to: at })),
+    ...drawing.failovers.map(([from, to]) => ({ kind: 'none', label: 'no leader', from, to })),
+    ...drawing.split_brain.map(([from, to]) => ({ kind: 'split-brain', label: 'split brain', from, to })),
+    ...drawing.anomalies.map(([at, label]) => ({ kind: 'anomaly', label, from: at, to: at })),
   ].sort((a, b) => a.from - b.from);
-  let free = 0; // how far the ribbon is written on
+  let free = 0; // the x coordinate up to which labels have been placed
   return <>{bands.map((band, i) => {
-    const { kind, words, from, to } = band, x = g.x(from), w = Math.max(2, g.x(to) - x);
-    const length = to > from ? ` ${spoken(to - from)}` : '';
-    // Two may lead while neither works: then the shorter one lies on the other, as a line.
-    const under = bands.some((each) => each !== band && each.to - each.from > to - from && 2 * (Math.min(to, each.to) - Math.max(from, each.from)) > to - from);
-    const next = bands.slice(i + 1).find((each) => each.to > to), room = next ? g.x(next.from) : g.width;
-    // With its length if there is room, in the band or beside it.
-    const said = under ? undefined : [words + length, words].flatMap((text) => [
+    const { kind, label, from, to } = band, x = g.x(from), w = Math.max(2, g.x(to) - x);
+    const length = to > from ? ` ${formatDuration(to - from)}` : '';
+    // Split brain can overlap a failover. The shorter band is then drawn as a line without a label.
+    const under = bands.some((other) => other !== band && other.to - other.from > to - from && 2 * (Math.min(to, other.to) - Math.max(from, other.from)) > to - from);
+    const next = bands.slice(i + 1).find((other) => other.to > to), room = next ? g.x(next.from) : g.width;
+    // Include the duration if it fits, inside the band or beside it.
+    const placement = under ? undefined : [label + length, label].flatMap((text) => [
       { text, x: x + w / 2, anchor: 'middle', fits: text.length * 6.6 + 10 < w, to: 0 },
       { text, x: x - 5, anchor: 'end', fits: x - 6 - text.length * 6.4 > free, to: 0 },
       { text, x: x + w + 5, anchor: 'start', fits: x + w + 8 + text.length * 6.4 < room && x >= free, to: text.length * 6.4 + 4 },
     ]).find(({ fits }) => fits);
-    free = Math.max(free, x + w + 4 + (said?.to ?? 0));
+    free = Math.max(free, x + w + 4 + (placement?.to ?? 0));
     return (
       <g class={`band ${kind}`} key={kind + from}>
-        <title>{words + length}</title>
+        <title>{label + length}</title>
         {kind !== 'none' && <rect class="tint" x={x} width={w} y={g.top - 6} height={g.bottom - g.top + 6} />}
         <rect class="cap" x={x} width={w} y={under ? g.top - 10 : g.top - 24} height={under ? 3 : 17} rx={Math.min(3, w / 2)} />
-        {said && <text class={said.anchor === 'middle' ? '' : 'beside'} x={said.x} y={g.top - 11} text-anchor={said.anchor}>{said.text}</text>}
+        {placement && <text class={placement.anchor === 'middle' ? '' : 'beside'} x={placement.x} y={g.top - 11} text-anchor={placement.anchor}>{placement.text}</text>}
       </g>
     );
   })}</>;
@@ -98,13 +98,13 @@ function Lane({ g, row, drawing, parts }: { g: Layout; row: Row; drawing: Drawin
   return (
     <g class={`lane ${row.kind}`}>
       <text class="name" x={g.left - 9} y={row.mid + 4} text-anchor="end">{row.name}</text>
-      {parts.map((part) => <Stretch key={part[4]} x={g.x(part[4])} to={g.x(Math.min(part[5], drawing.end))} y={row.mid} part={part} thick={row.height > 30 ? 17 : 12} />)}
+      {parts.map((part) => <Segment key={part[4]} x={g.x(part[4])} to={g.x(Math.min(part[5], drawing.end))} y={row.mid} part={part} thick={row.height > 30 ? 17 : 12} />)}
     </g>
   );
 }
 
-/** A part of a lane: thick for a leader, thin for who follows it. */
-export function Stretch({ x, to, y, part, thick }: { x: number; to: number; y: number; part: Part; thick: number }) {
+/** A segment of a lane: thick for a leader, thin for a follower. */
+export function Segment({ x, to, y, part, thick }: { x: number; to: number; y: number; part: Part; thick: number }) {
   const [, role, condition, reign] = part;
   if (condition === 'not started') return null;
   if (condition === 'crashed') {
@@ -115,29 +115,29 @@ export function Stretch({ x, to, y, part, thick }: { x: number; to: number; y: n
   return (
     <g class={role}>
       <rect {...box} fill={hue(reign)} />
-      {condition && <rect {...box} class="ails" fill={`url(#${condition})`} />}
+      {condition && <rect {...box} class="condition" fill={`url(#${condition})`} />}
     </g>
   );
 }
 
-/** Writes of replaced leaders run down into the store; a fence stops them. */
-function Rain({ g, drawing }: { g: Layout; drawing: Drawing }) {
+/** Writes by deposed leaders, as lines to the store. Writes rejected by fencing stop short of it. */
+function OldLeaderWrites({ g, drawing }: { g: Layout; drawing: Drawing }) {
   const store = g.rows.at(-1)!;
   if (store.kind !== 'store') return null;
-  const fall = (writes: Drawing['stale'], to: number) =>
+  const paths = (writes: Drawing['stale'], to: number) =>
     [...new Set(writes.map(([lane, at]) => `M${g.x(at).toFixed(0)} ${g.rows[lane].mid + 9}V${to}`))].join('');
-  // Many are a shade, and a few are lines.
+  // Lower the opacity if there are many, so that the lanes stay readable.
   const weight = (writes: Drawing['stale']) => Math.max(0.25, 1 - writes.length / 50);
   return <>
-    <path class="rain" d={fall(drawing.stale, store.mid + 7)} opacity={weight(drawing.stale)} />
-    <path class="rain" d={fall(drawing.refused, store.mid - 11)} opacity={weight(drawing.refused)} />
+    <path class="write-path" d={paths(drawing.stale, store.mid + 7)} opacity={weight(drawing.stale)} />
+    <path class="write-path" d={paths(drawing.refused, store.mid - 11)} opacity={weight(drawing.refused)} />
   </>;
 }
 
-/** The store has the colour of its newest writer. A stale write is a wound. */
+/** The store has the colour of its newest writer. Stale writes are red marks. */
 function Store({ g, row, drawing, fenced }: { g: Layout; row: Row; drawing: Drawing; fenced?: boolean }) {
   const top = row.mid - 7;
-  const wounds = [...new Set(drawing.stale.map(([, at]) => `M${g.x(at).toFixed(0)} ${top}v14`))].join('');
+  const staleMarks = [...new Set(drawing.stale.map(([, at]) => `M${g.x(at).toFixed(0)} ${top}v14`))].join('');
   return (
     <g class="store">
       <text class="name" x={g.left - 9} y={row.mid + 4} text-anchor="end">{g.narrow ? 'db' : 'store'}</text>
@@ -145,36 +145,36 @@ function Store({ g, row, drawing, fenced }: { g: Layout; row: Row; drawing: Draw
         const x = g.x(from), to = g.x(drawing.owners[i + 1]?.[1] ?? drawing.end);
         return <rect key={from} x={x} width={Math.max(0, to - x)} y={top} height="14" fill={hue(reign)} />;
       })}
-      <path class="wound" d={wounds} />
+      <path class="stale-write" d={staleMarks} />
       {fenced && <path class="fence" d={`M${g.left} ${top - 4}H${g.x(drawing.end)}`} />}
     </g>
   );
 }
 
-const GLASS = 9;
+const ZOOM_RADIUS = 9;
 
-/** The moments whose glasses do not lie on each other. */
-function apart(g: Layout, moments: Moment[]): Moment[] {
+/** Drop the excerpts whose buttons would overlap an earlier one. */
+function nonOverlapping(g: Layout, excerpts: Excerpt[]): Excerpt[] {
   const last: Record<number, number> = {};
-  return moments.filter(([row, at]) => {
+  return excerpts.filter(([row, at]) => {
     const x = g.x(at);
-    if (x < (last[row] ?? -Infinity) + 2 * GLASS) return false;
+    if (x < (last[row] ?? -Infinity) + 2 * ZOOM_RADIUS) return false;
     last[row] = x;
     return true;
   });
 }
 
-/** A glass at a moment that can be magnified. */
-function Glass({ g, moment, drawing, onLook }: { g: Layout; moment: Moment; drawing: Drawing; onLook: (moment: Moment) => void }) {
-  const [row, at, , , title, reign] = moment, y = g.rows[row].mid, x = Math.min(g.x(at), g.width - 2 * GLASS) + GLASS;
-  // It has a word where its node begins to lead, and has nothing on it for a while.
+/** The magnifying glass that opens an excerpt. */
+function ZoomButton({ g, excerpt, drawing, onOpen }: { g: Layout; excerpt: Excerpt; drawing: Drawing; onOpen: (excerpt: Excerpt) => void }) {
+  const [row, at, , , title, reign] = excerpt, y = g.rows[row].mid, x = Math.min(g.x(at), g.width - 2 * ZOOM_RADIUS) + ZOOM_RADIUS;
+  // Add the label "leads" if a leadership starts here and its first segment is wide enough.
   const led = drawing.reigns[reign]?.[1] === at, free = drawing.parts.find(([lane, , , , from, to]) => lane === row && from <= at && to > at);
-  const go = () => onLook(moment);
+  const activate = () => onOpen(excerpt);
   return (
-    <g class="glass" role="button" tabindex={0} aria-label={title} style={{ '--hue': hue(reign), '--on': onHue(reign) }}
-      onClick={go} onKeyDown={pressed(go)}>
+    <g class="zoom" role="button" tabindex={0} aria-label={title} style={{ '--hue': excerptHue(excerpt), '--on': onHue(reign) }}
+      onClick={activate} onKeyDown={onActivate(activate)}>
       <title>{title}</title>
-      <circle class="reach" cx={x} cy={y} r="15" />
+      <circle class="hit-area" cx={x} cy={y} r="15" />
       <circle class="lens" cx={x} cy={y} r="8.5" />
       <path d={`M${x + 1.6} ${y + 1.6}l3 3M${x + 2.2} ${y - 0.8}a3 3 0 1 1 -6 0a3 3 0 1 1 6 0`} />
       {led && free && g.x(free[5]) - x > 50 && <text x={x + 13} y={y + 4}>leads</text>}
@@ -182,33 +182,33 @@ function Glass({ g, moment, drawing, onLook }: { g: Layout; moment: Moment; draw
   );
 }
 
-/** What makes a drawn button work by keyboard. */
-export const pressed = (go: (e: KeyboardEvent) => void) => (e: KeyboardEvent) => {
+/** Return a key handler that activates an SVG button on Enter or Space. */
+export const onActivate = (activate: (e: KeyboardEvent) => void) => (e: KeyboardEvent) => {
   if (e.key !== 'Enter' && e.key !== ' ') return;
   e.preventDefault();
-  go(e);
+  activate(e);
 };
 
-/** The same as a table, for whoever hears the page. */
-function Spoken({ drawing }: { drawing: Drawing }) {
+/** The same information as a table, for screen readers. */
+function ScreenReaderTable({ drawing }: { drawing: Drawing }) {
   const { nodes, reigns, stale, refused } = drawing;
   const at = (us: number) => `${(us / 1e6).toFixed(1)} s`, span = (from: number, to: number) => (at(from) === at(to) ? `at ${at(from)}` : `from ${at(from)} to ${at(to)}`);
-  const told = ([, role, condition, reign, from, to]: Part) => {
+  const describe = ([, role, condition, reign, from, to]: Part) => {
     const name = reigns[reign] && nodes[reigns[reign][0]];
-    const what = { leads: 'leads', follows: name ? `follows ${name}` : 'knows no leader', campaigns: 'campaigns', serves: 'leads the servers', none: '' }[role];
+    const what = { leads: 'leads', follows: name ? `follows ${name}` : 'has no known leader', campaigns: 'campaigns', serves: 'leads the servers', none: '' }[role];
     return `${[what, condition].filter(Boolean).join(', ')} ${span(from, to)}`;
   };
-  const writes = (found: Drawing['stale'], what: string) => (found.length ? [`${counted(found.length, what)} ${span(found[0][1], found.at(-1)![1])}`] : []);
+  const writes = (list: Drawing['stale'], what: string) => (list.length ? [`${counted(list.length, what)} ${span(list[0][1], list.at(-1)![1])}`] : []);
   const all = [
-    ...drawing.losses.map(([from, to]) => `no leader for ${spoken(to - from)} ${span(from, to)}`), ...drawing.two_leaders.map(([from, to]) => `two leaders ${span(from, to)}`),
-    ...drawing.harms.map(([when, what]) => `${what} at ${at(when)}`), ...writes(stale, 'stale write'), ...writes(refused, 'refused write'),
+    ...drawing.failovers.map(([from, to]) => `no leader for ${formatDuration(to - from)} ${span(from, to)}`), ...drawing.split_brain.map(([from, to]) => `split brain ${span(from, to)}`),
+    ...drawing.anomalies.map(([when, what]) => `${what} at ${at(when)}`), ...writes(stale, 'stale write'), ...writes(refused, 'refused write'),
   ];
   return (
-    <div class="heard"><table>
-      <caption>Who led when</caption>
+    <div class="sr-only"><table>
+      <caption>Leadership over time</caption>
       <tbody>
         <tr><th scope="row">cluster</th><td>{all.join('; ') || 'one leader'}</td></tr>
-        {nodes.map((name, lane) => <tr key={name}><th scope="row">{name}</th><td>{drawing.parts.filter((part) => part[0] === lane).map(told).join('; ')}</td></tr>)}
+        {nodes.map((name, lane) => <tr key={name}><th scope="row">{name}</th><td>{drawing.parts.filter((part) => part[0] === lane).map(describe).join('; ')}</td></tr>)}
       </tbody>
     </table></div>
   );

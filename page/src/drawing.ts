@@ -1,13 +1,14 @@
-// What Python draws of a run (`drawing` in analysis/summary/lanes). Times are µs; lanes and reigns are places in lists.
+// The data that Python computes for a run (`drawing` in analysis/summary/lanes). Times are in µs.
+// A lane is an index in `nodes`. A reign is an index in `reigns`, which lists the leaderships (node and term), or -1 for none.
 
 export type Role = 'leads' | 'follows' | 'campaigns' | 'serves' | 'none';
 export type Part = [lane: number, role: Role, condition: string, reign: number, from: number, to: number];
 export type Reign = [lane: number, from: number, to: number];
-export type Strike = [fault: number, what: string, lanes: number[], from: number, to: number];
-/** A moment worth a closer look: where its glass stands (below the lanes is the store), what it shows, and whose leadership it is about. */
-export type Moment = [row: number, at: number, from: number, to: number, title: string, reign: number];
+export type Fault = [fault: number, what: string, lanes: number[], from: number, to: number];
+/** A time window whose messages can be shown. Its button is at `at` in `row`; the row after the last node is the store. */
+export type Excerpt = [row: number, at: number, from: number, to: number, title: string, reign: number];
 export type Message = [
-  source: string, target: string, type: string, words: string, outcome: string,
+  source: string, target: string, type: string, label: string, outcome: string,
   sent: number, arrived: number, fields: Record<string, unknown>, cause: number | string | null,
 ];
 
@@ -20,24 +21,27 @@ export interface Drawing {
   reigns: Reign[];
   parts: Part[];
   owners: [reign: number, from: number][];
-  faults: Strike[];
-  losses: [from: number, to: number][];
-  two_leaders: [from: number, to: number][];
+  faults: Fault[];
+  failovers: [from: number, to: number][];
+  split_brain: [from: number, to: number][];
   stale: [lane: number, at: number][];
   refused: [lane: number, at: number][];
-  harms: [at: number, what: string][];
-  moments: Moment[];
+  anomalies: [at: number, what: string][];
+  excerpts: Excerpt[];
 }
 
 export const HUES = 6;
 export const hue = (reign: number) => (reign < 0 ? 'var(--quiet)' : `var(--hue${reign % HUES})`);
 export const onHue = (reign: number) => `var(--on${reign % HUES})`;
 
-/** A length of time for a sentence, as `spoken` in analysis/summary/narrative.py says it. */
-export function spoken(us: number): string {
+/** Format a duration like `format_duration` in analysis/formatting.py. */
+export function formatDuration(us: number): string {
   const s = us / 1e6;
   if (s < 0.0995) return `${s < 0.0095 ? +(s * 1000).toPrecision(2) : Math.round(s * 1000)} ms`;
   return `${s.toFixed(s < 0.995 ? 2 : s < 99.95 ? 1 : 0)} s`;
 }
+
+/** The colour of an excerpt: that of its leadership, or red for a violation, which has none. */
+export const excerptHue = ([, , , , , reign]: Excerpt) => (reign < 0 ? 'var(--anomaly)' : hue(reign));
 
 export const counted = (n: number, thing: string) => `${n.toLocaleString('en')} ${thing}${n === 1 ? '' : 's'}`;

@@ -1,28 +1,39 @@
-// <leader-lanes>: lanes and magnifier where there is no engine: in a report, a notebook, a document.
-// Its child script has the drawing as JSON, and in `looks` the messages of some of its moments.
+// <leader-lanes> shows a run without an engine: in a report, a notebook or the documentation.
+// Its child script holds the drawing as JSON, with the messages of some or all excerpts.
 import { render } from 'preact';
 import { useState } from 'preact/hooks';
-import { type Drawing, type Message, type Moment } from './drawing';
-import { Fixed } from './Faults';
+import { type Drawing, type Message } from './drawing';
+import { FixedFaults } from './Faults';
 import { Lanes } from './Lanes';
-import { Lens } from './Lens';
+import { ExcerptPanel } from './ExcerptPanel';
 
-type Look = [moment: number, messages: Message[]];
+interface Data extends Drawing {
+  messages: [excerpt: number, messages: Message[]][];
+  /** The index of the excerpt that is open at first. */
+  initial: number | null;
+}
 
-function Embedded({ drawing, host }: { drawing: Drawing & { looks: Look[] }; host: HTMLElement }) {
-  const looks = drawing.looks.map(([i, messages]) => ({ moment: drawing.moments[i], messages }));
-  const [open, look] = useState<Moment | null>(looks.at(-1)?.moment ?? null);
-  const found = looks.find((each) => each.moment === open);
-  const shown = { ...drawing, moments: looks.map((each) => each.moment) };
+function Embedded({ data, host }: { data: Data; host: HTMLElement }) {
+  const [index, setIndex] = useState(data.initial ?? -1);
+  const open = data.excerpts[index], messages = new Map(data.messages).get(index);
+  const available = data.messages.map(([i]) => data.excerpts[i]).sort((a, b) => a[1] - b[1]);
   return <>
-    <Lanes drawing={shown} fenced={drawing.refused.length > 0} open={open} onLook={look} over={(g) => <Fixed g={g} drawing={drawing} />} />
-    {found && <Lens key={found.moment.join()} drawing={drawing} {...found} above={host.clientWidth} close={() => look(null)} />}
+    <Lanes drawing={{ ...data, excerpts: available }} fenced={data.refused.length > 0} open={open}
+      onOpen={(excerpt) => setIndex(data.excerpts.indexOf(excerpt))} overlay={(g) => <FixedFaults g={g} drawing={data} />} />
+    {messages && <ExcerptPanel key={index} drawing={data} excerpt={open} messages={messages} above={host.clientWidth} close={() => setIndex(-1)} />}
+    {/* The list also offers the excerpts whose buttons are hidden because they would overlap. */}
+    {available.length > 1 && (
+      <label class="excerpts">Show messages: <select value={index} onChange={(e) => setIndex(+e.currentTarget.value)}>
+        <option value={-1}>none</option>
+        {available.map((excerpt) => <option value={data.excerpts.indexOf(excerpt)}>{(excerpt[1] / 1e6).toFixed(3)} s: {excerpt[4]}</option>)}
+      </select></label>
+    )}
   </>;
 }
 
 customElements.define('leader-lanes', class extends HTMLElement {
   connectedCallback() {
     const data = this.querySelector('script');
-    if (data) render(<Embedded drawing={JSON.parse(data.textContent!)} host={this} />, this.appendChild(document.createElement('div')));
+    if (data) render(<Embedded data={JSON.parse(data.textContent!)} host={this} />, this.appendChild(document.createElement('div')));
   }
 });

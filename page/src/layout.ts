@@ -1,4 +1,4 @@
-// Where everything is: lanes from top to bottom, time from left to right.
+// The geometry of the lanes: nodes from top to bottom, time from left to right.
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Drawing } from './drawing';
 
@@ -7,12 +7,12 @@ export interface Layout {
   width: number; height: number; left: number; top: number; bottom: number; rows: Row[]; narrow: boolean;
   x(us: number): number;
   at(x: number): number;
-  /** The contender at a height, -1 for none. */
+  /** Return the lane of the contender at a y coordinate, or -1. */
   lane(y: number): number;
 }
 
 const HEIGHT = { node: 48, server: 18, store: 30 };
-const MANY = 9; // from here on lanes are low, and their sleeves have no words
+const MANY_NODES = 9; // with this many contenders, lanes are low and faults have no labels
 
 export function layout(drawing: Drawing, width: number): Layout {
   const narrow = width < 560, left = narrow ? 30 : 52, right = narrow ? 4 : 12, top = 32;
@@ -22,7 +22,7 @@ export function layout(drawing: Drawing, width: number): Layout {
   names.forEach((name, i) => {
     const kind = i < drawing.contenders ? 'node' : i < drawing.nodes.length ? 'server' : 'store';
     if (i && kind !== rows[i - 1].kind) y += 6;
-    const height = kind === 'node' && drawing.contenders >= MANY ? 26 : HEIGHT[kind];
+    const height = kind === 'node' && drawing.contenders >= MANY_NODES ? 26 : HEIGHT[kind];
     rows.push({ name, kind, y, height, mid: y + (height === HEIGHT.node ? 30 : height / 2) });
     y += height;
   });
@@ -35,21 +35,21 @@ export function layout(drawing: Drawing, width: number): Layout {
   };
 }
 
-/** The width of an element, and what to put on it as `ref`; 0 until it is known. */
+/** Return a `ref` for an element, and the element's width, which is 0 until it has been measured. */
 export function useWidth() {
   const ref = useRef<HTMLDivElement>(null), [width, set] = useState(0);
   useLayoutEffect(() => {
-    const seen = new ResizeObserver(([entry]) => set(Math.floor(entry.contentRect.width)));
-    seen.observe(ref.current!);
-    return () => seen.disconnect();
+    const observer = new ResizeObserver(([entry]) => set(Math.floor(entry.contentRect.width)));
+    observer.observe(ref.current!);
+    return () => observer.disconnect();
   }, []);
   return [ref, width] as const;
 }
 
-/** Round times, so many that their labels do not touch. */
-export function ticks(from: number, to: number, most: number): number[] {
-  const rough = (to - from) / most, power = 10 ** Math.floor(Math.log10(rough));
-  const step = [1, 2, 5, 10].map((factor) => factor * power).find((each) => each >= rough)!;
+/** Return round tick values, at most about `maxCount`. */
+export function ticks(from: number, to: number, maxCount: number): number[] {
+  const rough = (to - from) / maxCount, power = 10 ** Math.floor(Math.log10(rough));
+  const step = [1, 2, 5, 10].map((factor) => factor * power).find((candidate) => candidate >= rough)!;
   const first = Math.ceil(from / step);
   return Array.from({ length: Math.floor(to / step) - first + 1 }, (_, i) => (first + i) * step);
 }

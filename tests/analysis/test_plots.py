@@ -1,4 +1,4 @@
-"""Pictures: what is drawn, where, and what an empty result looks like."""
+"""Plots: what is drawn where, and how an empty result looks."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def test_lanes_have_the_colour_of_whose_leadership_it_is() -> None:
 
 
 def test_cdf_ends_at_one_and_names_the_median() -> None:
-    """Losses of 0.28 s and 5 s: half of them are over after the first."""
+    """The failovers take 0.28 s and 5 s, so half are complete after 0.28 s."""
     ax = plots.failover_cdf(three_elections())
     x, y = line(ax)
 
@@ -79,12 +79,12 @@ def test_tail_is_logarithmic() -> None:
     assert line(ax)[1][:2] == [1, 0.5]
 
 
-def test_failover_phases_has_a_bar_per_phase_and_says_how_many_are_open() -> None:
-    """200 ms detection, 50 ms votes, 30 ms first service, 20 ms client discovery; one fail-over is open."""
+def test_failover_phases_has_a_bar_per_phase_and_counts_those_not_recovered() -> None:
+    """200 ms detection, 50 ms votes, 30 ms first service, 20 ms client discovery; one has not recovered."""
     ax = plots.failover_phases(three_elections())
 
     assert [round(patch.get_width(), 3) for patch in ax.patches] == [0.2, 0.05, 0.03, 0.02]  # type: ignore[attr-defined]
-    assert any("300ms" in text and "1 open" in text for text in texts(ax))
+    assert any("300ms" in text and "1 not recovered" in text for text in texts(ax))
     assert len(plots.failover_phases(three_elections(), by=None).get_yticklabels()) == 2
 
 
@@ -95,7 +95,7 @@ def test_availability_of_one_run_shows_faults_and_no_client() -> None:
     assert {"system", "leadership", "no client commands", "n1 | n2, n3"} <= set(texts(ax))
 
 
-def test_availability_of_several_runs_is_a_share() -> None:
+def test_availability_of_several_runs_is_a_fraction() -> None:
     """Until 0.18 s neither of two runs has service, afterwards both; at 10 s both are without."""
     ax = plots.availability_over_time([three_elections(), three_elections()])
     x, y = line(ax)
@@ -169,11 +169,11 @@ def test_faults_without_an_end_last_to_the_end() -> None:
 
 
 EMPTY: dict[str, tuple[Callable[[], Any], str]] = {
-    "cdf": (lambda: [], "no leader was lost"),
-    "tail": (lambda: nothing_happened(), "no leader was lost"),
-    "phases": (lambda: nothing_happened(), "no fail-overs"),
-    "availability": (lambda: [], "no run"),
-    "incidents": (lambda: nothing_happened(), "no incidents of split brain"),
+    "cdf": (lambda: [], "no failovers"),
+    "tail": (lambda: nothing_happened(), "no failovers"),
+    "phases": (lambda: nothing_happened(), "no failovers"),
+    "availability": (lambda: [], "no runs"),
+    "incidents": (lambda: nothing_happened(), "no split brain incidents"),
     "messages": (lambda: [], "no runs"),
     "heatmap": (lambda: [], "no runs"),
     "forest": (lambda: nothing_happened(), "nothing to compare: one protocol, or no common seeds"),
@@ -182,7 +182,7 @@ EMPTY: dict[str, tuple[Callable[[], Any], str]] = {
 
 
 @pytest.mark.parametrize("kind", EMPTY)
-def test_empty_result_gives_a_picture_that_says_so(kind: str) -> None:
+def test_empty_result_gives_a_plot_that_says_so(kind: str) -> None:
     """Not an error, and not an empty frame that could be read as zero."""
     source, said = EMPTY[kind]
 
@@ -196,7 +196,7 @@ def test_kinds_are_those_of_the_command() -> None:
 
 
 def test_options_of_another_kind_are_refused() -> None:
-    """As is a picture of one run of several."""
+    """So is a list of runs for a plot of one run."""
     with pytest.raises(UserError, match="latency takes no options, not --by"):
         plots.draw("latency", split_brain(), by="seed")
     with pytest.raises(UserError, match="cdf takes --metric, --by, not --x"):
@@ -206,7 +206,7 @@ def test_options_of_another_kind_are_refused() -> None:
 
 
 def test_axes_that_are_given_are_used() -> None:
-    """So that pictures can be put side by side, with a legend within."""
+    """So that plots can be put side by side, with a legend within."""
     left, right = Figure().subplots(1, 2)
 
     assert plots.lanes(split_brain(), ax=left) is left
@@ -231,7 +231,7 @@ def test_in_a_notebook_the_figure_shows_itself(in_notebook: Any) -> None:
     assert len(in_notebook.get_fignums()) == 1
 
 
-def test_picture_is_the_same_bytes_every_time() -> None:
+def test_plot_is_the_same_bytes_every_time() -> None:
     """So that reports can be compared."""
     written = []
     for _ in range(2):

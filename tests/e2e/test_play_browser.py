@@ -1,4 +1,4 @@
-"""`leadersim play` in a real browser: what a hand does to the lanes, and what the page must never do."""
+"""`leadersim play` in a real browser: editing faults, accessibility, and untrusted input."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ class Play(Page):
         self.page.locator("h1", has_text=holds).wait_for()
 
     def drag(self, what: Any, x: float, y: float) -> None:
-        """Take something by the mouse and let go of it at a point of the lanes, in shares of them."""
+        """Drag an element to a point of the lanes, given as fractions of their size."""
         self.take(what)
         self.move(x, y)
         self.page.mouse.up()
@@ -66,18 +66,18 @@ class Play(Page):
         self.page.mouse.down()
 
     def move(self, x: float, y: float) -> None:
-        """Move the mouse to a point of the lanes, in shares of them."""
+        """Move the mouse to a point of the lanes, as fractions of their size."""
         lanes = self.page.locator(".stage svg").bounding_box()
         self.page.mouse.move(lanes["x"] + lanes["width"] * x, lanes["y"] + lanes["height"] * y, steps=6)
 
 
-def test_a_cut_does_damage_and_a_fence_prevents_it(browser: Any, server: Server) -> None:
-    """Two clicks tell what a fence is for. Back undoes the second."""
+def test_a_partition_causes_stale_writes_and_fencing_prevents_them(browser: Any, server: Server) -> None:
+    """One click partitions the leader, a second enables fencing, and Undo reverts the second."""
     opened = Play(browser, server)
-    opened.page.get_by_role("button", name="Cut n5 off").click()
+    opened.page.get_by_role("button", name="Partition n5").click()
     opened.headline("Split brain: two leaders wrote at the same time")
     opened.until(lambda: "partition=" in opened.page.url)
-    opened.page.get_by_role("button", name="Let a fence refuse them").click()
+    opened.page.get_by_role("button", name="Reject them with fencing tokens").click()
     opened.headline("The store refused 179 writes of old leaders")
     opened.until(lambda: "fence=on" in opened.page.url)
     opened.page.get_by_role("button", name="Undo").click()
@@ -93,7 +93,7 @@ def test_a_fault_is_dragged_in_and_moved(browser: Any, server: Server) -> None:
     opened.drag(opened.page.get_by_role("button", name="Pause"), 0.5, 0.2)
     digests.append(opened.shown(digests[-1]))
     assert "n1 paused from" in fault.get_attribute("aria-label")
-    opened.drag(fault.locator(".sleeve"), 0.3, 0.72)
+    opened.drag(fault.locator(".frame"), 0.3, 0.72)
     digests.append(opened.shown(digests[-1]))
     assert "n5 paused from" in fault.get_attribute("aria-label")
     opened.drag(fault.locator(".grip").last, 0.9, 0.72)
@@ -105,8 +105,8 @@ def test_a_fault_is_dragged_in_and_moved(browser: Any, server: Server) -> None:
     assert opened.complaints == []
 
 
-@pytest.mark.parametrize(("setup", "taken"), [("", ".tool:has-text('Pause')"), ("pause=n2@12:9", ".sleeve")])
-def test_a_hand_that_rests_keeps_its_fault(browser: Any, server: Server, setup: str, taken: str) -> None:
+@pytest.mark.parametrize(("setup", "taken"), [("", ".tool:has-text('Pause')"), ("pause=n2@12:9", ".frame")])
+def test_a_paused_drag_keeps_its_fault(browser: Any, server: Server, setup: str, taken: str) -> None:
     """A fault that rests on n5 becomes one of "the leader". The same drag must still take it on to n1."""
     opened = Play(browser, server, f"seed=1&{setup}".rstrip("&"))
     opened.take(opened.page.locator(taken))
@@ -123,15 +123,15 @@ def test_a_fault_moves_by_keyboard(browser: Any, server: Server) -> None:
     opened = Play(browser, server, "seed=1&partition=n2@12:18")
     fault = opened.page.get_by_role("slider")
     fault.focus()
-    for key, told in (
-        ("ArrowRight", "n2 cut off from 13.0 s for 18.0 s"),
-        ("Shift+ArrowLeft", "n2 cut off from 13.0 s for 17.0 s"),
-        ("ArrowDown", "n3 cut off from 13.0 s for 17.0 s"),
+    for key, text in (
+        ("ArrowRight", "n2 partitioned from 13.0 s for 18.0 s"),
+        ("Shift+ArrowLeft", "n2 partitioned from 13.0 s for 17.0 s"),
+        ("ArrowDown", "n3 partitioned from 13.0 s for 17.0 s"),
     ):
         opened.page.keyboard.press(key)
-        opened.until(lambda told=told: fault.get_attribute("aria-label") == told)  # type: ignore[misc]
-    opened.page.get_by_role("button", name="Cut off n5 too").press("Enter")
-    opened.until(lambda: "n3, n5 cut off" in fault.get_attribute("aria-label"))
+        opened.until(lambda text=text: fault.get_attribute("aria-label") == text)  # type: ignore[misc]
+    opened.page.get_by_role("button", name="Add n5 to the partition").press("Enter")
+    opened.until(lambda: "n3, n5 partitioned" in fault.get_attribute("aria-label"))
     opened.page.keyboard.press("Delete")  # the focus is back on the fault
     opened.until(lambda: fault.count() == 0)
     opened.headline("Break it")
@@ -145,7 +145,7 @@ def test_a_phone_is_enough(browser: Any, server: Server) -> None:
     assert opened.page.evaluate("document.documentElement.scrollWidth") <= 400
 
     fault = opened.page.get_by_role("slider").first
-    box = fault.locator(".sleeve").bounding_box()
+    box = fault.locator(".frame").bounding_box()
     finger = opened.context.new_cdp_session(opened.page)
     x, y, before = box["x"] + box["width"] / 2, box["y"] + 8, opened.shown()
     for kind, at in (("touchStart", [x]), ("touchMove", [x + 20]), ("touchMove", [x + 60]), ("touchEnd", [])):
@@ -183,10 +183,10 @@ def test_a_message_leads_to_its_cause(browser: Any, server: Server) -> None:
     opened = Play(browser, server, "seed=1&crash=leader@12:5")
     opened.page.get_by_role("button", name="was elected").last.click()
     opened.page.locator(".message", has_text="yes").first.dispatch_event("click")
-    told = opened.page.locator(".told")
+    text = opened.page.locator(".details")
 
-    assert "timer “election”" in told.inner_text()
-    assert "“vote for me?”" in told.inner_text()
+    assert "timer “election”" in text.inner_text()
+    assert "“vote for me?”" in text.inner_text()
     assert opened.complaints == []
 
 
@@ -202,7 +202,7 @@ def test_seeds_are_dots_that_open_their_run(browser: Any, server: Server) -> Non
     assert opened.complaints == []
 
 
-def test_who_hears_the_page_misses_nothing(browser: Any, server: Server) -> None:
+def test_a_screen_reader_gets_all_information(browser: Any, server: Server) -> None:
     """Chromium tells a screen reader what happened, and the role and name of all that can be done."""
     opened = Play(browser, server, "seed=1&partition=leader@12:18")
     opened.page.get_by_role("slider").focus()
@@ -215,18 +215,18 @@ def test_who_hears_the_page_misses_nothing(browser: Any, server: Server) -> None
         for node in nodes
         if not node["ignored"] and "name" in node
     ]
-    told = [f"{role}: {name}" for role, name, _ in heard]
+    text = [f"{role}: {name}" for role, name, _ in heard]
 
     assert [role for role, name, has in heard if "focusable" in has and not name] == []
     for part in (
         "heading: Split brain: two leaders wrote at the same time",
-        "cell: no leader for 0.18 s from 12.0 s to 12.2 s; two leaders from 12.2 s to 30.0 s",
-        "slider: n5 cut off from 12.0 s for 18.0 s",
-        "button: Cut off n3 too",
+        "cell: no leader for 0.18 s from 12.0 s to 12.2 s; split brain from 12.2 s to 30.0 s",
+        "slider: n5 partitioned from 12.0 s for 18.0 s",
+        "button: Add n3 to the partition",
         "button: n2 to n3: vote for me?",
         "button: Seed ",
     ):
-        assert any(each.startswith(part) for each in told), part
+        assert any(each.startswith(part) for each in text), part
 
 
 EVIL = "<img src=x onerror=document.title='broken'>"
@@ -240,10 +240,10 @@ def test_what_a_file_or_a_link_says_stays_text(browser: Any, tmp_path: Path) -> 
     file.write_text(text.replace("{at: 2s..3s, ", about), "utf-8")
     for served in serving(file):
         opened = Play(browser, served, f"seed=1&protocol={EVIL}&crash={EVIL}@3:4")
-        opened.headline("That does not work")
+        opened.headline("This setup cannot be run")
         assert EVIL.lower() in opened.page.locator("main").inner_text().lower()
         assert opened.page.locator("img").count() == 0
-        opened.page.get_by_role("button", name="Begin with the file as it is").click()
+        opened.page.get_by_role("button", name="Start from the scenario file").click()
         opened.headline("The cluster lost its leader")
         assert opened.page.title() == "Break this cluster"
         assert opened.complaints == []

@@ -177,14 +177,14 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
             [item.number, item.what, [lane[n] for n in item.nodes if n in lane], *_times(item)]
             for item in strikes(records)
         ],
-        "losses": [_times(failover) for failover in facts.failovers],
-        "two_leaders": [[_us(since), _us(to)] for since, to in facts.timeline.split_brain],
+        "failovers": [_times(failover) for failover in facts.failovers],
+        "split_brain": [[_us(since), _us(to)] for since, to in facts.timeline.split_brain],
         "stale": [[lane[r.node], _us(r.at_ns)] for r in judged if r.accepted and r.term < r.highest],
         "refused": [[lane[r.node], _us(r.at_ns)] for r in judged if not r.accepted],
-        "harms": [[_us(at_ns), text] for at_ns, text in _anomalies(records)],
-        "moments": [
+        "anomalies": [[_us(at_ns), text] for at_ns, text in _anomalies(records)],
+        "excerpts": [
             [len(nodes) if title == STALE else lane[node], *map(_us, times), title, places[node, term]]
-            for node, term, times, title in _moments(records, led)
+            for node, term, times, title in _excerpts(records, led)
         ],
     }  # fmt: skip
 
@@ -228,7 +228,7 @@ FAR_NS = 400_000_000
 STALE = "The first stale write"
 
 
-def _moments(
+def _excerpts(
     records: Sequence[Record], led: Sequence[Leadership]
 ) -> Iterator[tuple[str, int, tuple[int, int, int], str]]:
     """Yield (node, term, (at, from, to), title) for each election and the first stale write.

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 @click.option("--trust", is_flag=True, help="Allow the scenario to run its own code and to read any file.")
 @click.option(
     "--out", "-o", metavar="FILE", type=click.Path(path_type=Path),
-    help="Write a page (.html) with every message, or the minimal scenario (.yaml).",
+    help="Write the minimal test case as a report (.html) or as a scenario (.yaml).",
 )  # fmt: skip
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @color_option
@@ -268,7 +268,7 @@ class ExplanationReport:
         }
 
     def write(self, path: Path) -> None:
-        """Write the minimal scenario (.yaml), or a page with the summary and every message of its run."""
+        """Write the minimal scenario (.yaml), or a report on its run with a full trace."""
         from leadersim.fuzzing import to_yaml
 
         if path.suffix in (".yaml", ".yml"):

@@ -100,7 +100,7 @@ def _write_page(results: Sequence[Path], out: Path) -> None:
 
     import_matplotlib()
     with without_collector():
-        sources = _read(results, leave_out=("noted", "timer_fired"))
+        sources = _read(results, leave_out=("noted",))
         from analysis.report import report as page
 
         sweeps = [source for source in sources if isinstance(source, Path)]

@@ -1,40 +1,40 @@
-// Break this cluster: the page of `leadersim play`.
+// The page of `leadersim play`.
 import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
 import { Lanes } from '../Lanes';
-import { Lens } from '../Lens';
-import { counted, hue, spoken } from '../drawing';
+import { ExcerptPanel } from '../ExcerptPanel';
+import { counted, hue, formatDuration } from '../drawing';
 import { layout } from '../layout';
-import { Hand, Invitation, sleeves } from './Hand';
+import { EditableFault, Suggestion, spansOf } from './EditableFault';
 import { Seeds } from './Seeds';
 import { ask } from './engine';
-import { type Glance, type Picture, TOOLS } from './setup';
-import { type State, add, change, look, now, open, putChosen, set, trySeeds } from './state';
+import { type Outcome, type RunView, TOOLS } from './setup';
+import { type State, add, change, openExcerpt, now, open, editSelected, set, trySeeds } from './state';
 
 export function Page({ state }: { state: State }) {
   const stage = useRef<HTMLDivElement>(null);
-  const { start, setup, picture, of, lens, chosen, runs } = state;
-  if (!picture) {
-    return <main>{state.error ? <Trouble error={state.error}><button class="link" onClick={() => change(start.setup)}>Begin with the file as it is</button></Trouble> : <p>Starting…</p>}</main>;
+  const { start, setup, view, of, panel, selected, runs } = state;
+  if (!view) {
+    return <main>{state.error ? <ErrorMessage error={state.error}><button class="link" onClick={() => change(start.setup)}>Start from the scenario file</button></ErrorMessage> : <p>Starting…</p>}</main>;
   }
-  const shown = setup.faults.map((each) => ({ put: each, found: sleeves(picture, of, setup, each) }));
-  const all = shown.flatMap(({ found }) => found);
+  const shown = setup.faults.map((fault) => ({ fault, spans: spansOf(view, of, setup, fault) }));
+  const all = shown.flatMap(({ spans }) => spans);
   return (
-    <main class={state.late ? 'late' : ''} data-digest={of === setup ? picture.digest : ''}>
+    <main class={state.late ? 'late' : ''} data-digest={of === setup ? view.digest : ''}>
       <Protocols state={state} />
-      <Story state={state} />
+      <Headline state={state} />
       <div class="tools">
         {Object.keys(TOOLS).map((kind) => <Tool key={kind} kind={kind} stage={() => stage.current!.querySelector('svg')!} />)}
-        {setup.fenced !== null && picture.resources.length > 0 && <label class="fence"><input type="checkbox" checked={setup.fenced} onChange={(e) => change({ fenced: e.currentTarget.checked })} /><i />Fence the store</label>}
+        {setup.fenced !== null && view.resources.length > 0 && <label class="fence"><input type="checkbox" checked={setup.fenced} onChange={(e) => change({ fenced: e.currentTarget.checked })} /><i />Fencing tokens</label>}
       </div>
       <div ref={stage} class="stage">
-        <Lanes drawing={picture} fenced={of.fenced ?? false} open={lens?.moment} onLook={(moment) => void look(moment)} onGround={() => set({ chosen: null })}
-          over={(g) => <>
-            {shown.flatMap(({ put: each, found }, i) => found.map((one, k) => <Hand key={`${i} ${k}`} g={g} all={all} one={one} put={each} picture={picture} chosen={each === chosen} />))}
-            {!shown.length && <Invitation g={g} picture={picture} go={(at, length) => add('partition', at, length, ['leader'])} />}
+        <Lanes drawing={view} fenced={of.fenced ?? false} open={panel?.excerpt} onOpen={(excerpt) => void openExcerpt(excerpt)} onBackground={() => set({ selected: null })}
+          overlay={(g) => <>
+            {shown.flatMap(({ fault, spans }, i) => spans.map((span, k) => <EditableFault key={`${i} ${k}`} g={g} all={all} span={span} fault={fault} view={view} selected={fault === selected} />))}
+            {!shown.length && <Suggestion g={g} view={view} activate={(at, length) => add('partition', at, length, ['leader'])} />}
           </>} />
       </div>
-      {lens && <Lens key={lens.moment.join()} drawing={picture} {...lens} above={stage.current?.clientWidth ?? 0} close={() => set({ lens: null })} />}
+      {panel && <ExcerptPanel key={panel.excerpt.join()} drawing={view} {...panel} above={stage.current?.clientWidth ?? 0} close={() => set({ panel: null })} />}
       {runs && <Seeds runs={runs} seed={setup.seed} />}
       <footer>
         <button disabled={!state.steps} onClick={() => history.back()}>Undo</button>
@@ -42,73 +42,73 @@ export function Page({ state }: { state: State }) {
         <button onClick={() => open(setup.seed + 1)}>Another seed</button>
         <Copy name="Copy YAML" text={() => ask('copy', setup)} />
         <Copy name="Copy link" text={async () => location.href} />
-        <span>{start.name}, seed {setup.seed}, {picture.digest.slice(0, 8)}</span>
+        <span>{start.name}, seed {setup.seed}, {view.digest.slice(0, 8)}</span>
       </footer>
     </main>
   );
 }
 
-/** The protocols side by side: under each name what these faults do to it. */
-function Protocols({ state: { start, setup, picture, fates } }: { state: State }) {
+/** The protocol selector. Below each name is the outcome of the current faults on that protocol. */
+function Protocols({ state: { start, setup, view, outcomes } }: { state: State }) {
   const total = (spans: [number, number][]) => spans.reduce((sum, [from, to]) => sum + to - from, 0);
-  const here: Glance = [picture.stale.length, total(picture.two_leaders), total(picture.losses)];
+  const here: Outcome = [view.stale.length, total(view.split_brain), total(view.failovers)];
   return (
     <fieldset class="protocols">
-      <legend class="heard">Protocol</legend>
+      <legend class="sr-only">Protocol</legend>
       {Object.entries(start.protocols).map(([key, name]) => (
         <label key={key}>
           <input type="radio" name="protocol" checked={key === setup.protocol} onChange={() => change({ protocol: key })} />
-          <span class={key === setup.protocol || fates[key]?.of === setup ? '' : 'old'}>{name}<Fate of={key === setup.protocol ? here : fates[key]?.found} /></span>
+          <span class={key === setup.protocol || outcomes[key]?.of === setup ? '' : 'old'}>{name}<OutcomeLabel of={key === setup.protocol ? here : outcomes[key]?.outcome} /></span>
         </label>
       ))}
     </fieldset>
   );
 }
 
-function Fate({ of }: { of?: Glance | string }) {
+function OutcomeLabel({ of }: { of?: Outcome | string }) {
   if (!of || typeof of === 'string') return <small title={of}>{of ? 'cannot run this' : '…'}</small>;
-  const [stale, two, down] = of;
-  if (stale) return <small class="harm">{counted(stale, 'stale write')}</small>;
-  return <small>{down ? `no leader ${spoken(down)}` : two ? `two leaders ${spoken(two)}` : 'steady'}</small>;
+  const [stale, splitBrain, down] = of;
+  if (stale) return <small class="anomaly">{counted(stale, 'stale write')}</small>;
+  return <small>{down ? `no leader ${formatDuration(down)}` : splitBrain ? `split brain ${formatDuration(splitBrain)}` : 'no failover'}</small>;
 }
 
-/** What happened, in the sentences of `leadersim run`, and what to try next. */
-function Story({ state }: { state: State }) {
-  const { setup, picture, error } = state;
-  const damage = picture.stale.length > 0 || picture.harms.length > 0;
-  // What a fence has done is the news, not that a leader was lost.
-  const [head, ...rest] = picture.refused.length && !damage ? picture.answer.toReversed() : picture.answer;
-  if (error) return <Trouble error={error} />;
-  if (!setup.faults.length && !damage && !picture.losses.length && picture.reigns.length) return <Untouched picture={picture} />;
-  const [what, harm] = damage ? head.split(/: (.*)/) : [head];
+/** The summary sentences of `leadersim run`, and a suggestion for what to try next. */
+function Headline({ state }: { state: State }) {
+  const { setup, view, error } = state;
+  const hasAnomaly = view.stale.length > 0 || view.anomalies.length > 0;
+  // If fencing rejected writes, lead with that and not with the failover.
+  const [head, ...rest] = view.refused.length && !hasAnomaly ? view.answer.toReversed() : view.answer;
+  if (error) return <ErrorMessage error={error} />;
+  if (!setup.faults.length && !hasAnomaly && !view.failovers.length && view.reigns.length) return <NoFaults view={view} />;
+  const [, anomaly, detail] = (hasAnomaly && /^(.*?)(: .*)$/.exec(head)) || [];
   return (
-    <div class="story" aria-live="polite">
-      <h1>{what}{harm && <>: <em>{harm}</em></>}</h1>
-      <p>{rest.join(' ')}{picture.stale.length > 0 && setup.fenced === false && <> The store took writes of an old leader. <button class="link" onClick={() => change({ fenced: true })}>Let a fence refuse them</button></>}</p>
+    <div class="headline" aria-live="polite">
+      <h1>{anomaly ? <><em>{anomaly}</em>{detail}</> : head}</h1>
+      <p>{rest.join(' ')}{view.stale.length > 0 && setup.fenced === false && <> The store accepted writes from a deposed leader. <button class="link" onClick={() => change({ fenced: true })}>Reject them with fencing tokens</button></>}</p>
     </div>
   );
 }
 
-export const Trouble = ({ error, children }: { error: string; children?: ComponentChildren }) => (
-  <div class="story" role="alert">
-    <h1>That does not work.</h1>
+export const ErrorMessage = ({ error, children }: { error: string; children?: ComponentChildren }) => (
+  <div class="headline" role="alert">
+    <h1>This setup cannot be run.</h1>
     <p>{error} {children}</p>
   </div>
 );
 
-const Untouched = ({ picture }: { picture: Picture }) => (
-  <div class="story" aria-live="polite">
-    <h1><b style={{ '--hue': hue(picture.reigns.length - 1) }}>{picture.nodes[picture.reigns.at(-1)![0]]}</b> leads. Break it.</h1>
-    <p>Drag one of these onto a lane. The real protocol runs again while you move it.</p>
+const NoFaults = ({ view }: { view: RunView }) => (
+  <div class="headline" aria-live="polite">
+    <h1><b style={{ '--hue': hue(view.reigns.length - 1) }}>{view.nodes[view.reigns.at(-1)![0]]}</b> leads. Break it.</h1>
+    <p>Drag a fault onto a lane. The simulation reruns while you move it.</p>
   </div>
 );
 
-/** A kind of fault, to be dragged onto a lane; a click puts it on the leader. */
+/** A button for a kind of fault. Drag it onto a lane, or click it to apply the fault to the leader. */
 function Tool({ kind, stage }: { kind: string; stage: () => SVGElement }) {
   const { label, length, icon } = TOOLS[kind];
   const fit = (end: number) => Math.min(length, end / 3);
   const click = () => {
-    const { setup, picture } = now(), end = picture.end / 1e6, busy = setup.faults.map((each) => (each.at ?? 0) + (each.for ?? 0));
+    const { setup, view } = now(), end = view.end / 1e6, busy = setup.faults.map((fault) => (fault.at ?? 0) + (fault.for ?? 0));
     add(kind, Math.min(end - fit(end) - 0.5, Math.max(end / 6, ...busy.map((to) => to + 2))), fit(end), ['leader']);
   };
   const grab = (down: PointerEvent) => {
@@ -118,11 +118,11 @@ function Tool({ kind, stage }: { kind: string; stage: () => SVGElement }) {
     tool.setPointerCapture(down.pointerId);
     const move = (e: PointerEvent) => {
       moved ||= Math.hypot(e.clientX - down.clientX, e.clientY - down.clientY) > 6;
-      const { picture } = now(), box = stage().getBoundingClientRect(), g = layout(picture, box.width);
-      const lane = g.lane(e.clientY - box.top), end = picture.end / 1e6, lasts = fit(end);
+      const { view } = now(), box = stage().getBoundingClientRect(), g = layout(view, box.width);
+      const lane = g.lane(e.clientY - box.top), end = view.end / 1e6, lasts = fit(end);
       if (!moved || lane < 0) return;
-      const at = Math.min(end - lasts, Math.max(0.3, g.at(e.clientX - box.left) / 1e6 - lasts / 4)), who = [picture.nodes[lane]];
-      if (added) putChosen({ at, who });
+      const at = Math.min(end - lasts, Math.max(0.3, g.at(e.clientX - box.left) / 1e6 - lasts / 4)), who = [view.nodes[lane]];
+      if (added) editSelected({ at, who });
       else add(kind, at, lasts, who);
       added = true;
     };
@@ -148,8 +148,8 @@ function Copy({ name, text }: { name: string; text: () => Promise<string> }) {
       await navigator.clipboard.writeText(await text());
       button.textContent = 'Copied';
       setTimeout(() => (button.textContent = name), 1200);
-    } catch (problem) {
-      set({ error: (problem as Error).message });
+    } catch (error) {
+      set({ error: (error as Error).message });
     }
   };
   return <button onClick={(e) => void copy(e)}>{name}</button>;

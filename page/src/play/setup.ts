@@ -1,51 +1,51 @@
-// What is set up on the page, and how an address says it. Python makes the scenario of it (leadersim/play/playground.py).
+// The user's setup and its encoding in a URL. leadersim/play/playground.py turns a setup into a scenario.
 import type { Drawing, Message } from '../drawing';
 
-/** A fault; times in seconds. `of`: its place in the file, null for a new one. Null stays as the file has it. */
-export interface Put { of: number | null; kind: string; moves: boolean; at: number | null; for: number | null; who: string[] | null }
-export interface Setup { protocol: string; seed: number; fenced: boolean | null; faults: Put[] }
-export interface Start { name: string; about: string; duration: number; protocols: Record<string, string>; setup: Setup }
-export interface Picture extends Drawing { answer: string[] }
-export type Glance = [stale: number, two_leaders: number, down: number];
+/** A fault, with times in seconds. `of` is its index in the file, or null if it is new. Other null fields keep the file's value. */
+export interface FaultSetup { of: number | null; kind: string; moves: boolean; at: number | null; for: number | null; who: string[] | null }
+export interface Setup { protocol: string; seed: number; fenced: boolean | null; faults: FaultSetup[] }
+export interface Start { name: string; description: string; duration: number; protocols: Record<string, string>; setup: Setup }
+export interface RunView extends Drawing { answer: string[] }
+export type Outcome = [stale: number, split_brain: number, down: number];
 export interface Calls {
   start: () => Start;
-  draw: (setup: Setup) => Picture;
-  glance: (setup: Setup) => Glance;
+  draw: (setup: Setup) => RunView;
+  glance: (setup: Setup) => Outcome;
   look: (setup: Setup, from: number, to: number) => Message[];
   copy: (setup: Setup) => string;
 }
 
-/** The faults that can be added by hand: the tool, what it makes of a node, for how many seconds at first, and its icon. */
-export const TOOLS: Record<string, { label: string; done: string; length: number; icon: string }> = {
-  partition: { label: 'Cut off', done: 'cut off', length: 15, icon: 'M1.5 8h4.5M10 8h4.5M6.5 4l3 8' },
-  pause: { label: 'Pause', done: 'paused', length: 15, icon: 'M5.5 3.5v9M10.5 3.5v9' },
-  crash: { label: 'Crash', done: 'crashed', length: 8, icon: 'M4 4l8 8M12 4l-8 8' },
-  clock: { label: 'Slow clock', done: 'slow clock', length: 25, icon: 'M8 2.5a5.5 5.5 0 1 0 .01 0M8 5v3.2l2 1.3' },
+/** The faults that the user can add: button label, label on a lane, initial duration in seconds, and icon path. */
+export const TOOLS: Record<string, { label: string; past: string; length: number; icon: string }> = {
+  partition: { label: 'Partition', past: 'partitioned', length: 15, icon: 'M1.5 8h4.5M10 8h4.5M6.5 4l3 8' },
+  pause: { label: 'Pause', past: 'paused', length: 15, icon: 'M5.5 3.5v9M10.5 3.5v9' },
+  crash: { label: 'Crash', past: 'crashed', length: 8, icon: 'M4 4l8 8M12 4l-8 8' },
+  clock: { label: 'Slow clock', past: 'slow clock', length: 25, icon: 'M8 2.5a5.5 5.5 0 1 0 .01 0M8 5v3.2l2 1.3' },
 };
 
 const round = (s: number | null) => (s === null ? '' : +s.toFixed(3));
 
-/** `scenario=leader-crash&protocol=raft&seed=7&fence=on&partition=leader,n2@12:18`: from 12 s on, for 18 s. */
+/** Encode a setup, as in `scenario=leader-crash&protocol=raft&seed=7&fence=on&partition=leader,n2@12:18` (at 12 s, for 18 s). */
 export function toAddress(name: string, setup: Setup): string {
-  const faults = setup.faults.map((put) => `${put.of ?? put.kind}=${(put.who ?? []).map(encodeURIComponent).join(',')}@${round(put.at)}:${round(put.for)}`);
+  const faults = setup.faults.map((fault) => `${fault.of ?? fault.kind}=${(fault.who ?? []).map(encodeURIComponent).join(',')}@${round(fault.at)}:${round(fault.for)}`);
   const fence = setup.fenced === null ? [] : [`fence=${setup.fenced ? 'on' : 'off'}`];
   return [`scenario=${name}`, `protocol=${setup.protocol}`, `seed=${setup.seed}`, ...fence, ...faults].join('&');
 }
 
-/** What an address says; the file's own setup where it says nothing. Throws a sentence for one of another scenario. */
+/** Decode a setup; the default is the file's own. Throws if the URL is for another scenario. */
 export function fromAddress(text: string, start: Start): Setup {
-  const said = new URLSearchParams(text), own = start.setup, seed = said.get('seed');
-  if (said.has('scenario') && said.get('scenario') !== start.name) throw Error(`This link is about ${said.get('scenario')}, and this page about ${start.name}.`);
+  const parameters = new URLSearchParams(text), own = start.setup, seed = parameters.get('seed');
+  if (parameters.has('scenario') && parameters.get('scenario') !== start.name) throw Error(`This link is for the scenario ${parameters.get('scenario')}, but this page shows ${start.name}.`);
   if (!seed) return own;
-  const faults: Put[] = [];
-  for (const [key, value] of said) {
+  const faults: FaultSetup[] = [];
+  for (const [key, value] of parameters) {
     const [, who, at, length] = /^([^@]*)@([\d.]*):([\d.]*)$/.exec(value) ?? [];
-    const put = own.faults[Number(key || NaN)] ?? (key in TOOLS ? { of: null, kind: key, moves: true } : null);
-    if (put && who !== undefined) faults.push({ ...put, who: who ? who.split(',') : null, at: at ? +at : null, for: length ? +length : null });
+    const fault = own.faults[Number(key || NaN)] ?? (key in TOOLS ? { of: null, kind: key, moves: true } : null);
+    if (fault && who !== undefined) faults.push({ ...fault, who: who ? who.split(',') : null, at: at ? +at : null, for: length ? +length : null });
   }
-  const protocol = said.get('protocol') ?? '';
+  const protocol = parameters.get('protocol') ?? '';
   return {
     protocol: protocol in start.protocols ? protocol : own.protocol, seed: Math.max(0, parseInt(seed)) || 0, faults,
-    fenced: own.fenced === null ? null : said.has('fence') ? said.get('fence') === 'on' : own.fenced,
+    fenced: own.fenced === null ? null : parameters.has('fence') ? parameters.get('fence') === 'on' : own.fenced,
   };
 }

@@ -1,23 +1,23 @@
-// What the page knows, and how it follows the hand: one run under way at a time, always of the newest setup.
-import type { Message, Moment } from '../drawing';
+// The state of the page. At most one run is in progress at a time, and the next one always uses the newest setup.
+import type { Message, Excerpt } from '../drawing';
 import { ask } from './engine';
-import { type Glance, type Picture, type Put, type Setup, type Start, fromAddress, toAddress } from './setup';
+import { type Outcome, type RunView, type FaultSetup, type Setup, type Start, fromAddress, toAddress } from './setup';
 
 export interface State {
   start: Start;
   setup: Setup;
-  picture: Picture;
-  of: Setup; // what the picture is of
-  late: boolean; // it is of an older setup, and nothing new comes
+  view: RunView;
+  of: Setup; // the setup that `view` was computed from
+  late: boolean; // `view` is outdated, because the next run is slow or failed
   error: string;
-  chosen: Put | null;
-  lens: { moment: Moment; messages: Message[] } | null;
-  fates: Record<string, { of: Setup; found: Glance | string }>; // what the same faults do to each protocol
-  runs: [seed: number, glance: Glance][] | null;
-  steps: number; // that can be undone
+  selected: FaultSetup | null;
+  panel: { excerpt: Excerpt; messages: Message[] } | null;
+  outcomes: Record<string, { of: Setup; outcome: Outcome | string }>; // the outcome of the current faults on each protocol
+  runs: [seed: number, outcome: Outcome][] | null;
+  steps: number; // the number of changes that can be undone
 }
 
-let state = { error: '', late: false, chosen: null, lens: null, fates: {}, runs: null, steps: 0 } as unknown as State;
+let state = { error: '', late: false, selected: null, panel: null, outcomes: {}, runs: null, steps: 0 } as unknown as State;
 let redraw = () => {}, queued = false;
 export const now = () => state;
 
@@ -33,12 +33,12 @@ export async function begin(draw: () => void) {
   const start = await ask('start');
   try {
     set({ start, setup: fromAddress(location.hash.slice(1), start) });
-  } catch (problem) {
-    set({ start, setup: start.setup, error: (problem as Error).message });
+  } catch (error) {
+    set({ start, setup: start.setup, error: (error as Error).message });
   }
   history.replaceState(null, '', '#' + toAddress(start.name, state.setup));
   addEventListener('popstate', () => {
-    set({ steps: Math.max(0, state.steps - 1), chosen: null });
+    set({ steps: Math.max(0, state.steps - 1), selected: null });
     change(fromAddress(location.hash.slice(1), start));
   });
   change({});
@@ -47,114 +47,114 @@ export async function begin(draw: () => void) {
 // Changes ------------------------------------------------------------------------------------------
 
 export function change(part: Partial<Setup>) {
-  round++;
+  generation++;
   set({ setup: { ...state.setup, ...part }, runs: null });
   waiting = true;
-  if (!busy) void follow();
+  if (!busy) void rerun();
 }
 
-export function put(old: Put, part: Partial<Put>) {
+export function editFault(old: FaultSetup, part: Partial<FaultSetup>) {
   const changed = { ...old, ...part };
-  change({ faults: state.setup.faults.map((each) => (each === old ? changed : each)) });
-  set({ chosen: changed });
+  change({ faults: state.setup.faults.map((fault) => (fault === old ? changed : fault)) });
+  set({ selected: changed });
 }
 
-/** Change the fault under the hand. A drag must not keep it for itself: `rest` may replace it between two moves. */
-export function putChosen(part: Partial<Put>) {
-  if (state.chosen) put(state.chosen, part);
+/** Edit the selected fault. A drag must not hold a reference to it, because `settle` may replace it between two moves. */
+export function editSelected(part: Partial<FaultSetup>) {
+  if (state.selected) editFault(state.selected, part);
 }
 
 export function add(kind: string, at: number, length: number, who: string[]) {
   const added = { of: null, kind, moves: true, at, for: length, who };
   change({ faults: [...state.setup.faults, added] });
-  set({ chosen: added });
+  set({ selected: added });
 }
 
-export function remove(old: Put) {
-  change({ faults: state.setup.faults.filter((each) => each !== old) });
-  set({ chosen: null });
+export function remove(old: FaultSetup) {
+  change({ faults: state.setup.faults.filter((fault) => fault !== old) });
+  set({ selected: null });
 }
 
-// Following ----------------------------------------------------------------------------------------
+// Rerunning ----------------------------------------------------------------------------------------
 
-let busy = false, waiting = false, resting = 0;
+let busy = false, waiting = false, settleTimer = 0;
 
-async function follow() {
+async function rerun() {
   busy = true;
-  clearTimeout(resting);
+  clearTimeout(settleTimer);
   while (waiting) {
     waiting = false;
     const of = state.setup, slow = setTimeout(() => set({ late: true }), 700);
     try {
-      set({ picture: await ask('draw', of), of, error: '', late: false });
-    } catch (problem) {
-      set({ error: (problem as Error).message, late: true });
+      set({ view: await ask('draw', of), of, error: '', late: false });
+    } catch (error) {
+      set({ error: (error as Error).message, late: true });
     }
     clearTimeout(slow);
   }
   busy = false;
-  resting = window.setTimeout(() => void rest(), 250);
+  settleTimer = window.setTimeout(() => void settle(), 250);
 }
 
-/** Who led at that moment (s): the lane, -1 for none. */
-export function leaderAt(picture: Picture, at: number): number {
-  return picture.reigns.filter(([, from, to]) => from < at * 1e6 && to >= at * 1e6).at(-1)?.[0] ?? -1;
+/** Return the lane of the leader at a time in seconds, or -1 if there is none. */
+export function leaderAt(view: RunView, at: number): number {
+  return view.reigns.filter(([, from, to]) => from < at * 1e6 && to >= at * 1e6).at(-1)?.[0] ?? -1;
 }
 
-/** When the hand rests: name the leader as such, keep the step for undo, look again, and ask the other protocols. */
-async function rest() {
-  const { setup, picture, lens, start } = state;
-  if (!picture || state.of !== setup) return;
-  // A fault on whoever led just then is about "the leader": so it means the same under other seeds and protocols.
-  const meant = setup.faults.map((each) => {
-    if (!each.who || each.at === null) return each;
-    const leader = picture.nodes[leaderAt(picture, each.at)], who = [...new Set(each.who.map((name) => (name === leader ? 'leader' : name)))];
-    return who.join() === each.who.join() ? each : { ...each, who };
+/** Once editing pauses: generalise the targets, record an undo step, refresh the excerpt, and run the other protocols. */
+async function settle() {
+  const { setup, view, panel, start } = state;
+  if (!view || state.of !== setup) return;
+  // A fault on the node that led at its start targets "leader", so that it means the same under other seeds and protocols.
+  const generalised = setup.faults.map((fault) => {
+    if (!fault.who || fault.at === null) return fault;
+    const leader = view.nodes[leaderAt(view, fault.at)], who = [...new Set(fault.who.map((name) => (name === leader ? 'leader' : name)))];
+    return who.join() === fault.who.join() ? fault : { ...fault, who };
   });
-  if (meant.some((each, i) => each !== setup.faults[i])) {
-    const chosen = state.chosen && meant[setup.faults.indexOf(state.chosen)];
-    change({ faults: meant });
-    return set({ chosen });
+  if (generalised.some((fault, i) => fault !== setup.faults[i])) {
+    const selected = state.selected && generalised[setup.faults.indexOf(state.selected)];
+    change({ faults: generalised });
+    return set({ selected });
   }
   const address = '#' + toAddress(start.name, setup);
   if (location.hash !== address) {
     history.pushState(null, '', address);
     set({ steps: state.steps + 1 });
   }
-  const again = lens && picture.moments.find((each) => each[4] === lens.moment[4]);
-  if (lens) void (again ? look(again) : set({ lens: null }));
+  const again = panel && view.excerpts.find((excerpt) => excerpt[4] === panel.excerpt[4]);
+  if (panel) void (again ? openExcerpt(again) : set({ panel: null }));
   await Promise.all(Object.keys(start.protocols).map(async (protocol) => {
-    const found = await ask('glance', { ...setup, protocol }).catch((problem: Error) => problem.message);
-    if (state.setup === setup) set({ fates: { ...state.fates, [protocol]: { of: setup, found } } });
+    const outcome = await ask('glance', { ...setup, protocol }).catch((error: Error) => error.message);
+    if (state.setup === setup) set({ outcomes: { ...state.outcomes, [protocol]: { of: setup, outcome } } });
   }));
 }
 
-export async function look(moment: Moment) {
-  const of = state.of, messages = await ask('look', of, moment[2], moment[3]);
-  if (state.of === of) set({ lens: { moment, messages } });
+export async function openExcerpt(excerpt: Excerpt) {
+  const of = state.of, messages = await ask('look', of, excerpt[2], excerpt[3]);
+  if (state.of === of) set({ panel: { excerpt, messages } });
 }
 
 // Many seeds ---------------------------------------------------------------------------------------
 
-export const MANY = 100;
-let round = 0;
+export const SEED_COUNT = 100;
+let generation = 0;
 
 export async function trySeeds() {
-  const mine = ++round, setup = state.setup;
+  const started = ++generation, setup = state.setup;
   let next = 0;
   set({ runs: [] });
   await Promise.all(Array.from({ length: 4 }, async () => {
-    while (next < MANY && mine === round) {
-      const seed = next++, glance = await ask('glance', { ...setup, seed });
-      if (mine === round) set({ runs: [...(state.runs ?? []), [seed, glance]] });
+    while (next < SEED_COUNT && started === generation) {
+      const seed = next++, outcome = await ask('glance', { ...setup, seed });
+      if (started === generation) set({ runs: [...(state.runs ?? []), [seed, outcome]] });
     }
-  })).catch((problem: Error) => set({ error: problem.message }));
+  })).catch((error: Error) => set({ error: error.message }));
 }
 
-/** Open another seed; the dots stay, since they are of the same faults. */
+/** Open another seed. The dot plot stays, since the faults are the same. */
 export function open(seed: number) {
-  const { runs } = state, mine = round;
+  const { runs } = state, started = generation;
   change({ seed });
-  round = mine;
+  generation = started;
   set({ runs });
 }

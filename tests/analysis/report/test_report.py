@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import base64
-import gzip
 import json
 import re
 from pathlib import Path
@@ -13,12 +11,12 @@ import pytest
 
 from analysis.examples import nothing_happened, split_brain
 from analysis.measures.metrics import format_metric
-from analysis.report import moment, report
-from analysis.report.timeline import clock_errors, packed, timeline
+from analysis.report import report
 from analysis.result import Result, read
 from leadersim import run
 from leadersim.cli import status
-from sim.trace.records import ClockChanged
+from protocols.api import MS, SECOND
+from sim.trace.records import Message, Violated
 
 pytestmark = pytest.mark.slow
 SHORT = ["duration=2s", "faults.0.at=1s", "faults.1.at=1900ms", "faults.1.for=50ms", "workload.rate=10/s"]
@@ -30,10 +28,9 @@ def result() -> Result:
     return run("leader-crash", trace="full", overrides=SHORT)
 
 
-def data(page: str) -> list[dict[str, Any]]:
-    """Return what the diagrams of a report draw."""
-    found = re.findall(r'class="data">([^<]*)<', page)
-    return [json.loads(gzip.decompress(base64.b64decode(text))) for text in found]
+def viewer_data(page: str) -> list[dict[str, Any]]:
+    """Return the input of each `<leader-lanes>` element of a report."""
+    return [json.loads(text) for text in re.findall(r'<script type="application/json">(.*?)</script>', page)]
 
 
 def test_report_has_verdict_evidence_and_the_way_back(result: Result) -> None:
@@ -57,28 +54,30 @@ def test_report_is_whole_in_itself() -> None:
     assert page.count('src="data:image/svg+xml;base64,') >= 3
 
 
-def test_diagram_has_every_message(result: Result) -> None:
-    """Sent, arrived or lost, as the table has it."""
-    messages = timeline(result)["messages"]
+def test_full_trace_gives_the_messages_of_every_election(result: Result) -> None:
+    """The initial election and the one after the crash are both included, and the second is open."""
+    (data,) = viewer_data(report([result]))
 
-    assert len(messages["gap"]) == len(result.messages)
-    sent = sorted(result.messages["sent_at_s"])
-    assert sum(messages["gap"]) == pytest.approx(sent[-1] * 1e9)
-    lost = sum(messages["outcomes"][each] != "delivered" for each in messages["outcome"])
-    assert lost == (result.messages["outcome"] != "delivered").sum()
+    assert [index for index, _ in data["messages"]] == [0, 1]
+    assert all("RequestVote" in {message[2] for message in messages} for _, messages in data["messages"])
+    assert data["initial"] == 1
 
 
-def test_incidents_link_to_their_moment() -> None:
-    """The fragment names run and time; the diagram understands it."""
-    page = report([split_brain()])
+def test_full_trace_gives_the_messages_before_a_violation() -> None:
+    """A violation far from any election gets its own excerpt, which is open. A repetition gets none."""
+    example = split_brain()
+    example.records[-1:-1] = [Violated(at * SECOND, "log_matching", ("n3",), "", "") for at in (9, 10)]
+    example.details.append(Message(9 * SECOND, 8_990 * MS, "n2", "n3", "Culprit", "delivered", {}))
+    (data,) = viewer_data(report([example]))
+    lane, at_us, *_, title, _ = data["excerpts"][data["initial"]]
 
-    assert 'href="#r0-t5.25"' in page
-    assert moment(0, 10_203_456_789) == "r0-t10.203456789"
-    assert moment(2, 0) == "r2-t0"
+    assert (data["nodes"][lane], at_us, title) == ("n3", 9_000_000, "Violation of log_matching")
+    assert dict(data["messages"])[data["initial"]][-1][2] == "Culprit"
+    assert sum(excerpt[4] == title for excerpt in data["excerpts"]) == 1
 
 
 def test_everything_from_outside_is_escaped() -> None:
-    """Also within the data of the diagram, which is compressed into letters."""
+    """Markup in a scenario's name stays text."""
     evil = split_brain()
     begun = evil.records[0]
     evil.records = [type(begun)(*("<script>alert(1)</script>" if name == "scenario" else getattr(begun, name)
@@ -90,33 +89,31 @@ def test_everything_from_outside_is_escaped() -> None:
 
 
 def test_report_opens_on_the_story() -> None:
-    """What happened, the lanes, and the election after the first loss, though no message was kept."""
+    """What happened, the lanes, and the election after the first failover, though no message was kept."""
     found = run("leader-crash")
     page = report([found])
-    (place, said), *_ = json.loads(re.findall(r'<script type="application/json">(.*?)</script>', page)[0])[
-        "looks"
-    ]
+    (data,) = viewer_data(page)
+    ((index, messages),) = data["messages"]
 
     assert (
         page.index("The cluster lost its leader twice") < page.index("<leader-lanes>") < page.index("<table>")
     )
-    assert place == 1
-    assert {"vote for me?", "yes", "I lead"} <= {message[3] for message in said}
-    assert data(page) == []
+    assert index == 1
+    assert {"vote for me?", "yes", "I lead"} <= {message[3] for message in messages}
     assert len(page) <= 150_000
 
 
-def test_the_election_that_broke_a_promise_is_magnified() -> None:
-    """Three are elected: at the start, after a crash, and beside a leader that stands still."""
+def test_the_election_that_violated_an_invariant_is_shown() -> None:
+    """Three are elected: at the start, after a crash, and beside a paused leader."""
     faults = [{"at": "5s", "crash": "leader"}, {"at": "40s", "pause": "leader", "for": "30s"}]
-    world = {
+    scenario = {
         "schema": 2,
         "name": "third",
         "description": "Three leaders.",
         "duration": "80s",
         "faults": faults,
     }
-    found = run({**world, "protocol": {"name": "kubernetes", "nodes": 3}})
+    found = run({**scenario, "protocol": {"name": "kubernetes", "nodes": 3}})
 
     assert [each.property for each in found.violations] == ["exclusive_leadership"]
     assert found.close_up[0][0] == 2
@@ -137,33 +134,13 @@ def test_run_in_which_nothing_happened_has_a_report() -> None:
 
 
 def test_several_runs_are_summed_up_first(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of too many some have no section; what is left out is said."""
-    monkeypatch.setattr("analysis.report.MOST_RUNS", 1)
+    """Of too many some have no section; what is left out is messages."""
+    monkeypatch.setattr("analysis.report.MAX_RUNS", 1)
     page = report([nothing_happened()] * 3)
 
-    assert "3 runs together" in page
+    assert "Summary of 3 runs" in page
     assert page.count("<leader-lanes>") == 1
-    assert "2 more runs have no section of their own" in page
-
-
-def test_clock_error_is_drift_steps_and_rates() -> None:
-    """+100 ppm from an offset of 2 ms; after 1 s a step of -5 ms; after 2 s in all perfect."""
-    example = nothing_happened()
-    changes = [ClockChanged(10**9, "n1", -5_000_000, 100.0), ClockChanged(2 * 10**9, "n1", 0, 0.0)]
-    example.records = [*example.records[:-1], *changes, type(example.records[-1])(3 * 10**9, "duration")]
-    example.drawn = {"n1 clock drift": "+100 ppm", "n1 clock offset": "+2 ms"}
-
-    assert clock_errors(example, ["n1", "n2"]) == {
-        "n1": [
-            [0.0, 2e6], [10**9, 2.1e6], [10**9, -2.9e6], [2 * 10**9, -2.8e6], [2 * 10**9, -2.8e6],
-            [3 * 10**9, -2.8e6],
-        ]
-    }  # fmt: skip
-
-
-def test_same_run_gives_the_same_file(result: Result) -> None:
-    """No time of day, no numbers that change."""
-    assert packed(timeline(result)) == packed(timeline(result))
+    assert "2 more runs are included only in the summary" in page
 
 
 def test_metrics_are_shown_in_their_units() -> None:
@@ -202,7 +179,10 @@ def test_command_writes_a_report_of_files_and_sweeps(result: Result, tmp_path: P
 
     assert status(["report", str(tmp_path / "run"), str(tmp_path / "sweep"), "-o", str(out)]) == 0
     page = out.read_text()
-    assert "2 runs together" in page
-    assert len(data(page)) == 1
+    assert "Summary of 2 runs" in page
+    # The saved trace is full, so every election has its messages, with the timer that caused the first.
+    (data,) = viewer_data(page)
+    assert [index for index, _ in data["messages"]] == list(range(len(data["reigns"])))
+    assert all("election" in {message[8] for message in messages} for _, messages in data["messages"])
     assert "The leader is killed" in page
     assert status(["report", str(tmp_path / "nothing"), "-o", str(out)]) == 2

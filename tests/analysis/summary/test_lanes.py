@@ -37,12 +37,12 @@ def test_a_cut_strikes_the_side_that_lost_the_most() -> None:
 
 
 def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:
-    """Losses, two leaders and damage are those of the analysis; each election can be magnified."""
+    """Failovers and stale writes match the analysis, and each election has an excerpt."""
     found = drawing(split_brain().metrics)
 
     assert found["reigns"] == [[0, 150_000, 8_010_000], [1, 5_250_000, 10_000_000]]
     assert found["stale"] == [[0, 7_000_000]]
-    assert [title for *_, title, _ in found["moments"]] == [
+    assert [title for *_, title, _ in found["excerpts"]] == [
         "How n1 was elected",
         "How n2 was elected",
         "The first stale write",
@@ -52,7 +52,7 @@ def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:
         [0, "none", "crashed", -1, 10_000_000, 30_000_000],
         [1, "none", "crashed", -1, 25_000_000, 30_000_000],
     ]
-    assert len(crashes["losses"]) == 2
+    assert len(crashes["failovers"]) == 2
 
 
 def test_a_message_has_the_cause_that_its_sender_had() -> None:

@@ -94,9 +94,9 @@ def oklab(color: Color) -> Color:
 def test_text_has_contrast(theme: str) -> None:
     """WCAG AA: at least 4.5 to 1, for every pair of text and ground that there is."""
     found = colors(theme)
-    grounds = {"ground": ("ink", "soft", "damage"), "raised": ("ink", "soft", "damage"), "faint": ("ink",)}
+    grounds = {"ground": ("ink", "soft", "anomaly"), "raised": ("ink", "soft", "anomaly"), "faint": ("ink",)}
     pairs = [(text, ground) for ground, texts in grounds.items() for text in texts]
-    pairs += [(f"on{i}", f"hue{i}") for i in range(6)] + [("on-damage", "damage"), ("ground", "soft")]
+    pairs += [(f"on{i}", f"hue{i}") for i in range(6)] + [("on-anomaly", "anomaly"), ("ground", "soft")]
 
     assert {
         pair: round(c, 2) for pair in pairs if (c := contrast(*(found[name] for name in pair))) < 4.5

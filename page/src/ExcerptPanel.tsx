@@ -1,0 +1,108 @@
+// The space-time diagram of an excerpt. Messages from and to the node that it is about are coloured; a click shows a message's causes.
+import { useState } from 'preact/hooks';
+import { type Drawing, type Excerpt, type Message, counted, excerptHue, formatDuration } from './drawing';
+import { Patterns, Segment, onActivate } from './Lanes';
+import { type Layout, layout, ticks, useWidth } from './layout';
+
+const WRITES = new Set(['Effect', 'EffectReply']);
+
+/** Return the causal chain that ends with a message, earliest first. */
+function chainOf(messages: Message[], last: number): number[] {
+  const chain: number[] = [];
+  for (let at: Message[8] = last; typeof at === 'number' && !chain.includes(at); at = messages[at]?.[8]) chain.unshift(at);
+  return chain;
+}
+
+interface Props { drawing: Drawing; excerpt: Excerpt; messages: Message[]; above: number; close?: () => void }
+
+export function ExcerptPanel({ drawing, excerpt, messages, above, close }: Props) {
+  const [ref, width] = useWidth();
+  const [hovered, hover] = useState(-1), [picked, pick] = useState(-1);
+  const [row, , from, to, title, reign] = excerpt;
+  const chain = picked >= 0 ? chainOf(messages, picked) : [];
+  const shown = hovered >= 0 ? hovered : picked;
+  const first = chain.length ? messages[chain[0]][8] : null;
+  const g = above ? layout(drawing, above) : null;
+  return (
+    <section class="excerpt" style={{ '--hue': excerptHue(excerpt) }} aria-label={title}>
+      {g && <Callout g={g} from={from} to={to} />}
+      <div class="card">
+        <header>
+          <h2>{title}</h2>
+          <p>{formatDuration(to - from)} of the run. Click a message to see its cause.</p>
+          {close && <button onClick={close}>Close</button>}
+        </header>
+        <div ref={ref}>{width > 0 && <SpaceTimeDiagram {...{ drawing, excerpt, messages, width, chain, shown, hover, pick }} focus={drawing.nodes[drawing.reigns[reign]?.[0] ?? row]} />}</div>
+        <p class="details" aria-live="polite">
+          {shown < 0 ? counted(messages.length, 'message') : <MessageDetails message={messages[shown]} />}
+          {chain.length > 0 && <span>
+            {typeof first === 'string' ? `${messages[chain[0]][0]}’s timer “${first}”` : 'Earlier'}
+            {chain.map((i) => ` → ${messages[i][0]} to ${messages[i][1]}: “${messages[i][3]}”`)}
+          </span>}
+        </p>
+      </div>
+    </section>
+  );
+}
+
+const Callout = ({ g, from, to }: { g: Layout; from: number; to: number }) => (
+  <svg class="callout" width={g.width} height="26" aria-hidden="true"><path d={`M${g.x(from) - 2} 0H${g.x(to) + 2}L${g.width} 26H0Z`} /></svg>
+);
+
+const MessageDetails = ({ message: [source, target, type, , outcome, , , fields] }: { message: Message }) => <>
+  <b>{source} to {target}: {type}</b>{outcome !== 'delivered' && ` (${outcome})`}{' '}
+  {Object.entries(fields).map(([name, value]) => `${name} ${JSON.stringify(value)}`).join(' · ')}
+</>;
+
+interface DiagramProps {
+  drawing: Drawing; excerpt: Excerpt; messages: Message[]; width: number; focus: string; chain: number[]; shown: number;
+  hover: (i: number) => void; pick: (i: number) => void;
+}
+
+function SpaceTimeDiagram({ drawing, excerpt, messages, width, focus, chain, shown, hover, pick }: DiagramProps) {
+  const [, , from, to] = excerpt, narrow = width < 520;
+  const left = narrow ? 28 : 46, step = narrow ? 36 : 42, top = 34;
+  const participants = [...new Set([...drawing.nodes, ...drawing.resources, ...messages.flatMap((m) => [m[0], m[1]])])]
+    .filter((name, i) => i < drawing.contenders || messages.some((m) => m[0] === name || m[1] === name));
+  const x = (us: number) => left + ((us - from) / (to - from)) * (width - left - 8);
+  const y = (name: string) => top + 8 + participants.indexOf(name) * step;
+  const height = top + participants.length * step - 12;
+  const placed: [number, number][] = [];
+  /** Return a position on a message's line where its label overlaps no other, if there is one. */
+  const labelPosition = (x1: number, y1: number, x2: number, y2: number, label: string) => [0.45, 0.6, 0.3, 0.75].map((t) => [x1 + (x2 - x1) * t, y1 + (y2 - y1) * t] as [number, number])
+    .find(([px, py]) => placed.every(([ax, ay]) => Math.abs(ax - px) > 8 + label.length * 6 || Math.abs(ay - py) > 12) && placed.push([px, py]));
+  return (
+    <svg width={width} height={height} role="group" aria-label="Messages" onClick={() => pick(-1)}>
+      <Patterns />
+      <clipPath id="within"><rect x={left} y="0" width={width - left} height={height} /></clipPath>
+      {ticks(from, to, narrow ? 3 : 6).map((t) => (
+        <g class="axis" key={t}><line x1={x(t)} x2={x(t)} y1="18" y2={height} /><text x={x(t)} y="12" text-anchor="middle">{(t / 1e6).toFixed(3)} s</text></g>
+      ))}
+      {participants.map((name) => <g class="lane" key={name}>
+        <text class="name" x={left - 8} y={y(name) + 4} text-anchor="end">{drawing.resources.includes(name) ? (narrow ? 'db' : 'store') : name}</text>
+        <g clip-path="url(#within)">
+          {drawing.parts.filter((part) => drawing.nodes[part[0]] === name && part[5] > from && part[4] < to).map((part) =>
+            <Segment key={part[4]} part={part} x={x(Math.max(part[4], from))} to={x(Math.min(part[5], to))} y={y(name)} thick={11} />)}
+        </g>
+      </g>)}
+      <g clip-path="url(#within)">{messages.map((m, i) => {
+        const [source, target, type, label, outcome, sent, arrived] = m;
+        const lost = outcome !== 'delivered', x1 = x(sent), y1 = y(source), down = y(target) > y1 ? 1 : -1;
+        const [x2, y2] = lost ? [x1 + 11, y1 + 14 * down] : [x(arrived), y(target)];
+        const dim = chain.length > 0 && !chain.includes(i), involved = source === focus || target === focus;
+        const place = !lost && !dim && (involved || chain.length > 0 || WRITES.has(type)) && labelPosition(x1, y1, x2, y2, label);
+        const select = () => pick(i);
+        return (
+          <g key={i} class={`message ${lost ? 'lost' : ''} ${dim ? 'dim' : ''} ${i === shown || chain.includes(i) ? 'lit' : ''}`}
+            style={{ '--hue': involved ? excerptHue(excerpt) : 'var(--quiet)' }} role="button" tabindex={involved ? 0 : -1} aria-label={`${source} to ${target}: ${label}${lost ? ', lost' : ''}`}
+            onPointerEnter={() => hover(i)} onPointerLeave={() => hover(-1)} onFocus={() => hover(i)} onBlur={() => hover(-1)}
+            onClick={(e) => { e.stopPropagation(); select(); }} onKeyDown={onActivate(select)}>
+            <line class="hit-area" x1={x1} y1={y1} x2={x2} y2={y2} /><line x1={x1} y1={y1} x2={x2} y2={y2} />
+            {lost ? <path d={`M${x2 - 3} ${y2 - 3}l6 6m0 -6l-6 6`} /> : <circle cx={x2} cy={y2} r="2.4" />}
+            {place && <text x={place[0]} y={place[1] + 3.5} text-anchor="middle">{label}</text>}
+          </g>
+        );
+      })}</g>
+    </svg>
+  );
+}

@@ -1,0 +1,129 @@
+// A fault that the user can move, resize and retarget.
+import type { ComponentChildren } from 'preact';
+import type { Layout } from '../layout';
+import { FixedFault, type FaultSpan, frames } from '../Faults';
+import { onActivate } from '../Lanes';
+import { TOOLS, type RunView, type FaultSetup, type Setup } from './setup';
+import { leaderAt, now, editFault as change, editSelected, remove, set } from './state';
+
+const SHORTEST = 0.5, FIRST = 0.3;
+const clamp = (value: number, low: number, high: number) => Math.min(high, Math.max(low, value));
+
+/** Return the spans of a fault. `view` is the run of the setup `of`; during a drag, `setup` is newer and takes precedence. */
+export function spansOf(view: RunView, of: Setup, setup: Setup, fault: FaultSetup): FaultSpan[] {
+  const index = of.faults.indexOf(fault), place = index < 0 ? setup.faults.indexOf(fault) : index;
+  const hits = view.faults.filter(([number]) => number === place).map(([, what, lanes, from, to]) => ({ what, lanes, from, to }));
+  if (!fault.moves) return hits;
+  const from = fault.at === null ? hits[0]?.from ?? 0 : fault.at * 1e6;
+  const to = fault.for === null ? hits[0]?.to ?? view.end : from + fault.for * 1e6;
+  const named = (fault.who ?? ['']).map((name) => (name === 'leader' ? leaderAt(view, from / 1e6) : view.nodes.indexOf(name)));
+  const lanes = named.every((lane) => lane >= 0) ? named : hits[0]?.lanes ?? [0];
+  return [{ what: TOOLS[fault.kind]?.past ?? hits[0]?.what ?? fault.kind, lanes, from, to: Math.min(to, view.end) }];
+}
+
+export function EditableFault({ g, all, span, fault, view, selected }: { g: Layout; all: FaultSpan[]; span: FaultSpan; fault: FaultSetup; view: RunView; selected: boolean }) {
+  if (!fault.moves) return <FixedFault g={g} all={all} span={span} />;
+  const end = view.end / 1e6, start = span.from / 1e6, length = (span.to - span.from) / 1e6;
+  const names = span.lanes.map((lane) => view.nodes[lane]);
+  const description = `${names.join(', ')} ${span.what} from ${start.toFixed(1)} s for ${length.toFixed(1)} s`;
+  const hasTargets = fault.who !== null, alone = span.lanes.length === 1;
+  const moved = (at: number) => ({ at: clamp(at, FIRST, end - (fault.for ?? SHORTEST)) });
+  const ended = (to: number) => ({ at: start, for: clamp(to, SHORTEST, end - start) });
+
+  const drag = (part: 'body' | 'start' | 'end') => (down: PointerEvent) => {
+    if (down.button) return;
+    down.preventDefault();
+    down.stopPropagation();
+    const svg = (down.currentTarget as SVGElement).ownerSVGElement!, box = svg.getBoundingClientRect();
+    const grabbed = g.at(down.clientX - box.left) / 1e6;
+    set({ selected: fault });
+    svg.setPointerCapture(down.pointerId);
+    const move = (e: PointerEvent) => {
+      const by = g.at(e.clientX - box.left) / 1e6 - grabbed;
+      // During a drag the targets are node names. `settle` in state.ts later replaces the leader's name with "leader".
+      const who = hasTargets ? { who: names } : {};
+      if (part === 'end') editSelected({ ...who, ...ended(length + by) });
+      else if (part === 'start') { const at = clamp(start + by, FIRST, start + length - SHORTEST); editSelected({ ...who, at, for: start + length - at }); }
+      else { const lane = g.lane(e.clientY - box.top); editSelected({ ...moved(start + by), ...(hasTargets && alone && lane >= 0 ? { who: [view.nodes[lane]] } : who) }); }
+    };
+    const up = () => ['pointermove', 'pointerup', 'pointercancel'].forEach((name, i) => svg.removeEventListener(name, (i ? up : move) as EventListener));
+    ['pointermove', 'pointerup', 'pointercancel'].forEach((name, i) => svg.addEventListener(name, (i ? up : move) as EventListener));
+  };
+
+  const key = (e: KeyboardEvent) => {
+    const by = ({ ArrowLeft: -1, ArrowRight: 1 }[e.key] ?? 0) * (e.ctrlKey ? 0.1 : 1);
+    const lane = span.lanes[0] + ({ ArrowUp: -1, ArrowDown: 1 }[e.key] ?? NaN);
+    if (by) change(fault, e.shiftKey && fault.for !== null ? ended(length + by) : moved(start + by));
+    else if (lane >= 0 && lane < view.contenders && alone && hasTargets) change(fault, { at: start, who: [view.nodes[lane]] });
+    else if (e.key === 'Delete' || e.key === 'Backspace') remove(fault);
+    else return;
+    e.preventDefault();
+  };
+  const without = (lane: number) => change(fault, { who: names.filter((name) => name !== view.nodes[lane]) });
+
+  return (
+    <g class={`fault ${selected ? 'selected' : ''}`}>
+      <g role="slider" tabindex={0} aria-label={description} aria-valuetext={description} aria-valuenow={start} aria-valuemin={0} aria-valuemax={end}
+        onKeyDown={key} onFocus={() => now().selected !== fault && set({ selected: fault })}>
+        {frames(g, all, span, selected ? 20 : 0).map(({ x, w, y, h, label, labelY }) => (
+          <g key={y}>
+            <rect class="frame" x={x} width={w} y={y} height={h} rx={Math.min(8, w / 2)} onPointerDown={drag('body')} />
+            {label && <text x={x + 9} y={labelY}>{label}</text>}
+            {(fault.for === null ? [] : ['start', 'end'] as const).map((side) => {
+              const at = side === 'start' ? x : x + w, middle = y + h / 2;
+              return <g class="grip" key={side} onPointerDown={drag(side)}><rect class="hit-area" x={at - 9} width="18" y={y} height={h} /><rect class="bar" x={at - 2} width="4" y={middle - 8} height="16" rx="2" /></g>;
+            })}
+          </g>
+        ))}
+      </g>
+      {selected && fault.kind === 'partition' && hasTargets && g.rows.map((row, lane) => row.kind === 'node' && !span.lanes.includes(lane) && (
+        <AddToPartition key={row.name} g={g} span={span} lane={lane} activate={() => change(fault, { at: start, who: [...names, row.name] })} />
+      ))}
+      {selected && span.lanes.map((lane) => {
+        const cx = g.x(span.to) - 12, cy = g.rows[lane].y + 11;
+        return <FaultButton key={lane} kind="remove" name={alone ? 'Remove' : `Remove ${view.nodes[lane]} from this fault`} activate={() => (alone ? remove(fault) : without(lane))}>
+          <circle class="hit-area" cx={cx} cy={cy} r="14" /><circle cx={cx} cy={cy} r="7" /><path d={`M${cx - 2.5} ${cy - 2.5}l5 5m0 -5l-5 5`} />
+        </FaultButton>;
+      })}
+    </g>
+  );
+}
+
+/** A button on the selected fault. Its action removes the button, so the focus returns to the fault. */
+function FaultButton({ kind, name, activate, children }: { kind: string; name: string; activate: () => void; children: ComponentChildren }) {
+  const act = (e: Event) => {
+    const fault = (e.currentTarget as Element).parentElement!.querySelector<SVGElement>('[role=slider]')!;
+    activate();
+    requestAnimationFrame(() => fault.focus());
+  };
+  return (
+    <g class={kind} role="button" tabindex={0} aria-label={name} onPointerDown={(e) => e.stopPropagation()} onClick={act} onKeyDown={onActivate(act)}>
+      <title>{name}</title>{children}
+    </g>
+  );
+}
+
+/** A button that adds another node to the selected partition. */
+function AddToPartition({ g, span, lane, activate }: { g: Layout; span: FaultSpan; lane: number; activate: () => void }) {
+  const row = g.rows[lane], x = g.x(span.from), w = g.x(span.to) - x, name = `Add ${row.name} to the partition`;
+  return (
+    <FaultButton kind="join" name={name} activate={activate}>
+      <rect x={x} width={w} y={row.y + 3} height={row.height - 6} rx="8" />
+      <text x={x + w / 2} y={row.y + 16} text-anchor="middle">{w > 150 ? name : '+'}</text>
+    </FaultButton>
+  );
+}
+
+/** If there are no faults yet, suggest partitioning the leader. */
+export function Suggestion({ g, view, activate }: { g: Layout; view: RunView; activate: (at: number, length: number) => void }) {
+  const lane = view.reigns.at(-1)?.[0];
+  if (lane === undefined) return null;
+  const row = g.rows[lane], x = g.x(view.end * 0.2), w = g.x(view.end * 0.5) - x;
+  const act = () => activate(view.end * 0.2e-6, view.end * 0.3e-6);
+  return (
+    <g class="suggestion" role="button" tabindex={0} aria-label={`Partition ${row.name}`} onClick={act} onKeyDown={onActivate(act)}>
+      <rect x={x} width={w} y={row.y + 2} height={row.height - 4} rx="8" />
+      <text x={x + w / 2} y={row.y + 15} text-anchor="middle">{w > 130 ? `Partition ${row.name} here` : 'Partition'}</text>
+    </g>
+  );
+}
