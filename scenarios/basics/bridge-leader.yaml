@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: bridge-leader
-description: Two halves see each other only through the leader; nobody needs more than that.
+description: Two halves of the cluster are connected only through the leader. The cluster is unaffected.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,7 +11,7 @@ faults:
   - {at: 8s, bridge: leader, for: 8s}
 preconditions: [detail.operations.ok >= 1]
 expect:
-  # Followers never talk to each other while there is a leader: all links that matter are whole.
+  # Followers never talk to each other while there is a leader, so every link in use is intact.
   detail.leaderships: 1
   leader_changes: 0
   detail.outages.system: 1 # before the first leader

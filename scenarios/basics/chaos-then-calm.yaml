@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: chaos-then-calm
-description: Crashes, pauses, partitions and bad disks at random for fifteen seconds; then all is healed and must work.
+description: Random crashes, pauses, partitions and disk stalls for 15 s. Then all faults are healed and the cluster must recover.
 duration: 25s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, snapshot_entries: 100}
 network: {latency: {lognormal: {median: 2ms, p99: 20ms}}, loss: 1%, duplicate: 1%, reorder: 5%}
@@ -19,5 +19,5 @@ faults:
 preconditions: [leader_changes >= 2, detail.elections >= 3]
 expect:
   same_term: 0
-# Healed at 17 s: a leader must commit within twenty of the longest timeouts.
+# After the heal at 17 s, a leader must commit within 20 maximum election timeouts.
 liveness: {heal_at: 17s, within: 6s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: clock-drift
-description: Clocks run up to five percent too fast or too slow; Raft's timers have room for that.
+description: Clocks run up to 5% fast or slow. Raft's timeouts have enough margin for that.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -15,5 +15,5 @@ expect:
   # Heartbeats come at least every 53 ms, and the shortest timeout is 142 ms: only the crash forces a change.
   leader_changes: 1
   detail.unforced_changes: 0
-  # Five timeouts of 300 ms on a clock that is 5 % slow, see initial-election.
+  # Five timeouts of 300 ms on a clock that is 5 % slow; see initial-election.
   detail.election.elected.longest: < 1.6s

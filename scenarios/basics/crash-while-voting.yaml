@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: crash-while-voting
-description: Whoever writes down a new term or a vote is killed before it is durable, and may be asked again.
+description: Servers are killed while saving a new term or vote, before it is durable, and may be asked for their vote again.
 duration: 15s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -21,8 +21,8 @@ faults:
     restart_after: 20ms
 preconditions: [detail.leaderships >= 2]
 expect:
-  # A vote that was not durable was not sent either, so that nobody's vote counts twice in a term.
+  # A vote is sent only once it is durable, so no server votes twice in a term.
   same_term: 0
-  # When the 28 crashes are used up an election is like any other.
+  # After the 28 crashes, elections proceed normally.
   detail.elections.not_recovered: 0
 liveness: {heal_at: 12s, within: 2s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: disk-full
-description: The leader's disk is full; the process dies at its next write, and another one leads.
+description: The leader's disk fills up. The process dies at its next write, and a new leader is elected.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -13,6 +13,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
-  # At 50 writes/s the leader writes, and so dies, within 200 ms; then as in any crash, see initial-election.
+  # At 50 writes/s the leader writes, and dies, within 200 ms. A normal election follows; see initial-election.
   detail.election.elected.longest: < 1.7s
   detail.outages.no_majority: 0s

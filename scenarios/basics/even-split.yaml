@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: even-split
-description: Four servers fall apart into two and two; half is no majority, so that nobody serves.
+description: Four servers are partitioned into two pairs. Neither pair is a majority, so the cluster is unavailable.
 duration: 20s
 protocol: {name: raft, nodes: 4, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,7 +11,7 @@ faults:
   - {at: 8s, partition: [[n1, n2], [n3, n4]], for: 5s}
 preconditions: [detail.operations.info >= 1]
 expect:
-  # A majority of four is three: neither side elects anybody, and the old leader commits nothing.
+  # A majority of four is three, so neither side elects a leader, and the old leader commits nothing.
   detail.overlaps: 0
   detail.outages.no_majority: ">= 5s"
   availability: "<= 75%"

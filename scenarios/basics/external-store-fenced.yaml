@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: external-store-fenced
-description: The same pauses, but the store remembers the highest term and rejects writes under lower ones.
+description: A leader is paused just before it writes to a store. The store uses the term as a fencing token and rejects the stale write.
 duration: 30s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: external-store, rate: 20/s, work: 40ms, fenced: true}
 faults:
   - {every: 4s, until: 25s, pause: leader, for: 2s, description: between the check that it leads and the write}
-# The flaw must have had its chance: late writes came, and were turned away.
+# The run is meaningful only if stale writes reached the store and were rejected.
 preconditions: [leader_changes >= 1, detail.writes.refused >= 1]
 expect:
   stale_writes: 0

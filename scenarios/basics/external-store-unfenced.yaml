@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: external-store-unfenced
-description: A leader is paused between checking that it leads and writing to a store; its late write is accepted.
+description: A leader is paused between its leadership check and its write to a store. The store accepts the stale write.
 duration: 30s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -13,7 +13,8 @@ preconditions: [leader_changes >= 1, detail.overlaps >= 1]
 expect:
   # Raft itself is not at fault.
   same_term: 0
-  # The leader is at work for 40 ms of every 50 ms: of six pauses some begin in between. The write goes out
-  # on waking up, 2 s later, when the store has taken writes of the new leader. This is the flaw to be seen.
+  # The leader spends 40 ms of every 50 ms between check and write, so some of the six pauses begin there. The write
+  # is sent when the leader resumes 2 s later, after the store has accepted writes from the new leader. This is the
+  # flaw that the scenario demonstrates.
   stale_writes: ">= 1"
   detail.writes.refused: 0

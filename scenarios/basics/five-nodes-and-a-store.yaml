@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: five-nodes-and-a-store
-description: Five nodes elect a leader, which writes to a store. Nothing breaks it, unless you do it with leadersim play.
+description: Five nodes elect a leader, which writes to a store. There are no faults; inject your own with leadersim play.
 duration: 60s
 protocol: {name: raft, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,5 +9,5 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: external-store, rate: 10/s, work: 20ms, fenced: false}
 preconditions: [detail.writes.accepted >= 500]
 expect:
-  # Without a fault the first leader leads to the end.
+  # Without faults, the first leader stays in place for the whole run.
   leader_changes: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: heal
-description: The network breaks twice, until no majority is connected, and one heal ends it all.
+description: Two successive leaders are isolated, which leaves no connected majority. A single heal ends both faults.
 duration: 20s
 protocol: {name: raft, nodes: 3, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: initial-election
-description: Five servers start together and nothing goes wrong; one of them must lead, and go on leading.
+description: Five servers start together, with no faults. One is elected and remains the leader.
 duration: 15s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -9,11 +9,11 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 preconditions: [detail.operations.ok >= 1]
 expect:
-  # Followers hear from the leader every 50 ms and wait for at least 150 ms: nobody has a reason to campaign again.
+  # Followers receive a heartbeat every 50 ms and wait at least 150 ms, so none campaigns again.
   detail.leaderships: 1
   leader_changes: 0
-  # Five timeouts of at most 300 ms. A round fails if two timers run out within a round trip of each other,
-  # about one in ten with a spread of 150 ms: four failed rounds in a row are one in ten thousand.
+  # Five timeouts of at most 300 ms. A round fails if two timers expire within one round trip of each other. With a
+  # spread of 150 ms that happens in about 1 round in 10, so four failed rounds in a row occur once in 10,000 runs.
   detail.election.elected.longest: < 1.5s
-  # What was asked for while there was no leader is answered late, but everything after that in time.
+  # Only requests made before the first election are answered late.
   failed_writes: "<= 10%"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: leader-partition
-description: The leader is cut off together with one client; the other client and the other servers go on.
+description: The leader and one client are partitioned from the rest. The other servers and the other client continue.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,8 +12,8 @@ faults:
 preconditions: [leader_changes >= 1, detail.overlaps >= 1]
 expect:
   detail.overlaps.longest: [3.5s, 5.1s]
-  # The old leader commits nothing: what c1 asks for in the first 4 s ends, after 1 s, without an answer.
-  # That is about 100 commands, of which nobody can say whether they will be done.
+  # The old leader commits nothing, so c1's requests in the first 4 s time out after 1 s. That leaves about 100
+  # commands with an unknown outcome.
   detail.operations.info: ">= 50"
-  # c1 has half of the load and misses 5 s of 20; two elections of less than 1.5 s concern both.
+  # c1 has half of the load and loses 5 s of 20; two elections of less than 1.5 s affect both clients.
   failed_writes: [8%, 40%]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: leader-pause
-description: The leader stands still for two seconds (a garbage collection, say), and wakes up and thinks that it leads.
+description: The leader is paused for 2 s, as in a long garbage collection, and resumes believing that it is still the leader.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -13,5 +13,6 @@ preconditions: [leader_changes >= 1, detail.overlaps >= 1]
 expect:
   leader_changes: 1
   detail.election.elected.longest: < 1.5s
-  # From the election, less than 1.5 s after the pause began, until it ends; the news wait in the queue.
+  # The overlap lasts from the election (less than 1.5 s into the pause) until the pause ends. Messages with the new
+  # term are already queued when the old leader resumes.
   detail.overlaps.longest: [500ms, 2s]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: lying-fsync
-description: All disks say durable and are not; when power fails, acknowledged commands are gone. No protocol survives that.
+description: All disks acknowledge fsync without persisting, so a power failure loses acknowledged commands. No protocol survives that.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -13,7 +13,7 @@ faults:
 preconditions: [detail.leaderships >= 2]
 expect:
   lost_writes: "> 0"
-  # Commands of five seconds are lost everywhere, and others take their places in the log. This breaks what
-  # Raft assumes of its disks, so it is reported, but not as Raft's fault.
+  # Every server loses five seconds of commands, and other commands take their places in the log. This breaks Raft's
+  # assumption about disks, so it is reported as a broken assumption and not as a bug in Raft.
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"

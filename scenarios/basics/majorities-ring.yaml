@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: majorities-ring
-description: Every server sees a majority, and no two see the same one; plain Raft campaigns without end.
+description: Every server reaches a majority, but no two reach the same one. Plain Raft holds elections until the network heals.
 duration: 25s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,9 +11,9 @@ faults:
   - {at: 8s, ring: true, for: 10s}
 preconditions: [detail.elections >= 2]
 expect:
-  # Each sees itself and a neighbour on each side, three of five: any of them could lead.
+  # Each server and its two neighbours are three of five, so any server could lead.
   detail.outages.no_majority: 0s
-  # Two servers do not hear a leader, whoever it is. One of them, at least, campaigns in a higher term within
-  # 300 ms unless somebody else does; the neighbours pass the term on. 10 s have 33 times 300 ms.
+  # Whichever server leads, two others receive no heartbeats. Unless another server campaigns first, one of them
+  # starts a higher term within 300 ms, and its neighbours pass the term on. 10 s is 33 periods of 300 ms.
   detail.highest_term: ">= 25"
 liveness: {heal_at: 19s, within: 5s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: majority-partition
-description: The leader ends up on the smaller side of a partition; the larger side elects another one.
+description: A partition leaves the leader on the minority side. The majority elects a new leader.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,8 +11,8 @@ faults:
   - {at: 8s, partition: [[minority with the leader], [others]], for: 5s}
 preconditions: [leader_changes >= 1, detail.overlaps >= 1]
 expect:
-  # From the election (less than 1.5 s after the cut) until the old leader hears of the new term: when the
-  # cut heals, after 5 s, it sends its next heartbeat within 50 ms and has the answer within 10 ms.
+  # The overlap lasts from the election (less than 1.5 s into the partition) until the old leader learns the new
+  # term. When the partition heals after 5 s, it sends a heartbeat within 50 ms and gets the reply within 10 ms.
   detail.overlaps.longest: [3.5s, 5.1s]
   detail.election.elected.longest: < 1.5s
   # Three servers were connected throughout.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: minority-partition
-description: Two followers are cut off for five seconds; they campaign in vain, and disturb the leader when they return.
+description: Two followers are partitioned for 5 s. They campaign without success, and depose the leader when they rejoin.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,13 +11,13 @@ faults:
   - {at: 8s, partition: [[minority without the leader], [others]], for: 5s}
 preconditions: [detail.highest_term >= 16]
 expect:
-  # Two of five elect nobody.
+  # Two of five servers cannot elect a leader.
   detail.overlaps: 0
-  # They campaign again after 300 ms at most: at least 15 times in the 4.7 s that are left when the first
-  # timer has run out. Plain Raft has no pre-vote that would spare the others these terms.
+  # They campaign at least every 300 ms, which is at least 15 times in the 4.7 s after the first timeout. Plain Raft
+  # has no pre-vote to keep the term from growing.
   detail.highest_term: ">= 16"
-  # The higher term deposes the leader after the heal; without pre-vote that is one election for nothing.
+  # The higher term deposes the leader after the heal, which causes one unnecessary election.
   detail.elections: ">= 2"
-  # A leader with a majority is there at all times but for these two elections.
+  # Except during these two elections, there is always a leader with a majority.
   detail.outages.no_majority: 0s
   failed_writes: "<= 20%"

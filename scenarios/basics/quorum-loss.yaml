@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: quorum-loss
-description: Three of five servers crash, but not the leader; it still thinks that it leads, and can do nothing.
+description: Three of five servers crash. The leader survives and still believes that it leads, but cannot commit.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -13,8 +13,8 @@ preconditions: [detail.operations.info >= 1]
 expect:
   # No protocol could have served without a majority.
   detail.outages.no_majority: ">= 5s"
-  # The leader is alive and heard all the time, so that nobody campaigns: Raft's leader does not ask whether
-  # it still has a majority.
+  # The surviving follower still receives heartbeats and does not campaign. A plain Raft leader does not check
+  # whether it still has a majority.
   leader_changes: 0
-  # Whatever is asked for in the first 4 of the 5 s gets no answer within its 1 s: 20 % of the run.
+  # Requests made in the first 4 of the 5 s time out after 1 s. That is 20 % of the run.
   failed_writes: ">= 15%"

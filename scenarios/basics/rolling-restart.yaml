@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: rolling-restart
-description: One server after the other is restarted, as in an upgrade; leadership moves when it is the leader's turn.
+description: The servers are restarted one at a time, as in an upgrade. Leadership moves whenever the leader is restarted.
 duration: 30s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -15,10 +15,10 @@ faults:
   - {at: 21s, crash: n5, restart_after: 2s}
 preconditions: [leader_changes >= 1]
 expect:
-  # Everybody's turn comes, so the first leader's does; at worst leadership falls to the next in turn each time.
+  # Every server restarts, including the first leader. At worst, each election is won by the next server to restart.
   leader_changes: [1, 5]
   detail.unforced_changes: 0
-  # Four of five are always there.
+  # Four of the five servers are always up.
   detail.outages.no_majority: 0s
   # At most six elections of less than 1.5 s in 30 s.
   availability: ">= 70%"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: slow-leader
-description: The leader's process gets 1000 times as slow. Its heartbeats come late, and another leader is elected.
+description: The leader's process slows down by a factor of 1000. Its heartbeats arrive late, and a new leader is elected.
 duration: 20s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,5 +11,5 @@ faults:
   - {at: 8s..9s, slow: leader, factor: 1000x, for: 5s}
 preconditions: [leader_changes >= 1]
 expect:
-  # Longer than an election after a crash: 50 ms for each message that waits in the slow process.
+  # This is longer than an election after a crash, because each message queued in the slow process takes 50 ms.
   downtime: < 2s

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: wall-clock-jump
-description: The wall clocks jump by an hour, forwards and backwards; Raft measures lengths and never asks for the time.
+description: Wall clocks jump forwards and backwards by an hour. Raft is unaffected, because it only measures durations.
 duration: 15s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -13,7 +13,7 @@ faults:
   - {every: 100ms, first: 9s, until: 11s, clock: {of: a server, step: 262s}}
 preconditions: [detail.operations.ok >= 1]
 expect:
-  # A step moves no timer: the run is the same as without it.
+  # A wall-clock step moves no timer, so the run is the same as without it.
   detail.leaderships: 1
   leader_changes: 0
   detail.outages.system: 1 # before the first leader

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: wan-three-regions
-description: Five servers in Virginia, Ireland and Tokyo; the leader is cut off for eight seconds.
+description: Five servers run in Virginia, Ireland and Tokyo. The leader is isolated for 8 s.
 duration: 30s
-# The longest path takes 203 ms there and back: a heartbeat every one and a half of that, and timeouts of five to
-# ten round trips, so that a vote has time to return before the next timer runs out.
+# The longest round trip is 203 ms. The heartbeat interval is 1.5 round trips and the election timeout 5 to 10, so
+# that votes return before the next timer expires.
 protocol: {name: raft, nodes: 5, election_timeout: [1s, 2s], heartbeat_interval: 300ms}
 network:
   regions:
@@ -22,10 +22,10 @@ faults:
   - {at: 12s, isolate: leader, for: 8s}
 preconditions: [leader_changes >= 1]
 expect:
-  # Three timeouts of 2 s, and round trips of up to 203 ms. With a spread of 1 s two timers run out within
-  # a one-way trip of 0.1 s in about one round of four, so that three failed rounds in a row are rare.
+  # Three timeouts of 2 s, plus round trips of up to 203 ms. With a spread of 1 s, two timers expire within a
+  # one-way trip (0.1 s) of each other in about one round in four, so three failed rounds in a row are rare.
   detail.election.elected.longest: < 7s
-  # The fastest commit needs one more region than the leader's own: the shortest way there and back.
+  # A commit needs a second region, so it takes at least the shortest round trip between regions.
   detail.latency.p50: ">= 67ms"
-  # Two elections of less than 7 s would be 14 s of 30, but the first one is shorter: nobody has to notice.
+  # Two elections of less than 7 s could take 14 s of 30. The first is shorter, since it has no failure to detect.
   availability: ">= 50%"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: api-hangs-60s
-description: The API server hangs for a minute; the leader stops acting in time, and nobody leads until a lease later.
+description: The Kubernetes API server hangs for a minute. The leader stops in time, and there is no leader until one lease after the server recovers.
 duration: 120s
 protocol: {name: kubernetes, preset: kubernetes-defaults}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,9 +11,10 @@ faults:
 preconditions: [detail.outages.leadership >= 2]
 expect:
   detail.violations.assumptions_broken: 0
-  # It tries for 10 s, after up to 2 s. When the server goes on, it first does the last renewal that it got. So
-  # all wait for another 15 s, and for their next poll, the old leader too: it has started with a new identity.
+  # The leader starts a renewal within 2 s and retries for 10 s. When the server resumes, it first applies the last
+  # renewal that it received, so all contenders wait another 15 s and then for their next poll. That includes the
+  # old leader, which has restarted with a new identity.
   detail.outages.leadership.longest: [62s, 70s]
-  # Jobs of which it is too late to start them are left out.
+  # Jobs that are too far overdue are skipped.
   detail.anomalies.jobs_missed: [20, 30]
   detail.anomalies.jobs_run_twice: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: clock-holder-fast-25pct
-description: The holder's clock is fast by 25%; it stops too early, which costs time and harms nobody.
+description: The lease holder's clock runs 25% fast. It stops early, which costs availability but is safe.
 duration: 18s
 protocol: {name: lock-server, ttl: 5s, poll_interval: 10ms, rate_bound: 1%}
 network: {latency: 1ms}
@@ -11,5 +11,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  # From about 4.901 s x 0.8 = 3.921 s to 5 s after the last renewal nobody leads.
+  # There is no leader from about 4.901 s x 0.8 = 3.921 s until 5 s after the last renewal.
   detail.outages.leadership.longest: [1.05s, 1.12s]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: clock-holder-slow-1pct
-description: The holder's clock is slow by 1%, which the lease is shortened for; cut off, it stops in time.
+description: The lease holder's clock runs 1% slow, which is within the drift margin. When isolated, it stops in time.
 duration: 18s
 protocol: {name: lock-server, ttl: 5s, poll_interval: 10ms, rate_bound: 1%}
 network: {latency: 1ms}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: clock-server-fast-1pct
-description: The server's clock is fast by 1%, as much as the holder allows for.
+description: The lock server's clock runs 1% fast, which is within the holder's drift margin.
 duration: 18s
 protocol: {name: lock-server, ttl: 5s, poll_interval: 10ms, rate_bound: 1%}
 network: {latency: 1ms}

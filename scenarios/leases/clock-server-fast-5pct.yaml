@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: clock-server-fast-5pct
-description: The server's clock is fast by 5%; it gives the lease away while the holder still counts on it.
+description: The lock server's clock runs 5% fast. It grants the lease again while the old holder still relies on it.
 duration: 18s
 protocol: {name: lock-server, ttl: 5s, poll_interval: 10ms, rate_bound: 1%}
 network: {latency: 1ms}
@@ -12,5 +12,6 @@ preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: 1
-  # The server's 5 s are 4.762 s, the holder's 4.901 s are 4.901 s; asking takes up to 12 ms.
+  # The lease expires on the server after 4.762 s of real time, and on the holder after 4.901 s. Acquiring it takes
+  # up to 12 ms.
   detail.overlaps.longest: [115ms, 140ms]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: clock-standby-fast-25pct
-description: The clocks of the standbys are fast by 25%; they only ask more often, since the server decides.
+description: The standbys' clocks run 25% fast. They only poll more often, because the lock server decides when a lease expires.
 duration: 18s
 protocol: {name: lock-server, ttl: 5s, poll_interval: 10ms, rate_bound: 0.1%}
 network: {latency: 1ms}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: config-updates-partition
-description: The publisher is cut off from the lock server, but not from its subscribers, who hardly notice.
+description: The configuration publisher is partitioned from the lock server but not from its subscribers, which are barely affected.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -14,5 +14,5 @@ expect:
   detail.violations.assumptions_broken: 0
   detail.anomalies.duplicate_numbers: 0
   detail.anomalies.older_after_newer: 0
-  # Little more than the interval: the old publisher reaches its subscribers until its lease is over.
+  # Slightly more than the update interval, because the old publisher keeps publishing until its lease expires.
   detail.anomalies.staleness.max: < 700ms

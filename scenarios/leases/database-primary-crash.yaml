@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: database-primary-crash
-description: The primary dies; clients wait for the next one, and no update is lost.
+description: The database primary crashes. Clients wait for the next one, and no update is lost.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,7 +11,8 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  # Clients wait for the next leader. What was acknowledged stays; no update replaces one that was not read.
+  # Clients wait for the next leader. Acknowledged writes survive, and no update overwrites a value that it did not
+  # read.
   stale_writes: 0
   detail.anomalies.updates_overwritten: 0
   failed_writes: "<= 40%"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: database-primary-partition
-description: The primary is cut off from the lock server, but not from its store; it stops before another one starts.
+description: The database primary is partitioned from the lock server but not from its store. It stops before its successor starts.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,6 +12,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  # The old primary stops when its lease is over, before the next one may begin.
+  # The old primary stops when its lease expires, before the next one can start.
   detail.anomalies.updates_overwritten: 0
   detail.overlaps: 0

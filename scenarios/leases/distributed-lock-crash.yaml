@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: distributed-lock-crash
-description: The holder of a lock dies in its critical section; a waiter enters when the lease is over.
+description: The lock holder crashes in its critical section. A waiter enters when the lease expires.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,7 +11,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  # A dead holder is in no section, and the lock is free when its lease is over.
+  # A crashed holder is no longer in the critical section, and the lock is free once its lease expires.
   detail.anomalies.two_in_critical_section: 0
   detail.anomalies.waiters_never_told: 0
   detail.anomalies.hand_over.max: [1.8s, 3.3s]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: distributed-lock-partition
-description: The holder of a lock is cut off from the lock server; it leaves before a waiter enters.
+description: The lock holder is partitioned from the lock server. It leaves the critical section before a waiter enters.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,6 +12,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  # A holder whose lease ends leaves the section with nothing written.
+  # A holder whose lease expires leaves the critical section without writing.
   detail.anomalies.two_in_critical_section: 0
   detail.anomalies.hand_over.max: < 400ms

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: jepsen-mutex
-description: Jepsen's lock test, mutex; with pauses of 5 s and a TTL of 2 s two are in the critical section at once.
+description: Jepsen's mutex test. With pauses of 5 s and a TTL of 2 s, two holders are in the critical section at once.
 duration: 60s
 protocol: {name: lock-server, nodes: 5, ttl: 2s, poll_interval: 100ms, waiters: notify}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,8 +12,8 @@ preconditions: [leader_changes >= 10]
 expect:
   detail.violations: 0
   stale_writes: "> 0"
-  # Each overwrites what another holder has written.
+  # The holders overwrite each other's writes.
   lost_writes: "> 0"
   detail.violations.assumptions_broken: ">= 1"
-  # A lock that is a lease excludes nobody who stands still inside.
+  # A lease cannot evict a holder that is paused inside the critical section.
   detail.anomalies.two_in_critical_section: ">= 1"

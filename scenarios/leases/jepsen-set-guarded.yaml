@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: jepsen-set-guarded
-description: Jepsen's lock test, a set whose writes are guarded by the lock's version; nothing is lost.
+description: Jepsen's set test under a lock, with each write guarded by the lock's version. No update is lost.
 duration: 60s
 protocol: {name: lock-server, nodes: 5, ttl: 2s, poll_interval: 100ms, waiters: notify}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: jepsen-set-unfenced
-description: Jepsen's lock test, a set in memory; who wakes up in the critical section writes over what others added.
+description: Jepsen's set test under a lock, with the set in memory. A holder that resumes from a pause overwrites what others added.
 duration: 60s
 protocol: {name: lock-server, nodes: 5, ttl: 2s, poll_interval: 100ms, waiters: notify}
 network: {latency: {uniform: [1ms, 5ms]}}

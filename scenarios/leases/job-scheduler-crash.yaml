@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: job-scheduler-crash
-description: The scheduler dies; the next one starts late what was due meanwhile, and nothing twice.
+description: The job scheduler crashes. Its successor starts the overdue jobs late, and no job runs twice.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,7 +11,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  # Those that were due meanwhile are late, all of them at once; none runs twice, none is forgotten.
+  # Jobs that were due during the outage start late, all at once. No job runs twice or is missed.
   detail.anomalies.jobs_run_twice: 0
   detail.anomalies.jobs_missed: 0
   detail.anomalies.late_starts: [7, 14]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: job-scheduler-partition
-description: The scheduler is cut off from the lock server; it goes on until its lease is over, and hands over almost in time.
+description: The job scheduler is partitioned from the lock server. It works until its lease expires, so the handover is almost seamless.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,7 +12,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  # It goes on for as long as its lease lasts, so that less is late than after a crash.
+  # The scheduler keeps working until its lease expires, so fewer jobs are late than after a crash.
   detail.anomalies.jobs_run_twice: 0
   detail.anomalies.jobs_missed: 0
   detail.anomalies.late_starts: < 5

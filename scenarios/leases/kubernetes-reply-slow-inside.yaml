@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: kubernetes-reply-slow-inside
-description: The API server's replies take 400 ms; the leader counts from them, and still stops before another one leads.
+description: The API server's replies take 400 ms. The leader times its lease from the reply, and still stops before a standby takes over.
 duration: 32s
 protocol: {name: kubernetes, lease_duration: 3s, renew_deadline: 2s, retry_period: 100ms, request_timeout: 2s}
 network: {latency: 1ms}
@@ -12,5 +12,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  # It acts for 2.1 s after the reply, 2.5 s after the renewal; others wait for 3 s from then.
+  # The leader acts until 2.1 s after the reply, which is 2.5 s after the renewal. Standbys wait 3 s from the
+  # renewal.
   detail.overlaps: 0

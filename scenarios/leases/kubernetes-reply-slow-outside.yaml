@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: kubernetes-reply-slow-outside
-description: The replies take 1.9 s, longer than the margin between the lease and the renew deadline; two lead.
+description: The API server's replies take 1.9 s, more than the margin between lease duration and renew deadline. The result is split brain.
 duration: 32s
 protocol: {name: kubernetes, lease_duration: 3s, renew_deadline: 2s, retry_period: 100ms, request_timeout: 2s}
 network: {latency: 1ms}
@@ -13,5 +13,6 @@ preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"
-  # It acts for 4 s after the renewal; others lead after 3 s, and up to two polls of 100 ms to 220 ms.
+  # The leader acts until 4 s after the renewal. A standby takes over after 3 s, plus up to two polls of 100 ms to
+  # 220 ms.
   detail.overlaps.longest: [500ms, 1s]

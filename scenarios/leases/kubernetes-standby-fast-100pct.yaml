@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: kubernetes-standby-fast-100pct
-description: Kubernetes documents that it tolerates clocks of a ratio of about 1.5; at 2, two lead whatever the phase.
+description: Kubernetes documents a tolerated clock rate ratio of about 1.5. A ratio of 2 causes split brain however the polls are timed.
 duration: 60s
 protocol: {name: kubernetes, preset: kubernetes-defaults, nodes: 2}
 network: {latency: 0ms}
@@ -12,6 +12,6 @@ preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: 1
-  # The leader acts for 12 s after its last success. The standby notices that by its next poll, at most 2.2 s
-  # later on its fast clock, waits for 7.5 s, and for one more poll.
+  # The leader acts for 12 s after its last renewal. The standby sees that renewal at its next poll, at most 2.2 s
+  # later given its fast clock, and then waits 7.5 s and one more poll.
   detail.overlaps.longest: [100ms, 4.5s]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: kubernetes-standby-fast-24pct
-description: Kubernetes decides on the standby's clock; fast by 24%, it still waits longer than the leader tries to renew.
+description: In Kubernetes, the standby's clock decides when a lease expires. At 24% fast, the standby still waits until the leader has stopped.
 duration: 60s
 protocol: {name: kubernetes, preset: kubernetes-defaults, nodes: 2}
 network: {latency: 0ms}
@@ -11,5 +11,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  # 15 s on that clock are 12.1 s; the leader gives up within 12 s of its last success.
+  # 15 s on the fast clock is 12.1 s of real time. The leader gives up within 12 s of its last renewal.
   detail.overlaps: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: ntp-step-16s-wall
-description: The same steps, but Kubernetes measures on wall clocks; a standby takes over at once, and the leader goes on.
+description: NTP steps the clocks by 16 s, and Kubernetes is made to use wall clocks. A standby takes over while the leader is still acting.
 duration: 60s
 protocol: {name: kubernetes, preset: kubernetes-defaults, clock: wall, unsafe: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -14,5 +14,5 @@ preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"
-  # From the next poll of a standby, up to 4.4 s after the step, until the leader has tried for 10 s.
+  # The overlap lasts from a standby's next poll, up to 4.4 s after the step, until the leader has retried for 10 s.
   detail.overlaps.longest: < 7s

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: ntp-step-16s
-description: NTP steps the standbys ahead by 16 s and the leader back by 16 s; Kubernetes measures on monotonic clocks.
+description: NTP steps the standbys forward and the leader back by 16 s. Kubernetes uses monotonic clocks and is unaffected.
 duration: 60s
 protocol: {name: kubernetes, preset: kubernetes-defaults}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -15,5 +15,5 @@ expect:
   detail.violations.assumptions_broken: 0
   detail.overlaps: 0
   detail.anomalies.duplicate_numbers: 0
-  # What the leader's cut costs the subscribers.
+  # The isolation of the leader leaves subscribers with a stale configuration for this long.
   detail.anomalies.staleness.max: [9s, 25s]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: pause-two-leases-fenced
-description: The same pauses, but the store remembers the highest fencing token and turns the late write away.
+description: The lease holder is paused for two leases just before it writes. The store checks fencing tokens and rejects the stale write.
 duration: 30s
 protocol: {name: lock-server, ttl: 2s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,7 +11,7 @@ faults:
 preconditions: [leader_changes >= 2, detail.writes.refused >= 1]
 expect:
   detail.violations: 0
-  # Two lead, as before: a fence does not prevent that, only the harm.
+  # The leaders still overlap. Fencing prevents only the stale writes.
   detail.violations.exclusive_leadership: ">= 2"
   detail.violations.stale_write: 0
   stale_writes: 0

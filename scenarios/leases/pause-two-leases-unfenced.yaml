@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: pause-two-leases-unfenced
-description: The holder stands still for two leases between its check and its write, which is then accepted.
+description: The lease holder is paused for two leases between its leadership check and its write. The store accepts the stale write.
 duration: 30s
 protocol: {name: lock-server, ttl: 2s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,7 +12,7 @@ preconditions: [leader_changes >= 2, detail.overlaps >= 2]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 2"
-  # From when the next one leads (after 1.3 s to 2.2 s) to the end of the pause.
+  # The overlap lasts from the takeover (after 1.3 s to 2.2 s) until the pause ends.
   detail.overlaps.longest: [1.7s, 2.8s]
-  # The flaw to be seen: it wakes up, and does what it had decided.
+  # This is the flaw that the scenario demonstrates: the old holder resumes and sends its write.
   stale_writes: ">= 1"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: pause-within-bound
-description: Pauses shorter than the bound that the lease is shortened by; the assumptions hold, and so does the lease.
+description: The holder shortens its lease by a pause bound, and all pauses stay within that bound. There is no split brain.
 duration: 30s
 protocol: {name: lock-server, ttl: 2s, poll_interval: 20ms, renew_fraction: 0.2, pause_bound: 1s}
 network: {latency: {uniform: [1ms, 2ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: rate-limiter-crash
-description: The rate limiter dies within a window; the next one goes on counting where it was.
+description: The rate limiter crashes in the middle of a window. Its successor continues from the same count.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,7 +11,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  # The next leader asks what was served in the window before it admits anything.
+  # Before it admits a request, the next leader reads how many were served in the window.
   detail.anomalies.admitted_over_limit: 0
-  # What the dead one had admitted and not yet served is no more than a request or two.
+  # At most one or two requests were admitted but not yet served at the crash.
   detail.anomalies.refused_below_limit: < 3

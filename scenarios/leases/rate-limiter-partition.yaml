@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: rate-limiter-partition
-description: The rate limiter is cut off from the lock server; there are never two counters.
+description: The rate limiter is partitioned from the lock server. Two limiters are never active at once.
 duration: 16s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: redlock-clock-jump
-description: The clocks of three Redis nodes run fast for a while; the lock ends there before its holder thinks so.
+description: The clocks of three Redis nodes run fast for a while. The lock expires on them while its holder still relies on it.
 duration: 20s
 protocol: {name: redlock, ttl: 10s, node_timeout: 20ms}
 network: {latency: 1ms}

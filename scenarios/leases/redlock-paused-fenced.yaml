@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: redlock-paused-fenced
-description: The same pauses; tokens have no order, but the store compares and sets its owner, and turns the late write away.
+description: A Redlock holder is paused just before it writes. Its token is unordered, so the store rejects the stale write by compare-and-set on the owner.
 duration: 30s
 protocol: {name: redlock, ttl: 2s}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,9 +11,10 @@ faults:
 preconditions: [leader_changes >= 2, detail.writes.refused >= 1]
 expect:
   detail.violations: 0
-  # Two lead, as before: a fence does not prevent that, only the harm.
+  # The leaders still overlap. Fencing prevents only the stale writes.
   detail.violations.exclusive_leadership: ">= 2"
   detail.violations.stale_write: 0
   stale_writes: 0
-  # Nobody is locked out: 20 a second, but for four outages of up to 2.4 s (a lease and two attempts).
+  # Valid holders are not locked out: 20 writes/s, except for four outages of up to 2.4 s (a lease and two
+  # attempts).
   detail.writes.accepted: ">= 400"

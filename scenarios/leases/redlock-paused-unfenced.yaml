@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: redlock-paused-unfenced
-description: A holder of a Redlock stands still for two leases between its check and its write, which is then accepted.
+description: A Redlock holder is paused for two leases between its leadership check and its write. The store accepts the stale write.
 duration: 30s
 protocol: {name: redlock, ttl: 2s}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,5 +12,5 @@ preconditions: [leader_changes >= 2, detail.overlaps >= 2]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 2"
-  # The flaw to be seen: it wakes up, and does what it had decided.
+  # This is the flaw that the scenario demonstrates: the old holder resumes and sends its write.
   stale_writes: ">= 1"

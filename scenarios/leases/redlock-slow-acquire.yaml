@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: redlock-slow-acquire
-description: It takes a client most of the lock's length to lock, and it does not take that off; another one locks too.
+description: Acquiring a Redlock takes most of its TTL, and the client does not subtract that time. A second client acquires the lock.
 duration: 8s
 protocol:
   {name: redlock, nodes: 2, ttl: 2s, node_timeout: 600ms, count_elapsed: false, renew_fraction: 0.9, unsafe: true}
@@ -15,6 +15,6 @@ expect:
   detail.violations: 0
   stale_writes: "> 0"
   detail.violations.assumptions_broken: ">= 1"
-  # n1 asks five nodes one after the other, and counts 2 s from the last answer, 1.25 s after its start. By then
-  # the lock is over on three of them 2.5 s after it, and n2, which tries every 200 ms, gets it.
+  # n1 asks the five nodes in sequence and counts 2 s from the last reply, which arrives 1.25 s after the start. The
+  # lock has expired on three nodes 2.5 s after the start, and n2, which retries every 200 ms, acquires it.
   detail.overlaps.longest: [300ms, 800ms]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: renew-deadline-too-long
-description: The leader tries to renew for longer than its lease lasts; meanwhile it has a successor.
+description: The renew deadline is longer than the lease, so a successor is elected while the leader is still trying to renew.
 duration: 60s
 protocol: {name: kubernetes, lease_duration: 15s, renew_deadline: 25s, retry_period: 2s, unsafe: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,7 +11,8 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
-  # A rule is broken: client-go refuses a renew deadline that is not shorter than the lease.
+  # The configuration is invalid: client-go rejects a renew deadline that is not shorter than the lease.
   detail.violations.assumptions_broken: ">= 1"
-  # It acts for 27 s after its last success; others lead 15 s, and up to two polls of 2 s to 4.4 s, after it.
+  # The leader acts for 27 s after its last renewal. A standby takes over after 15 s, plus up to two polls of 2 s to
+  # 4.4 s.
   detail.overlaps.longest: [3s, 14s]

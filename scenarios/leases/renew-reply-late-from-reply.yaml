@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: renew-reply-late-from-reply
-description: A holder that counts its lease from the late reply, and is then cut off, leads for longer than the server thinks.
+description: The holder times its lease from a delayed reply and is then isolated. It keeps acting after the lease has expired on the server.
 duration: 20s
 protocol:
   {name: lock-server, ttl: 2s, poll_interval: 100ms, request_timeout: 3s, validity_from: reply, unsafe: true}
@@ -13,7 +13,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
-  # Counting from the reply breaks a rule; that it does harm breaks no promise.
+  # Timing the lease from the reply breaks an assumption, so the overlap is not counted as a bug in the protocol.
   detail.violations.assumptions_broken: ">= 1"
-  # The reply took 1.2 s, and its holder leads for as much longer; then somebody has to ask for it.
+  # The reply took 1.2 s, so the holder acts for 1.2 s too long. Subtract the time until the next poll.
   detail.overlaps.longest: [900ms, 1.2s]

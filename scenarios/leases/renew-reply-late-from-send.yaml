@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: renew-reply-late-from-send
-description: The same late replies, but the holder counts its lease from the send; nobody else leads meanwhile.
+description: Renewal replies are delayed, but the holder times its lease from the request. There is no split brain.
 duration: 20s
-seed: 1  # in one of a hundred nobody leads when the leader is to be cut off
+seed: 1  # with one seed in a hundred there is no leader to isolate at 10.1 s
 protocol: {name: lock-server, ttl: 2s, poll_interval: 100ms, request_timeout: 3s}
 network: {latency: 1ms}
 workload: {name: external-store, rate: 20/s}

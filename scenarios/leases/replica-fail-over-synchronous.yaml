@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: replica-fail-over-synchronous
-description: The same fail-over, but a commit waits for the replica; the lease survives its database.
+description: The primary database crashes, but commits wait for a synchronous replica. The lease survives the failover.
 duration: 20s
 protocol:
   {name: database-row, nodes: 3, ttl: 6s, renew_interval: 2s, poll_interval: 250ms, replicas: 1, synchronous: true,

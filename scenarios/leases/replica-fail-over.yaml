@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: replica-fail-over
-description: The primary database dies before its asynchronous replica has heard of the lease; two hold it.
+description: The primary database crashes before the lease reaches its asynchronous replica. Two contenders hold the lease.
 duration: 20s
 protocol:
   {name: database-row, nodes: 3, ttl: 6s, renew_interval: 2s, poll_interval: 250ms, replicas: 1, synchronous: false,
@@ -13,5 +13,5 @@ faults:
 preconditions: [detail.leaderships >= 2]
 expect:
   detail.violations.assumptions_broken: ">= 1"
-  # The replica knows of no lease: terms begin again, and no fence can tell the two holders apart.
+  # The replica has no record of the lease, so terms restart and fencing cannot distinguish the two holders.
   same_term: ">= 1"

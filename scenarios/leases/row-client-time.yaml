@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: row-client-time
-description: Contenders compare the row's expiry with their own wall clocks; one that is 10 s ahead takes a lease that runs.
+description: Contenders compare the row's expiry time with their own wall clocks. One that is 10 s ahead takes over a valid lease.
 duration: 20s
 protocol:
   {name: database-row, ttl: 3s, renew_interval: 1s, poll_interval: 250ms, time: client, unsafe: true}
@@ -13,7 +13,7 @@ preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"
-  # Until the old holder renews, in vain: up to a second later.
+  # The overlap lasts until the old holder's next renewal fails, up to 1 s later.
   detail.overlaps.longest: < 1.1s
-  # Two jobs a second are due in that time; whether one is written late is luck.
+  # Two jobs are due per second, so whether one causes a stale write depends on the seed.
   stale_writes: 0..3

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: row-database-time
-description: The same clocks, but the database compares, with its own; contenders' clocks do not matter.
+description: The standbys' clocks are 10 s ahead, but the database checks expiry with its own clock. The leader is unaffected.
 duration: 20s
 protocol: {name: database-row, ttl: 3s, renew_interval: 1s, poll_interval: 250ms}
 network: {latency: {uniform: [1ms, 2ms]}}

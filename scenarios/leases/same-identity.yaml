@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: same-identity
-description: Two pods have one identity and ask IsLeader(), which compares identities only; both lead.
+description: Two pods share an identity and call IsLeader(), which only compares identities. Both act as leader.
 duration: 60s
 protocol:
   {name: kubernetes, preset: kubernetes-defaults, nodes: 2, identities: "web,web", is_leader: identity, unsafe: true}
@@ -10,6 +10,6 @@ workload: {name: job-scheduler, interval: 1s}
 preconditions: [detail.leaderships >= 2]
 expect:
   detail.violations.assumptions_broken: ">= 1"
-  # There is one lease, so that both lead in one term, and no fence tells them apart.
+  # There is only one lease, so both pods lead in the same term and fencing cannot distinguish them.
   same_term: ">= 1"
   detail.anomalies.jobs_run_twice: ">= 1"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: server-crash-durable
-description: The lock server crashes and comes back with its table; the holder keeps its lock, and nobody notices.
+description: The lock server crashes and recovers its lock table from disk. The holder keeps its lock.
 duration: 20s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,5 +12,5 @@ faults:
 preconditions: [detail.writes.accepted >= 100]
 expect:
   detail.violations.assumptions_broken: 0
-  # A renewal is tried again while the lease lasts.
+  # The holder retries a renewal for as long as its lease is valid.
   leader_changes: 0

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: server-crash-waits
-description: The lock server forgets its table too, but waits out the longest lease before it grants anything.
+description: The lock server restarts with an empty lock table, but waits out the longest lease before it grants a lock.
 duration: 20s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms, durable: token}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,5 +12,5 @@ preconditions: [detail.elections >= 2]
 expect:
   detail.violations.assumptions_broken: 0
   detail.overlaps: 0
-  # What that costs: nobody leads from the end of the old lease to the end of the wait.
+  # The cost is an outage from the end of the old lease to the end of the wait.
   detail.outages.leadership: 2

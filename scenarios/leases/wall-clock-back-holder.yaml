@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: wall-clock-back-holder
-description: A holder that counts on its wall clock, which is set back, leads for as much longer.
+description: The holder times its lease on a wall clock, which is set back by 4 s. It acts for that much too long.
 duration: 20s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms, client_clock: wall, unsafe: true}
 network: {latency: 1ms}
@@ -13,5 +13,5 @@ preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"
-  # 4 s, but for the time that it takes the next one to ask, and the margin for clock rates.
+  # 4 s, minus the time until the next poll and the drift margin.
   detail.overlaps.longest: [3.8s, 4s]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: wall-clock-back-monotonic
-description: The same step, but the holder counts on its monotonic clock, which does not step.
+description: The holder's wall clock is set back by 4 s, but it times its lease on a monotonic clock and stops in time.
 duration: 20s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: 1ms}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: wall-clock-forward-server
-description: The server counts leases on its wall clock, which jumps ahead by a lease; it gives the lock away at once.
+description: The lock server times leases on its wall clock, which jumps forward by one lease. It grants the lock again at once.
 duration: 20s
 protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms, server_clock: wall, unsafe: true}
 network: {latency: 1ms}
@@ -13,9 +13,9 @@ preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   stale_writes: "> 0"
-  # Each overwrites what another holder has written.
+  # The holders overwrite each other's writes.
   lost_writes: "> 0"
   detail.violations.assumptions_broken: ">= 1"
   detail.overlaps: ">= 1"
-  # A holder whose section takes a second, and one that enters meanwhile.
+  # The critical section takes 1 s, and the new holder enters before the old one has left.
   detail.anomalies.two_in_critical_section: ">= 1"

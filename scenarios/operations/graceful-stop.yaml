@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: graceful-stop
-description: Leaders are told to end (SIGTERM) and hand their leadership over first; the clients hardly notice.
+description: Leaders receive SIGTERM and transfer leadership before they exit. Clients are barely affected.
 duration: 30s
 protocol: {name: raft, nodes: 3, leadership_transfer: true, pre_vote: true, check_quorum: true, voter_stickiness: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,5 +10,5 @@ faults:
   - {every: 6s, stop: leader, restart_after: 2s}
 preconditions: [leader_changes >= 3]
 expect:
-  # As for a transfer, four times; a crash instead would cost an election timeout of 150 to 300 ms each.
+  # Four transfers of a few round trips each. A crash would cost an election timeout of 150 to 300 ms each time.
   availability: ">= 97%"

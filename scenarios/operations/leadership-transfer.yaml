@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: leadership-transfer
-description: Leadership is handed over on order, every 5 s; that costs a few round trips instead of an election timeout.
+description: An admin command transfers leadership every 5 s. Each transfer costs a few round trips instead of an election timeout.
 duration: 30s
 protocol: {name: raft, nodes: 5, leadership_transfer: true, pre_vote: true, check_quorum: true, voter_stickiness: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,7 +10,7 @@ faults:
   - {every: 5s, transfer: leader}
 preconditions: [leader_changes >= 4]
 expect:
-  # The word, a request for votes, a vote, an entry and its acknowledgement: five messages of at most 5 ms, each of the
-  # five transfers. The first election takes up to two timeouts (0.6 s) more.
+  # Each of the five transfers is five messages of at most 5 ms: TimeoutNow, a vote request, a vote, an entry and
+  # its acknowledgement. The first election adds up to two timeouts (0.6 s).
   availability: ">= 97%"
   leader_changes: "<= 6"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: learners-first
-description: Two servers join as learners, get a vote when they have caught up, and then a voter is removed.
+description: Two servers join as learners and are promoted to voters once they have caught up. Then a voter is removed.
 duration: 20s
 protocol: {name: raft, nodes: 5, voters: 3, membership: single, pre_vote: true, check_quorum: true, voter_stickiness: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -13,6 +13,6 @@ faults:
   - {at: 15s, crash: a follower, restart_after: 3s}
 preconditions: [detail.operations.ok >= 500]
 expect:
-  # Nothing of this concerns the leader.
+  # None of these changes affects the leader.
   leader_changes: 0
   availability: ">= 96%"

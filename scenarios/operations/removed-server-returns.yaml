@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: removed-server-returns
-description: A server that was removed while it was cut off does not know so, and campaigns when it is back; nobody listens.
+description: A server is removed while it is isolated. Unaware of that, it campaigns when it reconnects, and the others ignore it.
 duration: 20s
 protocol: {name: raft, nodes: 4, membership: single, voter_stickiness: true, check_quorum: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,6 +11,6 @@ faults:
   - {at: 7s, members: {remove: n4}}
 preconditions: [detail.operations.ok >= 500]
 expect:
-  # If n4 led, another one is elected. When it is back it has campaigned at ever higher terms, which those who hear
-  # their leader ignore (Dissertation 4.2.3): no leader falls for it.
+  # If n4 was the leader, it is replaced once. By the time it reconnects it has campaigned in ever higher terms.
+  # Servers with a live leader ignore its requests (Dissertation 4.2.3), so no leader is deposed.
   leader_changes: "<= 1"

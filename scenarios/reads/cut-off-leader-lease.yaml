@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: cut-off-leader-lease
-description: A leader that is cut off answers reads until its lease is over, and nobody is elected before that.
+description: A partitioned leader answers reads until its lease expires. No new leader is elected before then.
 duration: 12s
 protocol:
   name: raft
@@ -17,5 +17,5 @@ faults:
   - {at: 5s, partition: [[leader, c1], [others, c2]], for: 4s}
 preconditions: [leader_changes >= 1]
 expect:
-  # It still thinks that it leads for up to 11 ticks while another one leads; its lease was over before that one was elected.
+  # The old leader may overlap with its successor for up to 11 ticks, but its lease expired before the election.
   detail.overlaps.longest: < 1.15s

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: cut-off-leader-log
-description: A leader that is cut off answers no read, since each needs an entry that a majority has.
+description: A partitioned leader answers no reads, because each read is a log entry that must reach a majority.
 duration: 12s
 protocol:
   name: raft
@@ -17,5 +17,5 @@ faults:
   - {at: 5s, partition: [[leader, c1], [others, c2]], for: 4s}
 preconditions: [leader_changes >= 1]
 expect:
-  # It still thinks that it leads for up to 11 ticks while another one leads, but it commits nothing.
+  # The old leader may overlap with its successor for up to 11 ticks, but it commits nothing.
   detail.overlaps.longest: < 1.15s

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: cut-off-leader-read-index
-description: A leader that is cut off answers no read, since no majority confirms that it leads.
+description: A partitioned leader answers no reads, because no majority confirms its leadership (ReadIndex).
 duration: 12s
 protocol:
   name: raft
@@ -17,5 +17,5 @@ faults:
   - {at: 5s, partition: [[leader, c1], [others, c2]], for: 4s}
 preconditions: [leader_changes >= 1]
 expect:
-  # It still thinks that it leads for up to 11 ticks while another one leads, but what it says of that harms nobody.
+  # The old leader may overlap with its successor for up to 11 ticks, but it answers no reads in that time.
   detail.overlaps.longest: < 1.15s

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: cut-off-leader-unsafe-lease
-description: A leader that is cut off goes on answering reads until CheckQuorum ends it, although all clocks agree (etcd's lease read).
+description: A partitioned leader serves stale reads until CheckQuorum makes it step down, even with perfect clocks (etcd's lease read).
 duration: 12s
 protocol:
   name: raft
@@ -17,6 +17,7 @@ faults:
   - {at: 5s, partition: [[leader, c1], [others, c2]], for: 4s}
 preconditions: [leader_changes >= 1]
 expect:
-  # Deposed one election timeout (10 ticks) after the cut at the earliest, it steps down after two at the latest: it may
-  # think that it leads, and answer what is stale, for 11 ticks (2 x 10 less 9, since a follower's first tick may come at once).
+  # The leader is replaced one election timeout (10 ticks) after the partition at the earliest, and steps down after
+  # two at the latest. It may therefore serve stale reads for 11 ticks (2 x 10 - 9, since a follower's first tick
+  # may come at once).
   detail.overlaps.longest: < 1.15s

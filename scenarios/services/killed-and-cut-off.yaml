@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: killed-and-cut-off
-description: The leader is killed, then cut off from all others; somebody else must lead, and the old one must stop.
+description: The leader is killed, and later the current leader is isolated. Another node must take over, and the old leader must stop.
 duration: 120s
 protocol: {name: zookeeper-election}
 network: {latency: {uniform: [1ms, 5ms]}, loss: 0.1%}

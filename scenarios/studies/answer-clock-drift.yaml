@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: answer-clock-drift
-description: "The classic answer to drift is a lease and synchronised clocks: with a clock beyond the bound there are two holders."
+description: The classic answer to clock drift is a lease with synchronised clocks. A clock that exceeds the drift bound causes split brain.
 duration: 90s
 protocol: {name: lock-server, nodes: 3, ttl: 10s, rate_bound: 1%}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,9 +12,10 @@ faults:
   - {at: 15s..19s, partition: [[leader], [others]], for: 70s}
 preconditions: [leader_changes >= 1]
 expect:
-  # No bug: the bound of 1 % was broken, and this is reported so.
+  # The drift bound of 1 % is exceeded, so this is reported as a broken assumption and not as a bug.
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"
-  # It counts on almost 10 s of its clock, which take it 13.2 s; the others ask the server once a second.
+  # The holder relies on the lease for almost 10 s of its clock, which is 13.2 s of real time. The others poll once
+  # a second.
   detail.overlaps.longest: [2s, 3.5s]
   stale_writes: ">= 1"

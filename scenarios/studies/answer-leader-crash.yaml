@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: answer-leader-crash
-description: "The classic answer to a leader crash is a fast election: how fast, and what is written meanwhile."
+description: The classic answer to a leader crash is a fast election. This measures how fast it is, and what is written meanwhile.
 duration: 90s
 protocol: {name: raft, nodes: 3}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,6 +11,6 @@ faults:
   - {at: 15s..25s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  # Who is dead writes nothing late.
+  # A crashed leader cannot make stale writes.
   stale_writes: 0
   detail.election.elected.longest: < 1s

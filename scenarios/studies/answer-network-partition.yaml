@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: answer-network-partition
-description: "The classic answer to a partition is the rule of the majority: it elects one, and does not stop the other's writes."
+description: The classic answer to a partition is a majority quorum. The majority elects a new leader, but the old one keeps writing.
 duration: 90s
 protocol: {name: raft, nodes: 3}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -13,6 +13,6 @@ preconditions: [leader_changes >= 1]
 expect:
   # The majority rule holds: no term has two leaders.
   same_term: 0
-  # Plain Raft's old leader still reaches the store, and writes: ten times a second for most of 70 s.
+  # In plain Raft the old leader still reaches the store, and writes ten times a second for most of 70 s.
   detail.overlaps.longest: [60s, 71s]
   stale_writes: ">= 500"

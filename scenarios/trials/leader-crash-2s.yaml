@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: leader-crash-2s
-description: One short trial of a leader crash, heartbeats only, for campaigns of thousands of seeds.
+description: A short trial of one leader crash, with no workload, for sweeps over thousands of seeds.
 duration: 2s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,5 +10,5 @@ faults:
   - {at: 1s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  # The second leader is elected in what is left of the run.
+  # The second leader is elected before the run ends.
   detail.election.elected.longest: < 1s

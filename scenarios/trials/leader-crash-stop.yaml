@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: leader-crash-stop
-description: The same trial, which ends as soon as the second leader is elected.
+description: A short trial of one leader crash that ends as soon as the second leader is elected.
 duration: 2s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -1,9 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: frozen-vms
-description: >-
-  Three Kubernetes controllers on virtual machines that freeze twice a month each, in a zone that is cut off
-  three times a year. Now and then two of them act at once.
+description: Three Kubernetes controllers run on virtual machines that each freeze twice a month, in a zone that is isolated three times a year. Occasionally two of them act at once.
 duration: 1h                     # of a plain run; leadersim year simulates a year
 protocol: {name: kubernetes, preset: kubernetes-defaults, nodes: 3}
 network: {latency: {uniform: [0.5ms, 2ms]}}
@@ -14,4 +12,4 @@ faults:
   - {rate: 3/year, isolate: a contender, for: {lognormal: {median: 1min, p99: 10min}}, description: zone cut off}
 preconditions: [startup_time < 1min]
 expect:
-  downtime: 0s                   # an hour without a fault, as most are
+  downtime: 0s                   # like most hours, this one has no fault
