@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: bully-crash
-description: "The coordinator is killed; the next in rank leads, until the first comes back and bullies its way in."
+description: The coordinator is killed. The next in rank leads until the first restarts and takes over again.
 duration: 30s
 protocol: {name: bully, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,5 +12,5 @@ preconditions: [leader_changes >= 2]
 expect:
   leader_changes: 2
   detail.election.elected.longest: < 1s
-  # Deposed without having failed: the price of "the highest leads".
+  # The interim coordinator is deposed without having failed, because the highest rank always leads.
   detail.overlaps: 1

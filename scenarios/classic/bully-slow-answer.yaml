@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: bully-slow-answer
-description: "Messages take longer than the algorithm assumes; the second in rank takes the first for dead, and two lead."
+description: Messages take longer than the Bully algorithm assumes. The second in rank presumes the first dead, and both lead.
 duration: 30s
 protocol: {name: bully, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: chained-multi-paxos
-description: "Of three, the leader n1 and n3 lose each other; n2 hears both. Multi-Paxos: the two ends depose each other again and again."
+description: The link between the leader n1 and n3 fails; n2 reaches both. In Multi-Paxos, n1 and n3 depose each other repeatedly.
 duration: 30s
 protocol: {name: multi-paxos, nodes: 3, election_timeout: [500ms, 510ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: chained-omni-paxos
-description: "Of three, the leader n1 and n3 lose each other; n2 hears both. Omni-Paxos: one change, and then it is stable."
+description: The link between the leader n1 and n3 fails; n2 reaches both. Omni-Paxos changes its leader once and is then stable.
 duration: 30s
 protocol: {name: omni-paxos, nodes: 3, election_timeout: 500ms}
 network: {latency: {uniform: [1ms, 5ms]}}

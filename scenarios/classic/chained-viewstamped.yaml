@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: chained-viewstamped
-description: "Of three, the leader n1 and n3 lose each other; n2 hears both. Viewstamped Replication: one view change, and the middle or an end leads on."
+description: The link between the leader n1 and n3 fails; n2 reaches both. Viewstamped Replication is stable after one view change.
 duration: 30s
 protocol: {name: viewstamped-replication, nodes: 3, view_change_timeout: [500ms, 1s], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}

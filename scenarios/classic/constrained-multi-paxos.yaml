@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: constrained-multi-paxos
-description: "The leader is gone, and only n2, which it lost earlier, reaches a majority. Multi-Paxos: n2 takes over, whatever it has in its log."
+description: The leader is isolated, and only n2, which lost contact with it earlier, reaches a majority. In Multi-Paxos, n2 takes over regardless of its log.
 duration: 30s
 protocol: {name: multi-paxos, nodes: 5, election_timeout: [500ms, 510ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: constrained-viewstamped
-description: "The leader is gone, and only n2, which it lost earlier, reaches a majority. Viewstamped Replication: n2 alone sees that enough want another view."
+description: The leader is isolated, and only n2, which lost contact with it earlier, reaches a majority. Viewstamped Replication is stuck, because only n2 sees a quorum for a view change.
 duration: 30s
 protocol: {name: viewstamped-replication, nodes: 5, view_change_timeout: [500ms, 1s], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,4 +12,4 @@ faults:
   - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, description: all but the leader hear n2}
 preconditions: [detail.outages.system >= 1]
 expect:
-  detail.outages.system.longest: ">= 14.2s"  # 95 % of the cut
+  detail.outages.system.longest: ">= 14.2s"  # 95 % of the partition

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: quorum-loss-omni-paxos
-description: "Only n2 still reaches a majority; the leader lives, and reaches n2. Omni-Paxos: n2, the only one with a majority, takes over."
+description: Only n2 reaches a majority, and the leader still reaches n2. In Omni-Paxos, n2 takes over.
 duration: 30s
 protocol: {name: omni-paxos, nodes: 5, election_timeout: 500ms}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: quorum-loss-viewstamped
-description: "Only n2 still reaches a majority; the leader lives, and reaches n2. Viewstamped Replication: n2 alone sees that enough want another view."
+description: Only n2 reaches a majority, and the leader still reaches n2. Viewstamped Replication is stuck, because only n2 sees a quorum for a view change.
 duration: 30s
 protocol: {name: viewstamped-replication, nodes: 5, view_change_timeout: [500ms, 1s], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,4 +10,4 @@ faults:
   - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, description: all hear n2 and nobody else}
 preconditions: [detail.outages.system >= 1]
 expect:
-  detail.outages.system.longest: ">= 14.2s"  # 95 % of the cut
+  detail.outages.system.longest: ">= 14.2s"  # 95 % of the partition

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: ring-no-repair
-description: "As Chang and Roberts assume, nobody skips the dead: one crash, and there is never a leader again."
+description: As in Chang and Roberts' algorithm, the ring does not skip crashed nodes. After one crash, no leader is ever elected again.
 duration: 20s
 protocol: {name: ring, nodes: 5, fault_tolerant: false}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: ring-partition
-description: "Each side of a partition closes a ring of its own, and has a leader of its own."
+description: Each side of a partition forms its own ring and elects its own leader.
 duration: 30s
 protocol: {name: ring, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}

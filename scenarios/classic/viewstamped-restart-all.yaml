@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: viewstamped-restart-all
-description: "All replicas lose power at once. Nothing is on their disks, so nobody can tell the others what view it is: they wait for ever."
+description: All replicas lose power at once. They keep nothing on disk, so none knows the current view and all wait forever.
 duration: 30s
 protocol: {name: viewstamped-replication, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,6 +10,6 @@ faults:
   - {at: 10s, crash: all, restart_after: 1s}
 preconditions: [detail.elections >= 2]
 expect:
-  # At most f failures, says the paper (§2); this is more.
+  # The paper assumes at most f failures (§2), and this exceeds that.
   detail.elections.not_recovered: 1
   availability: "< 40%"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: etcd-cut-off-acknowledges-nothing
-description: The leader of etcd is cut off with a client that goes on writing to it; no write is acknowledged after the cut.
+description: etcd's leader is partitioned together with a client that keeps writing to it. No further write is acknowledged.
 duration: 20s
 protocol: {name: raft, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
@@ -12,7 +12,7 @@ faults:
   - {at: 10025ms, partition: [[n1, clients], [n2, n3]], for: 9975ms}
 preconditions: [leader_changes >= 1]
 expect:
-  # A write every 50 ms from the start: 200 until the cut, which is between two of them, and all are acknowledged
-  # long before the next one. What comes after the cut is given up after a second, 179 of them before the end.
+  # There is a write every 50 ms, so 200 before the partition. It falls between two writes, and each is acknowledged
+  # long before the next. Later writes time out after 1 s, 179 of them before the run ends.
   detail.operations.ok: [">= 199", "<= 200"]
   detail.operations.info: ">= 170"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: etcd-holder-and-etcd-leader-crash
-description: The leading client and the leader of etcd die together; the new etcd leader gives every lease its whole TTL again.
+description: The leading client and etcd's leader crash together. The new etcd leader resets every lease to its full TTL.
 duration: 35s
 protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -11,5 +11,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
-  # The election of the members (1 to 3 s), TTL and an election timeout (6 s), half a second for the scan.
+  # etcd's own election (1 to 3 s), plus the TTL and an election timeout (6 s), plus 0.5 s for the expiry scan.
   detail.election.elected.longest: ["> 6.8s", "<= 9.6s"]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: etcd-leader-crash-keeps-leases
-description: The leader of etcd dies again and again, and the client that leads notices nothing; its lease outlives elections.
+description: etcd's leader crashes repeatedly. The leading client is unaffected, because its lease survives etcd's elections.
 duration: 40s
 protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [200us, 1ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: etcd-lock-fenced
-description: The same with the create revision as a token that the store checks, as a transaction guarded by it would.
+description: Jepsen's etcd lock test, with the create revision as a fencing token. The store rejects stale writes, as a guarded transaction would.
 duration: 40s
 protocol: {name: etcd-election, preset: etcd-3.4, recipe: mutex, nodes: 3, servers: 3, ttl: 2s}
 network: {latency: {uniform: [200us, 1ms]}}

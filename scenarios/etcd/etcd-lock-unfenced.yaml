@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: etcd-lock-unfenced
-description: Jepsen's etcd lock, TTL 2 s and pauses of 5 s; the holder wakes up and writes what it had begun, unguarded.
+description: Jepsen's etcd lock test, with a TTL of 2 s and pauses of 5 s. The holder resumes and completes a stale write.
 duration: 40s
 protocol: {name: etcd-election, preset: etcd-3.4, recipe: mutex, nodes: 3, servers: 3, ttl: 2s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -11,5 +11,5 @@ faults:
   - {every: 9s, until: 38s, jitter: 1s, pause: leader, for: 5s}
 preconditions: [leader_changes >= 2]
 expect:
-  # Of every 100 ms it works for 80: of four pauses some begin between the check and the write.
+  # The holder spends 80 ms of every 100 ms between check and write, so some of the four pauses begin there.
   stale_writes: ">= 1"

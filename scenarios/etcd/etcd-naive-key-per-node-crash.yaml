@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: etcd-naive-key-per-node-crash
-description: The same under a plain crash of the one with the highest revision; the others had never stopped.
+description: An election from a tutorial, with one key per node. The node with the highest revision crashes, and the others were leading all along.
 duration: 6s
 protocol: {name: etcd-naive-key-per-node, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [200us, 1ms]}}

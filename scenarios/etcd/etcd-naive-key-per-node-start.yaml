@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: etcd-naive-key-per-node-start
-description: A tutorial's election where each node puts a key of its own and leads if it had no value before; all of them lead.
+description: An election from a tutorial, where each node puts its own key and leads if the key was new. All nodes lead.
 duration: 4s
 protocol: {name: etcd-naive-key-per-node, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [200us, 1ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: etcd-observe
-description: Contenders that also watch who leads (Observe) know the next leader at once; those that only campaign never learn it.
+description: Contenders that call Observe learn of the next leader at once. Those that only call Campaign never do.
 duration: 30s
 protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, observe: true}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -12,5 +12,6 @@ preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
   detail.elections.not_recovered: 0
-  # TTL and the lessor's half second at most; the watchers hear of the deletion with whoever is next, and look.
+  # At most the TTL plus the lessor's 0.5 s scan. Observers see the deletion at the same time as the next leader,
+  # and then read the key.
   detail.election.announced.longest: [">= 3s", "<= 5.6s"]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: bridge-led-by-n1
-description: Two halves see each other through n3 only; servers that do not hear the leader depose it again and again.
+description: Two halves are connected only through n3. In plain Raft, the half without the leader deposes it repeatedly.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}

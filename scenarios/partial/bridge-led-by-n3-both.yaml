@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: bridge-led-by-n3-both
-description: Two halves see each other through n3 only, and the leader is in the middle; with pre-vote and CheckQuorum nobody minds.
+description: Two halves are connected only through n3, which is the leader. With pre-vote and CheckQuorum it stays.
 duration: 18s
-# As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
+# etcd's CheckQuorum combines two settings: a leader without a quorum steps down, and followers with a live leader
+# ignore vote requests.
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, pre_vote: true, check_quorum: true, voter_stickiness: true}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
@@ -13,8 +14,8 @@ faults:
   - {at: 3s, bridge: n3, for: 10s}
 preconditions: [detail.elections >= 1]
 expect:
-  # Its half and n3 are the leader's majority.
-  # Whoever hears the leader refuses, and the rest are too few.
+  # n3 and either half form a majority. Servers that receive heartbeats reject pre-votes, and the rest are not a
+  # majority.
   detail.elections: 1
   detail.highest_term: 1
 liveness: {heal_at: 14s, within: 4s}

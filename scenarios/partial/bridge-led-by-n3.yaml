@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: bridge-led-by-n3
-description: Two halves see each other through n3 only, which leads; all hear it and nothing happens.
+description: Two halves are connected only through n3, which is the leader. All servers receive its heartbeats, so it stays.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}

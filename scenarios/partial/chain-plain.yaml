@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: chain-plain
-description: Of three servers the leader and a follower lose each other; the follower campaigns, and the leader is deposed, maybe several times.
+description: In a cluster of three, the link between the leader and one follower fails. In plain Raft the follower deposes the leader, possibly several times.
 duration: 27s
 protocol: {name: raft, nodes: 3, election_timeout: [500ms, 1s], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,8 +12,8 @@ faults:
   - {at: 2s, partition: [[n1], [n3]], for: 20s, description: n2 hears both}
 preconditions: [detail.elections >= 2]
 expect:
-  # Each time somebody is elected again: one in the middle for good, n1 until the next campaign.
-  # Omni-Paxos, Table 1 and its artifact: recovery within 8 election timeouts, of 500 ms.
-  # In one run of some hundred, split votes make it twice as long.
+  # A new leader is elected each time. If n2 wins it stays; if n1 wins it lasts until n3's next campaign. Omni-Paxos
+  # (Table 1 and its artifact) reports recovery within 8 election timeouts of 500 ms. Split votes double that once
+  # in a few hundred runs.
   detail.outages.system.longest: < 8s
 liveness: {heal_at: 23s, within: 4s}

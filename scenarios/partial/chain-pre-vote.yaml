@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: chain-pre-vote
-description: Of three servers the leader and a follower lose each other; the one in the middle hears the leader and refuses.
+description: In a cluster of three, the link between the leader and one follower fails. The third server rejects the follower's pre-votes.
 duration: 27s
 protocol: {name: raft, nodes: 3, election_timeout: [500ms, 1s], heartbeat_interval: 100ms, pre_vote: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,7 +12,7 @@ faults:
   - {at: 2s, partition: [[n1], [n3]], for: 20s, description: n2 hears both}
 preconditions: [detail.elections >= 1]
 expect:
-  # Nothing happens, not even when the cut heals.
+  # There is no election, even after the heal.
   detail.elections: 1
   detail.highest_term: 1
 liveness: {heal_at: 23s, within: 4s}

@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: client-with-old-leader-check-quorum
-description: The same, and the old leader misses its quorum; two lead for a moment only.
+description: The leader and all clients are partitioned from the other servers. CheckQuorum makes it step down, so leaders overlap only briefly.
 duration: 18s
-# As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
+# etcd's CheckQuorum combines two settings: a leader without a quorum steps down, and followers with a live leader
+# ignore vote requests.
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, check_quorum: true, voter_stickiness: true}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
@@ -13,7 +14,7 @@ faults:
   - {at: 3s, partition: [[n1, clients], [n2, n3, n4, n5]], for: 10s}
 preconditions: [leader_changes >= 1]
 expect:
-  # It steps down within two timeouts of 150 ms.
+  # The old leader steps down within two timeouts of 150 ms.
   detail.overlaps.longest: < 300ms
   failed_writes: ">= 40%"
 liveness: {heal_at: 14s, within: 4s}

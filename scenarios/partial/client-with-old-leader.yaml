@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: client-with-old-leader
-description: The clients reach the old leader only, which lost the others; no write is acknowledged meanwhile.
+description: The leader and all clients are partitioned from the other servers. No write is acknowledged until the partition heals.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,9 +12,9 @@ faults:
   - {at: 3s, partition: [[n1, clients], [n2, n3, n4, n5]], for: 10s}
 preconditions: [leader_changes >= 1]
 expect:
-  # The others elect a leader of their own; n1 thinks that it leads until the cut heals.
+  # The others elect a new leader, and n1 believes that it leads until the partition heals.
   detail.overlaps: ">= 1"
   detail.overlaps.longest: ">= 9s"
-  # 10 of 18 s, and what was left waiting.
+  # Writes fail for 10 of the 18 s, as do those that were pending.
   failed_writes: ">= 40%"
 liveness: {heal_at: 14s, within: 4s}

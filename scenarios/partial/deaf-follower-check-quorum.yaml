@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: deaf-follower-check-quorum
-description: A follower hears nobody and is heard; the others stick to their leader and ignore its terms.
+description: A follower can send but not receive. With CheckQuorum the others keep their leader and ignore its vote requests.
 duration: 18s
-# As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
+# etcd's CheckQuorum combines two settings: a leader without a quorum steps down, and followers with a live leader
+# ignore vote requests.
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, check_quorum: true, voter_stickiness: true}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
@@ -13,7 +14,7 @@ faults:
   - {at: 3s, isolate: n2, direction: in, for: 10s}
 preconditions: [detail.elections >= 1]
 expect:
-  # Only when it hears again, at 13 s, does its term depose the leader, once.
+  # The follower's term deposes the leader only once, when it receives messages again at 13 s.
   detail.highest_term: ">= 33"
   detail.elections: 1..2
   detail.outages.system.longest: < 2s

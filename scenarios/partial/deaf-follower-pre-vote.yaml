@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: deaf-follower-pre-vote
-description: A follower hears nobody and is heard; it asks, hears no answer, and disturbs nobody.
+description: A follower can send but not receive. It gets no replies to its pre-votes, so it never disrupts the leader.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, pre_vote: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,7 +12,7 @@ faults:
   - {at: 3s, isolate: n2, direction: in, for: 10s}
 preconditions: [detail.elections >= 1]
 expect:
-  # Whoever hears the leader refuses, and the rest are too few.
+  # Servers that receive heartbeats reject pre-votes, and the rest are not a majority.
   detail.elections: 1
   detail.highest_term: 1
 liveness: {heal_at: 14s, within: 4s}

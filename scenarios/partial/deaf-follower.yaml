@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: deaf-follower
-description: A follower hears nobody and is heard; its terms depose one leader after the other.
+description: A follower can send but not receive. Its rising term deposes one leader after another.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,6 +12,6 @@ faults:
   - {at: 3s, isolate: n2, direction: in, for: 10s}
 preconditions: [detail.elections >= 5]
 expect:
-  # A term for every 150 to 300 ms of its own, and those of the elections that answer it.
+  # The follower starts a new term every 150 to 300 ms, and the resulting elections add more.
   detail.highest_term: ">= 33"
 liveness: {heal_at: 14s, within: 4s}

@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: deaf-leader-check-quorum
-description: The leader is heard and hears nobody; it misses its quorum and steps down.
+description: The leader can send but not receive. CheckQuorum makes it step down.
 duration: 18s
-# As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
+# etcd's CheckQuorum combines two settings: a leader without a quorum steps down, and followers with a live leader
+# ignore vote requests.
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, check_quorum: true, voter_stickiness: true}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
@@ -13,6 +14,7 @@ faults:
   - {at: 3s, isolate: n1, direction: in, for: 10s}
 preconditions: [leader_changes >= 1]
 expect:
-  # It steps down within two timeouts of 150 ms, and another is elected within two more rounds of 300 ms.
+  # The old leader steps down within two timeouts of 150 ms, and another is elected within two more rounds of
+  # 300 ms.
   detail.outages.system.longest: < 1s
 liveness: {heal_at: 14s, within: 4s}

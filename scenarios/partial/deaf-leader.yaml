@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: deaf-leader
-description: The leader is heard and hears nobody; its heartbeats keep everybody from replacing it.
+description: The leader can send but not receive. Its heartbeats prevent the followers from replacing it.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: flapping-follower-both
-description: The same link with pre-vote and CheckQuorum; nobody else lost the leader.
+description: The link between the leader and a follower flaps. With pre-vote and CheckQuorum the leader stays.
 duration: 18s
-# As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
+# etcd's CheckQuorum combines two settings: a leader without a quorum steps down, and followers with a live leader
+# ignore vote requests.
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, pre_vote: true, check_quorum: true, voter_stickiness: true}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
@@ -13,7 +14,7 @@ faults:
   - {at: 3s, flap: {between: [n1, n2], up: 150ms, down: 400ms}, for: 10s}
 preconditions: [detail.elections >= 1]
 expect:
-  # Whoever hears the leader refuses, and the rest are too few.
+  # Servers that receive heartbeats reject pre-votes, and the rest are not a majority.
   detail.elections: 1
   detail.highest_term: 1
 liveness: {heal_at: 14s, within: 4s}

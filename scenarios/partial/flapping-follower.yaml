@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: flapping-follower
-description: The link between the leader and a follower comes and goes; the leader is deposed until one leads that does not need it.
+description: The link between the leader and a follower flaps. Leaders are deposed until one is elected that does not use the link.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,7 +12,7 @@ faults:
   - {at: 3s, flap: {between: [n1, n2], up: 150ms, down: 400ms}, for: 10s}
 preconditions: [detail.elections >= 2]
 expect:
-  # 18 times it is down for longer than any timeout: the first of them deposes n1.
+  # The link goes down 18 times, each longer than any election timeout. The first time deposes n1.
   leader_changes: ">= 1"
   detail.highest_term: ">= 2"
 liveness: {heal_at: 14s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: half-half
-description: Of four servers two are on either side; nobody leads, and nothing is committed twice.
+description: Four servers are partitioned into two pairs. Neither pair can elect a leader, and nothing is committed twice.
 duration: 18s
 protocol: {name: raft, nodes: 4, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -11,6 +11,6 @@ faults:
   - {at: 3s, partition: [[n1, n2], [n3, n4]], for: 10s}
 preconditions: [detail.outages.system >= 1]
 expect:
-  # Half is no majority: 10 s without service, for which nobody is to blame.
+  # Two of four is not a majority, so no protocol could serve during these 10 s.
   detail.outages.no_majority: ">= 9900ms"
 liveness: {heal_at: 14s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: heal-minority-first
-description: Nobody hears anybody; first the links of a minority heal and later the rest; the logs become one.
+description: The cluster is partitioned into minorities. Some links heal first and the rest later, and the logs converge.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -13,6 +13,6 @@ faults:
   - {at: 7s, partition: [[n1, n2], [n3, n4], [n5]], for: 5s, description: two and two and one}
 preconditions: [detail.outages.system >= 1]
 expect:
-  # Without a majority on any side, 10 s.
+  # No side has a majority for 10 s.
   detail.outages.no_majority: ">= 9900ms"
 liveness: {heal_at: 13s, within: 4s}

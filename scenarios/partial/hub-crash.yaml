@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: hub-crash
-description: All servers hear one only, which leads in the end and then dies; there is no quorum until the links heal.
+description: All servers reach only one hub, which becomes the leader and then crashes. There is no quorum until the links heal.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -13,6 +13,6 @@ faults:
   - {at: 6s, crash: n2, restart_after: 7s}
 preconditions: [leader_changes >= 1, detail.outages.system >= 2]
 expect:
-  # From the crash to the heal, 7 s, nobody hears a second server.
+  # For the 7 s from the crash to the heal, no two servers are connected.
   detail.outages.no_majority: ">= 6900ms"
 liveness: {heal_at: 14s, within: 4s}

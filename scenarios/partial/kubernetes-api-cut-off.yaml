@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: kubernetes-api-cut-off
-description: "The API server that the leader talks to is cut off behind it: renewals fail, and the leader stops within twelve seconds, before the others may take over."
+description: A Kubernetes leader is partitioned from the API server. Its renewals fail, and it stops within 12 s, before a standby may take over.
 duration: 90s
 protocol: {name: kubernetes, nodes: 3}
 network: {latency: 1ms}
@@ -9,9 +9,9 @@ faults:
   - {at: 30s, partition: [[leader], [servers]], for: 50s}
 preconditions: [leader_changes >= 1]
 expect:
-  # client-go: the deadline of 10 s begins 2 s after the last success; the lease lasts 15 s for those who watch it.
+  # In client-go the renew deadline of 10 s starts 2 s after the last renewal, and standbys wait 15 s.
   detail.overlaps: 0
   leader_changes: 1
   detail.election.elected.longest: [13s, 24s]
-  # At least 15 s less 12 s without anybody, but for the round trips.
+  # There is no leader for at least 15 s - 12 s, minus the round trips.
   detail.outages.leadership.longest: ">= 2.9s"

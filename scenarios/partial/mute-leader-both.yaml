@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: mute-leader-both
-description: The same with pre-vote and CheckQuorum; voters stick to a leader only as long as they hear it.
+description: The leader can receive but not send. Pre-vote and CheckQuorum do not prevent its replacement, since its heartbeats have stopped.
 duration: 18s
-# As in etcd, where CheckQuorum is both: the leader steps down, and voters stick to a leader that they hear.
+# etcd's CheckQuorum combines two settings: a leader without a quorum steps down, and followers with a live leader
+# ignore vote requests.
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, pre_vote: true, check_quorum: true, voter_stickiness: true}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: mute-leader
-description: The leader hears all and nobody hears it; it is replaced and knows at once.
+description: The leader can receive but not send. It is replaced, and learns of that at once.
 duration: 18s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: one-leaf-plain
-description: One of five servers is down and the leader reaches one follower only; the others elect another leader, if the old one does not get in their way.
+description: One of five servers is down, and the leader reaches only one follower. The others elect a new leader, although the old one can disrupt their elections.
 duration: 27s
 protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,11 +10,11 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n4}
   - {at: 1s, crash: n5, host: down}
-  # n1, n2 and n3 hear each other, n2 hears the leader as well.
+  # n1, n2 and n3 are fully connected. Only n2 also reaches the leader.
   - {at: 2s, partition: [[n4], [n1, n3]], for: 20s}
 preconditions: [leader_changes >= 1]
 expect:
-  # Howard and Abraham, 2020, second example.
-  # All terms meet at n2, so that n4 disturbs the others until one of them wins: one round in two or three.
+  # Howard and Abraham, 2020, second example. n2 relays every term, so n4 disrupts the others until one of them
+  # wins, which happens in one round in two or three.
   detail.outages.system.longest: < 15s
 liveness: {heal_at: 23s, within: 4s}

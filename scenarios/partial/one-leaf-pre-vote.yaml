@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: one-leaf-pre-vote
-description: One of five servers is down and the leader reaches one follower only; that follower hears the leader and refuses, so that the others lack its vote until the cut heals.
+description: One of five servers is down, and the leader reaches only one follower. That follower rejects pre-votes, so no leader is elected until the partition heals.
 duration: 27s
 protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms, pre_vote: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -10,12 +10,11 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n4}
   - {at: 1s, crash: n5, host: down}
-  # n1, n2 and n3 hear each other, n2 hears the leader as well.
+  # n1, n2 and n3 are fully connected. Only n2 also reaches the leader.
   - {at: 2s, partition: [[n4], [n1, n3]], for: 20s}
 preconditions: [detail.outages.system >= 1]
 expect:
-  # Howard and Abraham, 2020, second example.
-  # 95 % of the 20 s.
+  # Howard and Abraham, 2020, second example. The outage lasts for at least 95 % of the 20 s partition.
   detail.outages.system.longest: ">= 19s"
   leader_changes: 0
   detail.elections: 1

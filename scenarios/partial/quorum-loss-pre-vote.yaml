@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: quorum-loss-pre-vote
-description: The leader and everybody else hear one follower only; that one hears the leader, refuses and never asks, so that nobody leads until the cut heals.
+description: All servers, including the leader, reach only the follower n2. It rejects pre-votes and never campaigns, so the cluster is unavailable until the partition heals.
 duration: 27s
 protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms, pre_vote: true}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -12,10 +12,10 @@ faults:
   - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 20s, description: all hear n2 and nobody else}
 preconditions: [detail.outages.system >= 1]
 expect:
-  # 95 % of the 20 s.
+  # The outage lasts for at least 95 % of the 20 s partition.
   detail.outages.system.longest: ">= 19s"
-  # The leader hears no majority, and nothing tells it to step down. When the cut heals, somebody's pre-vote may
-  # be faster than its heartbeat: in four seeds of a hundred.
+  # The leader has no quorum, but nothing makes it step down. After the heal, a pre-vote beats its heartbeat with 4
+  # seeds in 100.
   leader_changes: "<= 1"
   detail.elections: "<= 2"
 liveness: {heal_at: 23s, within: 4s}

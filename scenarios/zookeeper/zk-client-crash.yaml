@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: zk-client-crash
-description: The leading client is killed; its session ends by the clock of the ensemble, and the next in line leads.
+description: The leading client is killed. The ensemble expires its session, and the next in the queue takes over.
 duration: 30s
 protocol: {name: zookeeper-election, preset: zookeeper-3.8, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -12,5 +12,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
-  # 4 s after the last touch, which is at most a ping (1.4 s) old, rounded up to the grid of 2 s.
+  # The session expires 4 s after the last contact, which is at most one ping (1.4 s) old, rounded up to a 2 s tick.
   detail.election.elected.longest: ["> 2.6s", "< 6.5s"]

@@ -1,16 +1,16 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: zk-connection-loss-after-create
-description: The server dies when it has created a candidate's node, before it says so; the candidate must find that node again.
+description: A server crashes after creating a candidate's znode but before replying. The candidate must find that znode again.
 duration: 60s
 protocol: {name: zookeeper-election, preset: zookeeper-3.8, nodes: 5, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
-  # The service leader applies a transaction first.
+  # The ensemble's leader is the first to apply a transaction.
   - {when: {event: znode_created, nth: 2}, crash: that node, restart_after: 5s}
   - {at: 30s, crash: leader, restart_after: 15s}
 preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
-  # A second node of the same candidate would block the queue for as long as that candidate lives.
+  # A second znode of the same candidate would block the queue for as long as that candidate lives.
   detail.election.elected.longest: "< 10s"

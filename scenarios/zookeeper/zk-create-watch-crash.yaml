@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: zk-create-watch-crash
-description: The same with one rule more (whoever is notified creates the node first) under the same crash. One of them leads.
+description: The election from tutorials, corrected so that a notified client must first create the znode. After a leader crash, only one client leads.
 duration: 30s
 protocol: {name: zk-create-watch, preset: zookeeper-3.8, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}

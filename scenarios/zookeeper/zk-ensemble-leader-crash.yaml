@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: zk-ensemble-leader-crash
-description: The ensemble's leader is killed. Followers see the reset at once, so that tickTime does not matter.
+description: The ensemble's leader is killed. Followers see the connection reset at once, so tickTime does not matter.
 duration: 40s
 protocol: {name: zookeeper-ensemble, preset: zookeeper-3.8}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -12,5 +12,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
-  # finalizeWait, one retry of the connection, five steps of a cold leader; rarely a second round of votes.
+  # finalizeWait, one connection retry, and the five steps that start a new leader; rarely a second round of votes.
   detail.election.elected.longest: ["> 200ms", "< 1s"]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: zk-ensemble-leader-pause
-description: The ensemble's leader stands still. Followers wait syncLimit ticks; it wakes up as a leader and commits nothing.
+description: The ensemble's leader is paused, and followers wait syncLimit ticks. It resumes believing that it leads, but commits nothing.
 duration: 50s
 protocol: {name: zookeeper-ensemble, preset: zookeeper-3.8}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -11,7 +11,7 @@ faults:
   - {at: 12s, pause: leader, for: 20s}
 preconditions: [leader_changes >= 1]
 expect:
-  # It looks for its followers once a tick: when it runs again it leads for one tick more at most.
+  # The leader checks its followers once per tick, so after resuming it leads for at most one more tick.
   detail.overlaps.total: "< 14s"
-  # Five ticks, less the age of the last ping; then an election.
+  # Five ticks minus the age of the last ping, plus an election.
   detail.election.elected.longest: ["> 9s", "< 11s"]

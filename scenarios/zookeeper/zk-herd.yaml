@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: zk-herd
-description: Sixty contenders watch the same list; one that goes wakes them all.
+description: Sixty contenders watch the same list of children, so one departure wakes them all (the herd effect).
 duration: 20s
 protocol: {name: zookeeper-election, preset: zookeeper-3.8, nodes: 60, recipe: herd, session_timeout: 10s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -10,5 +10,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
-  # Sixty enter one by one, and each entry and the exit tell all who wait: 60 x 60 / 2 events, as many looks.
+  # Sixty join one by one, and every join and the departure notify all waiters: 60 x 60 / 2 events, and as many
+  # reads.
   detail.messages: "> 8000"

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: zk-lagging-server
-description: A server falls behind, and all clients turn to it; it sends away those who have seen more than it has.
+description: A server falls behind, and all clients connect to it. It refuses clients that have seen a newer state than its own.
 duration: 60s
 protocol: {name: zookeeper-election, preset: zookeeper-3.8, nodes: 4, session_timeout: 20s}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
-  # n1 reaches s1 only. s1 hears nothing for eight seconds, less than syncLimit ticks; then n1 moves to s2, where
-  # it sees more, then back to s1, which is cut off again.
+  # n1 reaches only s1. s1 is partitioned for 8 s, less than syncLimit ticks. n1 moves to s2, where it sees a newer
+  # state, and then back to s1, which is still partitioned.
   - {at: 0s, cut: {from: n1, to: [s2, s3]}, for: 14s}
   - {at: 10s, cut: {from: [s2, s3], to: s1}, for: 8s}
   - {at: 10s, cut: {from: s1, to: [s2, s3]}, for: 8s}

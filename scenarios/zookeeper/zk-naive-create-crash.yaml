@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: zk-naive-create-crash
-description: The tutorials' version under a plain crash of the leader. Both who watched take themselves for the leader.
+description: An election from tutorials, in which a client leads as soon as it sees the znode deleted. The leader crashes, and both watchers lead.
 duration: 30s
 protocol: {name: zk-naive-create, preset: zookeeper-3.8, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: zk-naive-create-expiry
-description: The tutorials' version when the leader is only slow. Its session ends, and with the two who watched there are three leaders.
+description: An election from tutorials, with a leader that is only paused. Its session expires and both watchers take over, which makes three leaders.
 duration: 40s
 protocol: {name: zk-naive-create, preset: zookeeper-3.8, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: zk-predecessor-gap
-description: Predecessors die one after the other while those behind them look; a node that is gone by then is no reason to wait.
+description: Predecessors crash while their successors are setting watches. A client must not wait for a znode that is already gone.
 duration: 60s
-# Far clients: a second passes between getChildren and the arrival of exists. The sessions of the two that die
-# end a tick apart, the second within that second.
+# The clients are distant, so a second passes between getChildren and the arrival of exists. The sessions of the two
+# crashed clients expire one tick apart, the later one within that second.
 protocol: {name: zookeeper-election, preset: zookeeper-3.8, nodes: 4, session_timeout: 8s}
 network:
   latency: {uniform: [200us, 1ms]}
@@ -17,5 +17,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
-  # The session, a tick, and two looks of 1.1 s each behind each of at most three nodes.
+  # The session timeout, a tick, and two reads of 1.1 s for each of at most three znodes.
   detail.election.elected.longest: "< 20s"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: zk-rolling-restart
-description: All servers are restarted one after the other; sessions move, and the leadership stays where it is.
+description: The servers are restarted one at a time. Sessions move between servers, and the leading client stays the same.
 duration: 60s
 protocol: {name: zookeeper-election, preset: zookeeper-3.8, session_timeout: 10s}
 network: {latency: {uniform: [200us, 1ms]}}
@@ -10,7 +10,7 @@ faults:
   - {at: 15s, crash: s1, restart_after: 2s}
   - {at: 27s, crash: s2, restart_after: 2s}
   - {at: 39s, crash: s3, restart_after: 2s}
-# Whoever leads is Disconnected now and then, and leads on in the same term when it has a server again.
+# The leader is occasionally Disconnected, and continues in the same term when it reconnects.
 preconditions: [detail.leaderships >= 2]
 expect:
   detail.overlaps: 0

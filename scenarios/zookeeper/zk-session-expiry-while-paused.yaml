@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: zk-session-expiry-while-paused
-description: The leading client stands still for longer than its session; it wakes up as a leader, and only the fence stops it.
+description: The leading client is paused for longer than its session. It resumes as a leader, and only fencing stops its writes.
 duration: 40s
 protocol: {name: zookeeper-election, preset: zookeeper-3.8, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
