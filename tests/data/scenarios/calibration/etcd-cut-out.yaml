@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: etcd-cut-out
-description: Nothing of the etcd leader arrives any more. It hears of its successor at once.
+description: The etcd leader can receive but not send. It learns of its successor at once.
 duration: 40s
 protocol: {name: raft, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
@@ -11,5 +11,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.election.elected.longest: ">= 800ms"
-  # The first message of the new leader deposes it, or CheckQuorum has before.
+  # The new leader's first message deposes it, unless CheckQuorum already has.
   detail.overlaps.longest: "< 10ms"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: etcd-cut
-description: The etcd leader is cut off from both followers, with a client on each side, and thinks that it leads until CheckQuorum.
+description: The etcd leader is partitioned from both followers, with a client on each side. It leads until CheckQuorum makes it step down.
 duration: 20s
 protocol: {name: raft, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}

@@ -1,17 +1,17 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: etcd-lock
-description: The holder of an etcd lock is killed; its lease ends TTL after its last keep-alive, at the next look of the lessor.
+description: The holder of an etcd lock is killed. Its lease expires at the lessor's first scan after the TTL has passed.
 duration: 40s
 protocol: {name: etcd-election, preset: etcd-3.4, recipe: mutex, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
 faults:
-  # At any age of the last keep-alive: one is sent every 2 s.
+  # Keep-alives are sent every 2 s, so the jitter covers every age of the last one.
   - {when: {event: leader_elected}, delay: 8s, jitter: 4s, crash: leader}
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
-  # TTL less the age of the last keep-alive, which is 2 s at most; and half a second for the scan.
+  # The TTL minus the age of the last keep-alive (at most 2 s), plus 0.5 s for the scan.
   detail.election.elected.longest: "<= 5510ms"

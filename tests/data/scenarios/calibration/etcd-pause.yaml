@@ -4,7 +4,7 @@ name: etcd-pause
 description: The etcd leader is stopped (SIGSTOP); three members on one machine, as they were measured.
 duration: 30s
 protocol: {name: raft, preset: etcd-3.4, nodes: 3}
-# Loopback and a local disk: they are not what an election of a second consists of.
+# Loopback and a local disk, which are negligible in an election that takes a second.
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
 faults:
@@ -13,5 +13,5 @@ faults:
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
 expect:
-  # Ten ticks at least, less the age of the last heartbeat and less what is missing of a tick.
+  # At least ten ticks, minus the age of the last heartbeat and the elapsed part of the first tick.
   detail.election.elected.longest: ">= 800ms"

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: etcd-stop
-description: The etcd leader is told to stop (SIGTERM) and hands leadership over before it ends.
+description: The etcd leader receives SIGTERM and transfers leadership before it exits.
 duration: 40s
 protocol: {name: raft, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
-# What a process takes for a message, so that the measured hand-overs come out (tests/tools/calibration, two thirds of them).
-# Beside an election timeout it does not matter.
+# The service time per message is fitted to two thirds of the measured handovers (tests/tools/calibration). It is
+# negligible compared with an election timeout.
 nodes: {service_time: {lognormal: {median: 300us, p99: 1ms}}}
 faults:
   - {when: {event: leader_elected}, delay: 8s, jitter: 2s, stop: leader, restart_after: 5s}

@@ -1,17 +1,17 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: row-lease-kill
-description: The holder of a lease in a database row is killed; its lease ends, and the first of the others to poll gets it.
+description: The holder of a lease in a database row is killed. The first contender to poll after the lease expires acquires it.
 duration: 30s
 protocol: {name: database-row, preset: postgres-row}
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
 faults:
-  # At any age of the last renewal: there is one every second.
+  # Renewals are 1 s apart, so the jitter covers every age of the last one.
   - {when: {event: leader_elected}, delay: 5s, jitter: 3s, crash: leader}
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
-  # TTL less the age of the last renewal, and the next poll.
+  # The TTL minus the age of the last renewal, plus the time until the next poll.
   detail.election.elected.longest: "<= 3.3s"

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: split-vote
-description: Servers with equal logs start at once, at a fixed distance from each other; the first round may elect nobody.
+description: Servers with equal logs and a fixed latency start together. The first round may end in a split vote.
 duration: 60s
 # Dissertation §9.2 measures in units of the range of timeouts: it is 1 s here, so that 100 ms is a tenth.
 protocol: {name: raft, nodes: 5, election_timeout: [1s, 2s], heartbeat_interval: 500ms}

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: stale-lease-read
-description: A leader is cut off with a client and answers its reads without asking anybody, while the others have a leader already.
+description: A leader is partitioned together with a client, and answers its reads locally after the others have elected a new leader.
 duration: 6s
-# etcd's defaults with lease reads (ReadOnlyLeaseBased): the lease ends with CheckQuorum, and no clock is asked.
+# etcd's defaults with lease reads (ReadOnlyLeaseBased). Only CheckQuorum ends the lease; no clock is consulted.
 protocol:
   name: raft
   nodes: 3
@@ -18,10 +18,11 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 60/s, reads: 50%, keys: 1}
 faults:
   - {at: 0s, campaign: n1}
-  # At any phase of the leader's check of its quorum, which comes once a second.
+  # The jitter covers every phase of the leader's quorum check, which runs once a second.
   - {every: 1s, until: 2s, jitter: 1s, partition: [[n1, c1], [n2, n3, c2]], for: 3s}
 preconditions: [leader_changes >= 1]
 expect:
-  # It thinks that it leads for up to two election timeouts; the others elect after one at the earliest, less a tick of 100 ms.
+  # The old leader stays for up to two election timeouts. The others elect after one at the earliest, minus a tick
+  # of 100 ms.
   detail.overlaps: 0..1
   detail.overlaps.longest: <= 1200ms

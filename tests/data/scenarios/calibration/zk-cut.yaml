@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: zk-cut
-description: The leader of a ZooKeeper ensemble is cut off; its followers wait for syncLimit ticks.
+description: The leader of a ZooKeeper ensemble is isolated; its followers wait for syncLimit ticks.
 duration: 150s
 protocol: {name: zookeeper-ensemble, preset: zookeeper-3.8, nodes: 3}
 # Loopback and a local disk.
@@ -12,5 +12,5 @@ faults:
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
 expect:
-  # Five ticks less the age of the last ping, and an election.
+  # Five ticks minus the age of the last ping, plus an election.
   detail.election.elected.longest: ["> 9s", "< 11s"]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: zk-kazoo
-description: The leading client of kazoo's election is killed; its session ends on the ensemble's grid of ticks.
+description: The leading client of a kazoo election is killed. The ensemble expires its session at a tick boundary.
 duration: 120s
 protocol: {name: zookeeper-election, preset: zookeeper-3.8, recipe: kazoo, nodes: 3, servers: 3, session_timeout: 4s}
 # Loopback and a local disk.
@@ -14,5 +14,5 @@ stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
 expect:
   detail.overlaps: 0
-  # 4 s after the last touch, which is at most a ping (1.4 s) old, rounded up to the grid of 2 s.
+  # The session expires 4 s after the last contact, which is at most one ping (1.4 s) old, rounded up to a 2 s tick.
   detail.election.elected.longest: ["> 2.6s", "< 6.5s"]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: zk-pause
-description: Leaders of a ZooKeeper ensemble are stopped (SIGSTOP) one after the other; those that led before are faster.
+description: Successive leaders of a ZooKeeper ensemble are paused (SIGSTOP). Servers that have led before take over faster.
 duration: 200s
 protocol: {name: zookeeper-ensemble, preset: zookeeper-3.8, nodes: 3}
 # Loopback and a local disk.
@@ -12,5 +12,5 @@ faults:
 stop_when: {event: leader_serves, nth: 4, lasting: 1ms}
 preconditions: [leader_changes >= 3]
 expect:
-  # Five ticks less the age of the last ping, and an election.
+  # Five ticks minus the age of the last ping, plus an election.
   detail.election.elected.longest: ["> 9s", "< 11s"]

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: blackhole-leader
-description: The leader is cut off; it steps down within two timeouts, and another is elected.
+description: The leader is isolated; it steps down within two timeouts, and another is elected.
 duration: 20s
-# As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
+# etcd's settings: 100 ms ticks, an election timeout of ten ticks, CheckQuorum with voter stickiness, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
@@ -13,7 +13,8 @@ faults:
   - {at: 3s, isolate: leader, for: 6s}
 preconditions: [leader_changes >= 1]
 expect:
-  # Its check comes every second and ends a leadership whose last second was silent; the others elect after 900 ms at the earliest.
+  # The quorum check runs every second, and fails after a second without replies. The others elect after 900 ms at
+  # the earliest.
   detail.overlaps.longest: <= 1200ms
   detail.outages.system.longest: < 5s
 liveness: {heal_at: 15s, within: 5s}

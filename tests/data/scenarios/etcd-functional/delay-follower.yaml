@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: delay-follower
-description: A follower is slower than a timeout, in both directions; the others go on.
+description: A follower's messages are delayed by about an election timeout in both directions. The others continue.
 duration: 20s
-# As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
+# etcd's settings: 100 ms ticks, an election timeout of ten ticks, CheckQuorum with voter stickiness, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
@@ -14,6 +14,6 @@ faults:
   - {at: 3s, degrade: {from: n1, to: n2, latency: {uniform: [900ms, 1500ms]}}, for: 6s}
 preconditions: [detail.elections >= 1]
 expect:
-  # Its pre-votes find a leader that is heard.
+  # Its pre-votes are rejected, because the others have a live leader.
   detail.elections: 1
 liveness: {heal_at: 15s, within: 5s}

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: disruptive-follower
-description: A follower that hears nothing campaigns in ever higher terms; it deposes the leader once, when it hears again.
+description: A follower stops receiving and campaigns in ever higher terms. It deposes the leader once, after the heal.
 duration: 20s
-# As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, no pre-vote.
+# etcd's settings: 100 ms ticks, an election timeout of ten ticks, CheckQuorum with voter stickiness, no pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}

@@ -3,7 +3,7 @@ schema: 2
 name: leader-superseded
 description: No follower answers; the leader steps down after a timeout or two.
 duration: 20s
-# As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
+# etcd's settings: 100 ms ticks, an election timeout of ten ticks, CheckQuorum with voter stickiness, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
@@ -13,6 +13,6 @@ faults:
   - {at: 3s, isolate: n1, direction: in, for: 6s}
 preconditions: [leader_changes >= 1]
 expect:
-  # It hears of the next leader only when the cut heals: CheckQuorum ends it before.
+  # It would learn of its successor only after the heal, but CheckQuorum makes it step down earlier.
   detail.overlaps.longest: < 1s
 liveness: {heal_at: 15s, within: 5s}

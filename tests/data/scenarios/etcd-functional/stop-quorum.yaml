@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: stop-quorum
-description: A majority is told to end; there is no service until it is back.
+description: A majority is stopped. The cluster is unavailable until it restarts.
 duration: 20s
-# As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, pre-vote.
+# etcd's settings: 100 ms ticks, an election timeout of ten ticks, CheckQuorum with voter stickiness, pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
@@ -13,6 +13,6 @@ faults:
   - {at: 3s, stop: majority, restart_after: 4s}
 preconditions: [detail.outages.system >= 1]
 expect:
-  # For four seconds there is no majority, but for one in which a leader may wait for somebody to take over.
+  # There is no majority for 4 s, minus up to 1 s in which a stopping leader waits for its transfer.
   detail.outages.no_majority: ">= 2900ms"
 liveness: {heal_at: 15s, within: 5s}

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: stuck-candidate
-description: A server that counted up its term alone comes back; the others' answers free it, at the price of one election.
+description: An isolated server rejoins with a higher term. The others' replies bring it back in, at the cost of one election.
 duration: 20s
-# As etcd runs: ticks of 100 ms, timeouts of ten, CheckQuorum with voters that stick to their leader, no pre-vote.
+# etcd's settings: 100 ms ticks, an election timeout of ten ticks, CheckQuorum with voter stickiness, no pre-vote.
 protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, check_quorum: true, voter_stickiness: true, leadership_transfer: true}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}

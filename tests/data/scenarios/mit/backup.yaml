@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: backup
-description: Two minorities collect commands that are never committed, one after the other; the logs become one all the same (TestBackup).
+description: Successive minorities accept commands that are never committed. The logs still converge (TestBackup).
 duration: 12s
 protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}

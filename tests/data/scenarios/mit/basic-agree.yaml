@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: basic-agree
-description: Three servers agree on what clients ask for, at the cost that the lab allows (TestBasicAgree, TestConcurrentStarts, TestCount).
+description: Three servers agree on client commands, within the lab's message budget (TestBasicAgree, TestConcurrentStarts, TestCount).
 duration: 5s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: fail-agree
-description: A follower that was cut off catches up with what was committed meanwhile (TestFailAgree).
+description: A follower that was isolated catches up with what was committed meanwhile (TestFailAgree).
 duration: 9s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}

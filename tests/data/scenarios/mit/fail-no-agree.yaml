@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: fail-no-agree
-description: Three of five are cut off; the leader takes commands that it cannot commit, and they are not lost silently (TestFailNoAgree).
+description: Three of five are isolated; the leader takes commands that it cannot commit, and they are not lost silently (TestFailNoAgree).
 duration: 9s
 protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -12,6 +12,6 @@ faults:
 preconditions: [detail.outages.system >= 2]
 expect:
   detail.outages.no_majority: ">= 1900ms"
-  # Nobody was told of success.
+  # No client was told that these commands succeeded.
   detail.operations.info: ">= 1"
 liveness: {heal_at: 5s, within: 4s}

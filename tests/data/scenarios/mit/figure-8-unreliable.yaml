@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: figure-8-unreliable
-description: The same with messages lost, late and far out of order, and leaders cut off instead of killed (TestFigure8Unreliable).
+description: Figure 8 with messages lost, delayed and heavily reordered, and with leaders isolated instead of killed (TestFigure8Unreliable).
 duration: 22s
 protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 # Two thirds of the messages may be held back for up to 2.2 s.

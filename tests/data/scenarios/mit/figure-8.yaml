@@ -8,7 +8,7 @@ network: {latency: {uniform: [100us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 40/s}
 faults:
-  # Raft Figure 8: what an earlier term left behind must not be committed by counting copies.
+  # Raft Figure 8: an entry from an earlier term must not be committed by counting replicas.
   - {when: {event: leader_elected}, delay: 0ms, jitter: 150ms, times: 40, crash: that node, restart_after: 1200ms}
 preconditions: [detail.elections >= 8]
 expect:

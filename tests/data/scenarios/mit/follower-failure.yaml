@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: follower-failure
-description: A follower is cut off, then the other one; without a majority nothing is committed (TestFollowerFailure).
+description: A follower is isolated, then the other one; without a majority nothing is committed (TestFollowerFailure).
 duration: 12s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -12,6 +12,6 @@ faults:
   - {at: 5s, isolate: followers, for: 2s}
 preconditions: [detail.outages.system >= 2]
 expect:
-  # One follower is enough, none is not.
+  # One follower is enough for a majority; without any there is none.
   detail.outages.no_majority: ">= 1900ms"
 liveness: {heal_at: 8s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: leader-failure
-description: The leader is cut off, then the next one; without a majority nothing is committed (TestLeaderFailure).
+description: The leader is isolated, then the next one; without a majority nothing is committed (TestLeaderFailure).
 duration: 14s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}

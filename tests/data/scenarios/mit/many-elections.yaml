@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: many-elections
-description: Of seven servers up to three are cut off, nine times (TestManyElections).
+description: Of seven servers up to three are isolated, nine times (TestManyElections).
 duration: 15s
 protocol: {name: raft, nodes: 7, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -11,7 +11,7 @@ faults:
   - {every: 1s, first: 1s, until: 10s, isolate: minority, for: 800ms}
 preconditions: [detail.elections >= 2]
 expect:
-  # Four of seven hear each other all the time.
+  # Four of seven are connected throughout.
   detail.outages.no_majority: 0s
   detail.outages.system.longest: < 2s
 liveness: {heal_at: 11s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: quiet-election
-description: Three servers, nothing happens; one is elected and stays (TestInitialElection).
+description: Three servers run without faults. One is elected and stays (TestInitialElection).
 duration: 4s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: re-election
-description: The leader is cut off and comes back; then the two others are cut off, and come back (TestReElection).
+description: The leader is isolated and comes back; then the two others are isolated, and come back (TestReElection).
 duration: 11s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -12,7 +12,7 @@ faults:
   - {at: 4s, partition: [[n1], [n2], [n3]], for: 2s, description: nobody has a quorum}
 preconditions: [leader_changes >= 1]
 expect:
-  # While all are alone nobody is elected: that outage, and nothing else of that length, is justified.
+  # No leader can be elected while every server is isolated. That is the only long outage without a majority.
   detail.outages.no_majority: ">= 1900ms"
   detail.overlaps: ">= 1"
 liveness: {heal_at: 6s, within: 4s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: rejoin
-description: A leader that was cut off with commands of its own comes back, while the next one is cut off (TestRejoin).
+description: A leader that was isolated with commands of its own comes back, while the next one is isolated (TestRejoin).
 duration: 11s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: reliable-churn
-description: Servers are cut off, die and come back all the time, while three clients write (ReliableChurn).
+description: Servers are isolated, die and come back all the time, while three clients write (ReliableChurn).
 duration: 17s
 protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
@@ -12,7 +12,7 @@ faults:
   - {rate: 40/min, until: 10s, crash: a server, restart_after: 600ms}
 preconditions: [detail.elections >= 2]
 expect:
-  # What was acknowledged is there in the end: the invariants and the clients' sessions see to it.
+  # The invariants and the clients' sessions check that acknowledged writes survive.
   detail.violations: 0
   detail.operations.ok: ">= 50"
 liveness: {heal_at: 11s, within: 5s}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: snapshot-install-unreliable-crash
-description: The same with crashes, and messages lost and late (TestSnapshotInstallUnCrash).
+description: A follower catches up from snapshots, with crashes and with lost and delayed messages (TestSnapshotInstallUnCrash).
 duration: 14s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms, snapshot_entries: 10}
 # A tenth of the requests and of the answers is lost, the rest are late by up to 26 ms.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: snapshot-install
-description: A follower that was cut off lacks entries that are compacted already; it gets a snapshot (TestSnapshotInstall).
+description: A follower that was isolated lacks entries that are compacted already; it gets a snapshot (TestSnapshotInstall).
 duration: 13s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms, snapshot_entries: 10}
 network: {latency: {uniform: [100us, 1ms]}}

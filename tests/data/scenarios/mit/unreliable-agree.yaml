@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: unreliable-agree
-description: A tenth of all messages is lost and the rest are late; the servers agree all the same (TestUnreliableAgree).
+description: A tenth of all messages is lost and the rest are late; the servers still agree (TestUnreliableAgree).
 duration: 12s
 protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 # A tenth of the requests and of the answers is lost, the rest are late by up to 26 ms.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: unreliable-churn
-description: Servers are cut off, die and come back all the time, while three clients write (UnreliableChurn).
+description: Servers are isolated, die and come back all the time, while three clients write (UnreliableChurn).
 duration: 17s
 protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 # A tenth of the requests and of the answers is lost, the rest are late by up to 26 ms.
@@ -13,7 +13,7 @@ faults:
   - {rate: 40/min, until: 10s, crash: a server, restart_after: 600ms}
 preconditions: [detail.elections >= 2]
 expect:
-  # What was acknowledged is there in the end: the invariants and the clients' sessions see to it.
+  # The invariants and the clients' sessions check that acknowledged writes survive.
   detail.violations: 0
   detail.operations.ok: ">= 50"
 liveness: {heal_at: 11s, within: 5s}

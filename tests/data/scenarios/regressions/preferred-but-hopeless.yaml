@@ -1,9 +1,7 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: preferred-but-hopeless
-description: >-
-  A server was cut off while it was removed and added again, and campaigns among the members of long ago. The only one
-  that can win has a lower priority, and is elected all the same.
+description: A server is isolated while it is removed and added again, and campaigns in an outdated configuration. The only server that can win has a lower priority, and must still be elected.
 duration: 30s
 protocol: {name: raft, nodes: 4, voters: 3, learners: 1, membership: joint, priorities: "2 2 2 1"}
 network: {latency: {uniform: [1ms, 5ms]}}
@@ -16,7 +14,8 @@ faults:
   - {at: 7s, members: {voters: n1}}
 preconditions: [detail.leaderships >= 3, detail.outages.system >= 2]
 expect:
-  # n1 asks n2 and n3, so that n4 hears its terms only by campaigning, and is elected when its next timeout is shorter than
-  # what is left of n1's. Of timeouts U(0.15, 0.3) s it is in one round of nine; of one that is always 0.15 s longer than
-  # n1's it never is (seed 3660 of the swarm of switches). After 1 s without n1, 14 s are 62 rounds: (8/9)^62 < 0.1 %.
+  # n1 sends its requests to n2 and n3, so n4 learns n1's term only by campaigning. n4 is elected when its next
+  # timeout is shorter than the remainder of n1's. With timeouts of U(0.15, 0.3) s that happens in one round in
+  # nine; if n4's is always 0.15 s longer, it never happens (seed 3660 of the swarm of switches). After 1 s without
+  # n1, 14 s is 62 rounds: (8/9)^62 < 0.1 %.
   detail.outages.system.longest: "< 15s"
