@@ -3,7 +3,7 @@
 - `quantile`: the median or another quantile of durations, of which a run may have several.
 - `mean`: the mean of one value per run.
 - `difference`: the mean paired difference between two configurations under the same seeds.
-- `share`: the fraction of runs in which something happened.
+- `proportion`: the fraction of runs in which something happened.
 
 Each returns an `Estimate`. `is_rarer` tests whether two counts of runs differ significantly.
 """
@@ -115,7 +115,7 @@ def difference(ours: Sequence[float], theirs: Sequence[float]) -> Estimate:
     return mean([our - their for our, their in zip(ours, theirs, strict=True)])
 
 
-def share(hits: int, runs: int) -> Estimate:
+def proportion(hits: int, runs: int) -> Estimate:
     """Estimate the fraction of runs with a hit, with exact binomial limits (Clopper and Pearson, 1934).
 
     For no hits in 100 runs, the upper limit is 0.036.

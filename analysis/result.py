@@ -21,7 +21,7 @@ from sim.errors import TraceError
 from sim.files import write_text
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Condition
-from sim.trace.records import MILESTONES, EffectJudged, Operation, Record, RunStarted, Violated
+from sim.trace.records import TRACE_EVENTS, EffectJudged, Operation, Record, RunStarted, Violated
 from sim.trace.run_data import Run
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 TRACES = ("trace.jsonl", "trace.parquet")
 CLOSE_UP = "close-up.json"
-_ALWAYS_RECORDED = frozenset(MILESTONES)
+_ALWAYS_RECORDED = frozenset(TRACE_EVENTS)
 
 
 @dataclass(eq=False, repr=False)
@@ -443,7 +443,7 @@ def _level(details: Sequence[Record]) -> str:
 
 def tally_of(records: Sequence[Record], details: Sequence[Record]) -> OperationTally:
     """Compute the totals over the client commands in a trace, as the run itself would."""
-    tally = OperationTally(started(records).bound_ns)
+    tally = OperationTally(started(records).client_timeout_ns)
     operations = sorted((r for r in details if type(r) is Operation), key=attrgetter("at_ns"))
     for operation, slot in [(operation, tally.invoked(operation.at_ns)) for operation in operations]:
         tally.attempts += operation.attempts

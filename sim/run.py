@@ -100,7 +100,7 @@ def _run_data(cluster: Cluster) -> Run:
     """Extract the records and totals of a finished run."""
     digest = cluster.trace.digest
     return Run(
-        records=cluster.trace.milestones,
+        records=cluster.trace.events,
         details=cluster.trace.details or [],
         tally=cluster.tally,
         costs=cluster.costs,

@@ -139,7 +139,7 @@ class _Scan:
 
     def look(self, at_ns: int) -> None:
         world = self.world
-        leaders = [leader for leader in world.beliefs.items() if leader[0] in world.running]
+        leaders = [leader for leader in world.leader_terms.items() if leader[0] in world.running]
         serving = [
             (term, node) for node, term in leaders if not self.stalled.get((node, term)) and world.works(node)
         ]

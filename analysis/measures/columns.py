@@ -101,13 +101,13 @@ _DEFINITIONS = {
     amount    int    how many occurrences the row stands for
     detail    text   further evidence, with the responsible line of code if it is known""",
     "assumptions": """
-    bound        text   "clock_rate", "clock_error", "pause" or "delay"
-    unit         text   unit of the numbers in the row: "ppm" or "s"
-    assumed      float  the limit that the protocol assumes; NaN if it has none
-    granted      float  the limit in the scenario's `must_tolerate:`; NaN if it has none
-    measured     float  the worst value in the run
-    worst_of     text   the node or link with that value
-    exceeded_by  float  measured - assumed; NaN if the assumption held""",
+    bound          text   "clock_rate", "clock_error", "pause" or "delay"
+    unit           text   unit of the numbers in the row: "ppm" or "s"
+    assumed        float  the limit that the protocol assumes; NaN if it has none
+    must_tolerate  float  the limit in the scenario's `must_tolerate:`; NaN if it has none
+    measured       float  the worst value in the run
+    worst_of       text   the node or link with that value
+    exceeded_by    float  measured - assumed; NaN if the assumption held""",
     "outages": f"""
     view             text   "system" (no working leader), "leadership" (no leader) or "client"{_INTERVAL}
     no_majority_s    float  the part in which no majority was up and connected
@@ -205,7 +205,6 @@ def _values(row: Any) -> dict[str, Any]:
 
 
 _READERS: dict[tuple[str, str], Callable[[Any], Any]] = {
-    ("anomalies", "anomaly"): attrgetter("harm"),
     ("failovers", "fault"): lambda failover: failover.fault and failover.fault.fault,
     ("failovers", "cause"): lambda failover: failover.fault and failover.fault.action,
     ("operations", "invoked_at_s"): reader("at_s"),

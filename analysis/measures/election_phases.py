@@ -261,7 +261,7 @@ def calls(records: Sequence[Record]) -> Calls:
     until the end of the run. The wait excludes a leader that resumes only to step down.
     """
     start = started(records)
-    search = _Search(State.of(start), start.at_ns, start.bound_ns)
+    search = _Search(State.of(start), start.at_ns, start.client_timeout_ns)
     for at_ns, simultaneous in instants(records):
         changed = search.apply(simultaneous)
         while changed:
@@ -273,13 +273,22 @@ class _Search:
     """Replays the trace instant by instant. At any time there is either an open election or a leader."""
 
     __slots__ = (
-        "averted", "bound_ns", "candidacies", "crashed", "done", "faults", "leader", "open", "served",
-        "since_ns", "world",
+        "averted",
+        "candidacies",
+        "client_timeout_ns",
+        "crashed",
+        "done",
+        "faults",
+        "leader",
+        "open",
+        "served",
+        "since_ns",
+        "world",
     )  # fmt: skip
 
-    def __init__(self, world: State, at_ns: int, bound_ns: int) -> None:
+    def __init__(self, world: State, at_ns: int, client_timeout_ns: int) -> None:
         self.world = world
-        self.bound_ns = bound_ns
+        self.client_timeout_ns = client_timeout_ns
         self.done: list[Call] = []
         self.averted = 0
         self.open: Call | None = Call(at_ns, "start", "", 0)
@@ -318,10 +327,10 @@ class _Search:
 
     def _watch_leader(self, at_ns: int) -> bool:
         node, term = self.leader
-        highest = self.world.highest_believer()
+        highest = self.world.newest_leader()
         if not self._leads(node, term):
             # It may have crashed and started again at one instant.
-            struck = "crash" if node in self.crashed else self.world.ailment(node)
+            struck = "crash" if node in self.crashed else self.world.why_cannot_lead(node)
             self._call(at_ns, struck or self._fault_on(node))
         elif highest is not None and highest[0] > term:
             # The old leader was healthy, so the election is dated from the other node's candidacy.
@@ -332,7 +341,7 @@ class _Search:
         return True
 
     def _leads(self, node: str, term: int) -> bool:
-        return self.world.beliefs.get(node) == term and self.world.has_quorum(node)
+        return self.world.leader_terms.get(node) == term and self.world.has_quorum(node)
 
     def _fault_on(self, node: str) -> str:
         fault = self.faults.latest_on(node)
@@ -344,9 +353,9 @@ class _Search:
         self.open = Call(fault_at_ns, cause, *self.leader)
 
     def _await_new_leader(self, call: Call, at_ns: int) -> bool:
-        if call.recovered_at_ns is not None and at_ns - call.recovered_at_ns >= self.bound_ns:
+        if call.recovered_at_ns is not None and at_ns - call.recovered_at_ns >= self.client_timeout_ns:
             return self._avert()
-        highest = self.world.highest_believer()
+        highest = self.world.newest_leader()
         if highest is not None and highest[0] > call.old_term:
             call.believed_at_ns = at_ns
             call.new_term, call.new_leader = highest
@@ -358,7 +367,7 @@ class _Search:
             if call.recovered_at_ns is None:
                 call.recovered_at_ns = at_ns
         elif call.recovered_at_ns is not None:
-            if self.world.beliefs.get(call.old_leader) == call.old_term:
+            if self.world.leader_terms.get(call.old_leader) == call.old_term:
                 return self._avert()  # another fault has hit it, which starts the next election
             call.recovered_at_ns = None
         return False

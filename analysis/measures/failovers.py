@@ -69,13 +69,13 @@ def failovers(records: Sequence[Record], line: Timeline | None = None) -> list[F
     whose new leaders fail immediately would look fast.
     """
     line = timeline(records) if line is None else line
-    bound_ns = started(records).bound_ns
+    client_timeout_ns = started(records).client_timeout_ns
     merged: list[Failover] = []
     for failover in _gaps(records, line):
         if (
             merged
             and not (merged[-1].planned or failover.planned)
-            and failover.from_ns - merged[-1].to_ns < bound_ns
+            and failover.from_ns - merged[-1].to_ns < client_timeout_ns
         ):
             merged[-1] = _joined(merged[-1], failover)
         else:
@@ -154,7 +154,7 @@ def _suspects(records: Sequence[Record], at: Sequence[int]) -> Iterator[Suspects
     the active faults, newest first, and then those that started within the following client timeout. A later
     fault can be the cause because a stall is dated from the start of the write that the fault interrupted.
     """
-    bound_ns = started(records).bound_ns
+    client_timeout_ns = started(records).client_timeout_ns
     changes = [record for record in records if type(record) in (FaultStarted, FaultEnded, ClockChanged)]
     starts = [record for record in changes if type(record) is FaultStarted]
     now, taken = FaultsOn(), 0
@@ -163,8 +163,11 @@ def _suspects(records: Sequence[Record], at: Sequence[int]) -> Iterator[Suspects
         for change in changes[taken:upto]:
             now.apply(change)
         taken = upto
-        first, middle = bisect_left(starts, at_ns - bound_ns, key=_AT), bisect_right(starts, at_ns, key=_AT)
-        after = starts[middle : bisect_right(starts, at_ns + bound_ns, key=_AT)]
+        first, middle = (
+            bisect_left(starts, at_ns - client_timeout_ns, key=_AT),
+            bisect_right(starts, at_ns, key=_AT),
+        )
+        after = starts[middle : bisect_right(starts, at_ns + client_timeout_ns, key=_AT)]
         yield starts[first:middle][::-1], [*reversed(now.on.values()), *after]
 
 

@@ -136,7 +136,7 @@ class _Nodes:
             return
         world = self._world
         for node, before in self.now.items():
-            now = self._state(node), world.beliefs.get(node) or world.service_leaders.get(node, 0)
+            now = self._state(node), world.leader_terms.get(node) or world.service_leaders.get(node, 0)
             if now != before:
                 self.now[node] = now
                 yield node, now
@@ -160,11 +160,11 @@ class _Nodes:
             return "crashed" if node in self._crashed else "not started"
         if node not in world.running:
             return "paused"
-        leads = node in world.beliefs or node in world.service_leaders
-        if world.ailment(node) == "partition":
+        leads = node in world.leader_terms or node in world.service_leaders
+        if world.why_cannot_lead(node) == "partition":
             return "leader, partitioned" if leads else "partitioned"
         if leads:
-            return "leader" if node in world.beliefs else "service leader"
+            return "leader" if node in world.leader_terms else "service leader"
         return "candidate" if node in self._candidates else "follower"
 
 
@@ -213,7 +213,7 @@ class Band:
 
     number: int
     action: str
-    about: str
+    description: str
     targets: tuple[str, ...]
     from_ns: int
     to_ns: int
@@ -237,9 +237,9 @@ def bands(records: Sequence[Record]) -> list[Band]:
 
 
 def _band(start: FaultStarted, to_ns: int) -> Band:
-    about = start.about or " ".join([start.action, *start.targets])
+    description = start.description or " ".join([start.action, *start.targets])
     return Band(
-        start.fault, start.action, about, start.targets, start.at_ns, to_ns, start.past, start.category
+        start.fault, start.action, description, start.targets, start.at_ns, to_ns, start.past, start.category
     )
 
 

@@ -185,7 +185,7 @@ class BoundHeld:
     bound: str
     unit: str
     assumed: float | None
-    granted: float | None
+    must_tolerate: float | None
     measured: float
     worst_of: str
     exceeded_by: float | None
@@ -198,9 +198,11 @@ def bounds(records: Sequence[Record]) -> list[BoundHeld]:
 
 def _held(record: BoundMeasured) -> BoundHeld:
     unit, scale = _UNITS[record.bound]
-    assumed, granted = (
-        None if limit is None else limit / scale for limit in (record.assumed, record.granted)
+    assumed, must_tolerate = (
+        None if limit is None else limit / scale for limit in (record.assumed, record.must_tolerate)
     )
     beyond = 0 if record.assumed is None else max(0, record.measured - record.assumed)
     measured = record.measured / scale
-    return BoundHeld(record.bound, unit, assumed, granted, measured, record.worst_of, beyond / scale or None)
+    return BoundHeld(
+        record.bound, unit, assumed, must_tolerate, measured, record.worst_of, beyond / scale or None
+    )

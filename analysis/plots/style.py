@@ -221,7 +221,7 @@ def draw_faults(ax: Axes, records: Sequence[Record]) -> None:
         ax.axvspan(since, to, color=QUIET, alpha=0.25, linewidth=0, zorder=0)
         ax.axvline(since, color=QUIET, linewidth=0.8, linestyle=":", zorder=0)
         if since >= free_at:
-            text, above = truncated(band.about), ax.get_xaxis_transform()
+            text, above = truncated(band.description), ax.get_xaxis_transform()
             ax.text(since, 1.01, text, transform=above, fontsize=7, color=SOFT, va="bottom")
             free_at = since + width * (len(text) + 2) / 110
 

@@ -67,7 +67,7 @@ def _faults(records: Sequence[Record], from_ns: int, to_ns: int) -> Iterator[Eve
     for number, band in enumerate(bands(records), start=1):
         since, until = max(band.from_ns, from_ns), min(band.to_ns, to_ns)
         if since <= until:
-            yield _slice(band.about, FAULTS, number, since, until - since, {})
+            yield _slice(band.description, FAULTS, number, since, until - since, {})
 
 
 def _slice(name: str, process: int, thread: int, at_ns: int, duration_ns: int, args: Event) -> Event:

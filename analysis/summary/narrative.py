@@ -178,7 +178,7 @@ def old_leaders(records: Sequence[Record]) -> list[OldLeader]:
 
 
 def _old_leader_event(old: OldLeader, records: Sequence[Record]) -> Event:
-    bound_ns = started(records).bound_ns
+    client_timeout_ns = started(records).client_timeout_ns
     resumed = [
         r.at_ns for r in records if type(r) is Resumed and r.node == old.node and r.at_ns <= old.from_ns
     ]
@@ -186,7 +186,7 @@ def _old_leader_event(old: OldLeader, records: Sequence[Record]) -> Event:
     lasted = old.to_ns - old.from_ns
     effect = f"kept writing for {format_duration(lasted)}" if lasted else "did a stale write"
     effect += f" beside {newer}{_line(old, records)}"
-    if resumed and old.from_ns - resumed[-1] <= bound_ns:
+    if resumed and old.from_ns - resumed[-1] <= client_timeout_ns:
         return Event(resumed[-1], f"{old.node} resumed", effect, inf)
     return Event(old.from_ns, f"{old.node} was replaced", effect, inf)
 

@@ -230,11 +230,11 @@ def figures_of(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = (
     been waiting since before it.
     """
     timeline = facts.timeline
-    since_ns -= started(run.records).bound_ns
+    since_ns -= started(run.records).client_timeout_ns
     gaps = [to - since for since, to in timeline.system_gaps if since >= since_ns]
     overlaps = [to - since for since, to in timeline.split_brain if since >= since_ns]
     stale = [event for event in facts.incidents_of("stale_write") if event.from_ns >= since_ns]
-    damaged = [event for event in facts.of(Damaged) if event.at_ns >= since_ns]
+    anomalies = [event for event in facts.of(Damaged) if event.at_ns >= since_ns]
     return {
         "failovers": sum(failover.from_ns >= since_ns for failover in facts.failovers),
         "downtime": sum(gaps) / SECOND,
@@ -242,7 +242,7 @@ def figures_of(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = (
         "split_brain_time": sum(overlaps) / SECOND,
         "stale_writes": len(stale),
         "lost_writes": Metrics(run)["lost_writes"] or 0,
-        **{name: sum(event.amount for event in damaged if event.harm == name) for name in names},
+        **{name: sum(event.amount for event in anomalies if event.anomaly == name) for name in names},
     }
 
 

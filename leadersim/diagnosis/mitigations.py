@@ -17,7 +17,7 @@ from sim.faults.process import Pause
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import quantiles
 from sim.scenario import Scenario
-from sim.scenario.components import Choice
+from sim.scenario.components import Component
 from sim.schema.quantities import written_duration
 
 
@@ -67,7 +67,7 @@ def mitigations(scenario: Scenario) -> list[Mitigation]:
     return list(by_setting.values())
 
 
-def _repairs(protocol: Choice) -> Iterator[Mitigation]:
+def _repairs(protocol: Component) -> Iterator[Mitigation]:
     """Yield the default (or preset) value of each parameter that breaks a validation rule."""
     defaults = {preset.name: preset.values() for preset in protocol.spec.presets}.get(protocol.preset, {})
     broken = _broken(protocol.spec, protocol.parameters)
@@ -77,7 +77,7 @@ def _repairs(protocol: Choice) -> Iterator[Mitigation]:
             yield Mitigation(_setting(field, value), "nothing: the present value breaks a rule")
 
 
-def _changes(protocol: Choice) -> Iterator[Mitigation]:
+def _changes(protocol: Component) -> Iterator[Mitigation]:
     """Yield the changes of single parameters that have an effect and are allowed."""
     for field, change, cost in _candidates(protocol.parameters):
         if has_effect(field.metadata["requires"], partial(getattr, protocol.parameters)):
@@ -148,7 +148,7 @@ def _broken(spec: ProtocolSpec, parameters: Any) -> int:
     return len([*spec.check(checked)])
 
 
-def _is_allowed(protocol: Choice, field: Field[Any], value: Any) -> bool:
+def _is_allowed(protocol: Component, field: Field[Any], value: Any) -> bool:
     """Return whether a new value breaks no further rule and does not narrow the fault model."""
     spec, old = protocol.spec, protocol.parameters
     lowest = min(value) if isinstance(value, tuple) else value

@@ -168,7 +168,7 @@ class Cluster:
     def start(self) -> None:
         """Start every process, at time 0 or after the scenario's start delay."""
         scenario, group = self.scenario, self.group
-        self.trace.milestone(
+        self.trace.add_event(
             RunStarted(
                 0,
                 scenario.name,
@@ -210,7 +210,7 @@ class Cluster:
         self.tally.finish(self.now)
         self.costs.messages = self.network.messages
         self.costs.fsyncs = sum(node.disk.fsyncs for node in self.nodes.values())
-        self.trace.milestone(RunEnded(self.now, reason))
+        self.trace.add_event(RunEnded(self.now, reason))
 
     def break_assumption(self, assumption: str) -> None:
         """Record that storage is no longer stable. `assumption` describes what happened."""
@@ -220,13 +220,13 @@ class Cluster:
         """Record a violation, unless the condition of that guarantee was broken earlier."""
         if not self.fault_model.is_guaranteed(property):
             return
-        outside, granted = self.fault_model.broken_assumptions()
+        outside, tolerated = self.fault_model.broken_assumptions()
         if outside and property == NEVER_EXCUSED:
             evidence += f" (not excused by the broken assumption: {outside})"
             outside = ""
-        if granted and not outside:
-            evidence += f" (within must_tolerate, but beyond the protocol's assumptions: {granted})"
-        self.trace.milestone(Violated(self.now, property, nodes, evidence, outside))
+        if tolerated and not outside:
+            evidence += f" (within must_tolerate, but beyond the protocol's assumptions: {tolerated})"
+        self.trace.add_event(Violated(self.now, property, nodes, evidence, outside))
         if self.ends_at_violation and not outside:
             self.stop("violation")
 

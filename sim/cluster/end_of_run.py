@@ -41,14 +41,14 @@ class RunEnd:
             world.kernel.call_at(min(self._latest_ns, world.now + self._client_timeout_ns), self.check)
 
     def _has_leader(self) -> bool:
-        milestones = self._world.trace.milestones
+        events = self._world.trace.events
         if self._state is None:
-            self._state = State.of(milestones[0])
+            self._state = State.of(events[0])
         state = self._state
-        for record in milestones[self._seen :]:
+        for record in events[self._seen :]:
             state.apply(record)
-        self._seen = len(milestones)
-        return any(state.works(node) and not self._is_stalled(node) for node in state.beliefs)
+        self._seen = len(events)
+        return any(state.works(node) and not self._is_stalled(node) for node in state.leader_terms)
 
 
 def longest_timer(parameters: Any) -> int:

@@ -37,18 +37,18 @@ Measured = tuple[int, str]
 class Bound:
     """A limit in ppb or nanoseconds, as the protocol assumes it and as the scenario requires it.
 
-    `granted` comes from `must_tolerate`. None means that no limit was stated.
+    `must_tolerate` comes from the scenario. None means that no limit was stated.
     """
 
     name: str
     meaning: str
     assumed: int | None
-    granted: int | None
+    must_tolerate: int | None
 
     @property
     def of_interest(self) -> bool:
         """True if the protocol or the scenario names this bound."""
-        return self.assumed is not None or self.granted is not None
+        return self.assumed is not None or self.must_tolerate is not None
 
     def is_broken(self, measured: int) -> bool:
         """Return whether `measured` exceeds the protocol's assumption."""
@@ -56,20 +56,23 @@ class Bound:
 
     def is_outside(self, measured: int) -> bool:
         """Return whether `measured` exceeds both the assumption and `must_tolerate`."""
-        return self.is_broken(measured) and (self.granted is None or measured > self.granted)
+        return self.is_broken(measured) and (self.must_tolerate is None or measured > self.must_tolerate)
 
 
 def bounds_of(world: World, scenario: Scenario) -> tuple[Bound, ...]:
     """Return the bounds of a cluster's protocol and scenario."""
-    assumed, granted = world.protocol.assumed(world.parameters), scenario.must_tolerate
+    assumed, must_tolerate = world.protocol.assumed(world.parameters), scenario.must_tolerate
     rate = None if assumed.clock_rate_ppm is None else assumed.clock_rate_ppm * PPB_PER_PPM
     return (
-        Bound("clock_rate", "the clock of {} had a rate error of", rate, granted.clock_rate_ppb),
+        Bound("clock_rate", "the clock of {} had a rate error of", rate, must_tolerate.clock_rate_ppb),
         Bound(
-            "clock_error", "the wall clock of {} was off by", assumed.clock_error_ns, granted.clock_error_ns
+            "clock_error",
+            "the wall clock of {} was off by",
+            assumed.clock_error_ns,
+            must_tolerate.clock_error_ns,
         ),
-        Bound("pause", "{} was paused for", assumed.pause_ns, granted.pause_ns),
-        Bound("delay", "a message on {} took", assumed.delay_ns, granted.delay_ns),
+        Bound("pause", "{} was paused for", assumed.pause_ns, must_tolerate.pause_ns),
+        Bound("delay", "a message on {} took", assumed.delay_ns, must_tolerate.delay_ns),
     )
 
 
@@ -140,8 +143,8 @@ class FaultModel:
         """
         measured = [(bound, *self._measures[bound.name]()) for bound in self.bounds]
         outside = [self._describe(*row) for row in measured if row[0].is_outside(row[1])]
-        granted = [self._describe(*row) for row in measured if row[0].is_broken(row[1])]
-        return "; ".join(filter(None, (self._broken, *outside))), "" if outside else "; ".join(granted)
+        tolerated = [self._describe(*row) for row in measured if row[0].is_broken(row[1])]
+        return "; ".join(filter(None, (self._broken, *outside))), "" if outside else "; ".join(tolerated)
 
     @property
     def lapsed(self) -> frozenset[str]:
@@ -171,8 +174,8 @@ class FaultModel:
         show = ratio if bound.name == "clock_rate" else _duration
         protocol, excess = self._world.protocol.name, show(measured - bound.assumed)
         text = f"{bound.meaning.format(where)} {show(measured)}; {protocol} tolerates {show(bound.assumed)}"
-        if bound.granted is not None:
-            text += f", must_tolerate is {show(bound.granted)}"
+        if bound.must_tolerate is not None:
+            text += f", must_tolerate is {show(bound.must_tolerate)}"
         return f"{bound.name}: {text} (exceeded by {excess})"
 
     def _track_down_nodes(self, until_led: bool) -> None:
@@ -213,9 +216,14 @@ class FaultModel:
             if bound.of_interest:
                 worst, where = self._measures[bound.name]()
                 record = BoundMeasured(
-                    self._world.now, bound.name, bound.assumed, bound.granted, worst, where if worst else ""
+                    self._world.now,
+                    bound.name,
+                    bound.assumed,
+                    bound.must_tolerate,
+                    worst,
+                    where if worst else "",
                 )
-                self._world.trace.milestone(record)
+                self._world.trace.add_event(record)
 
 
 def ratio(ppb: int) -> str:

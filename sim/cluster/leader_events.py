@@ -1,4 +1,4 @@
-"""Derives the leadership and membership milestones that the analysis needs from protocol events."""
+"""Derives the leadership and membership trace events that the analysis needs from protocol events."""
 
 from __future__ import annotations
 
@@ -54,12 +54,12 @@ class LeaderEvents:
     def campaigned(self, node: str, term: int) -> None:
         """Record that a contender became a candidate."""
         if node in self._group.contenders:
-            self._trace.milestone(Campaigned(self._trace.now, node, self._number(term)))
+            self._trace.add_event(Campaigned(self._trace.now, node, self._number(term)))
 
     def leader_known(self, node: str, leader: str, term: int) -> None:
         """Record that a contender learned of a leader."""
         if node in self._group.contenders:
-            self._trace.milestone(LeaderKnown(self._trace.now, node, leader, self._number(term)))
+            self._trace.add_event(LeaderKnown(self._trace.now, node, leader, self._number(term)))
 
     def _number(self, term: int) -> int:
         return term if self._numbering is None else self._numbering.of(term)
@@ -86,11 +86,11 @@ class LeaderEvents:
         A crash already ends the service, so it counts as a stall only if the leader had been replaced before.
         """
         if node in self._replaced:
-            self._trace.milestone(Stalled(self._trace.now, node, *self._replaced.pop(node)))
+            self._trace.add_event(Stalled(self._trace.now, node, *self._replaced.pop(node)))
         if node == self._leader[0]:
             waits_since = self._unwatch()
             if waits_since is not None and reason != "crashed":
-                self._trace.milestone(Stalled(self._trace.now, node, self._leader[1], waits_since))
+                self._trace.add_event(Stalled(self._trace.now, node, self._leader[1], waits_since))
 
     def _unwatch(self) -> int | None:
         """Stop watching the newest leader, and return the time of its oldest pending write."""
@@ -137,7 +137,7 @@ class LeaderEvents:
     def _stalled_since(self, since_ns: int) -> None:
         now = self._trace.kernel._now
         if now - since_ns > self._timeout_ns:
-            self._trace.milestone(Stalled(now, *self._leader, since_ns))
+            self._trace.add_event(Stalled(now, *self._leader, since_ns))
 
     def is_stalled(self, node: str) -> bool:
         """Return whether this leader has had a write pending for longer than the client timeout."""
@@ -152,14 +152,14 @@ class LeaderEvents:
         """Record the first successful answer that a client receives from a new term."""
         if term > self.newest_answer:
             self.newest_answer = term
-            self._trace.milestone(Answered(self._trace.now, client, node, term))
+            self._trace.add_event(Answered(self._trace.now, client, node, term))
 
     def finish(self) -> None:
         """Record the stalls that are still in progress at the end of the run."""
         if self._pending:
             self._stalled_since(self._pending[0][1])
         for node, waited in self._replaced.items():
-            self._trace.milestone(Stalled(self._trace.now, node, *waited))
+            self._trace.add_event(Stalled(self._trace.now, node, *waited))
 
 
 Members = tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]]
@@ -197,4 +197,4 @@ class MembershipEvents:
         members = self._known[node]
         if members != self._written:
             self._written = members
-            self._trace.milestone(MembersChanged(self._trace.now, node, *members))
+            self._trace.add_event(MembersChanged(self._trace.now, node, *members))

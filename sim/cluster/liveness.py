@@ -126,7 +126,7 @@ class LivenessPhase:
         return leader is not None and any(
             type(record) is Served
             and (record.node, record.term) == (leader, self._world.leading_term(leader))
-            for record in self._world.trace.milestones
+            for record in self._world.trace.events
         )
 
     def _leaders(self) -> tuple[str, ...]:
@@ -139,7 +139,7 @@ class LivenessPhase:
     def _check_split_brain(self) -> None:
         """Report a split brain that has lasted for more than half of `within`."""
         world, leaders = self._world, self._leaders()
-        began = {record.node: record.at_ns for record in world.trace.milestones if type(record) is Led}
+        began = {record.node: record.at_ns for record in world.trace.events if type(record) is Led}
         # Under packet loss, a second leader may appear briefly at any time.
         if len(leaders) > 1 and world.now - max(began[node] for node in leaders) > self._half_within_ns:
             world.report("lasting_split", leaders, "these nodes all still lead long after healing")

@@ -133,7 +133,7 @@ class Node:
             return
         refusal = "checksum mismatch" if self.disk.corrupt else "disk full" if self.disk.full else ""
         if refusal:
-            self.trace.milestone(StartRefused(self.now, self.name, refusal))
+            self.trace.add_event(StartRefused(self.now, self.name, refusal))
             return
         self.incarnation += 1
         self.host_up = True

@@ -96,17 +96,17 @@ def codec_of(cls: type) -> Codec:
 class Trace:
     """The records of one run, and the listeners to its events.
 
-    Milestones are kept at every level, and details only at "summary" and "full"; see `sim.trace.records`.
+    Trace events are kept at every level, and details only at "summary" and "full"; see `sim.trace.records`.
     """
 
-    __slots__ = ("_by_node", "codecs", "details", "digest", "kernel", "level", "listeners", "milestones")
+    __slots__ = ("_by_node", "codecs", "details", "digest", "events", "kernel", "level", "listeners")
 
     def __init__(self, kernel: Kernel, level: Level, digest: bool = True) -> None:
         self.kernel = kernel
         self.level = level
         self.codecs: dict[type, Codec] = {}  # for the message classes seen so far
         self.digest = Digest() if digest and level != "off" else None
-        self.milestones: list[Record] = []
+        self.events: list[Record] = []
         self.details: list[Record] | None = [] if level in ("summary", "full") else None
         self.listeners: Listeners = defaultdict(list)
         self._by_node: dict[str, Listeners] = {}
@@ -136,13 +136,13 @@ class Trace:
             listener(node, *values)
 
     def happened(self, record: Record, *values: Any) -> None:
-        """Keep a node's milestone, and emit an event of the same kind with `values`."""
-        self.milestone(record)
+        """Keep a node's trace event, and call the listeners to its kind with `values`."""
+        self.add_event(record)
         self.emit(kind_of(record.__class__), record.node, *values)
 
-    def milestone(self, record: Record) -> None:
+    def add_event(self, record: Record) -> None:
         """Keep a record at every trace level, and add it to the digest."""
-        self.milestones.append(record)
+        self.events.append(record)
         if self.digest is not None:
             self.digest.add(_integers(record))
             self.digest.flush_if_large()

@@ -110,7 +110,7 @@ class RunLimits:
         """End the run with a UserError once it is clear that it needs too many events or records."""
 
         def kept() -> int:
-            return len(trace.milestones) + len(trace.details or ())
+            return len(trace.events) + len(trace.details or ())
 
         def check() -> None:
             if kept() > RECORDS_MAX:

@@ -17,8 +17,8 @@ from protocols.registry import imported
 from sim.faults import admin, disk_and_clock, network, process
 from sim.faults.base import TIMING_OPTIONS, TIMINGS
 from sim.faults.base import Fault as Fault
-from sim.schema.base import SHARED, Context, mistakes, nearest
-from sim.schema.quantities import DURATION_MAX_NS, found, written_duration
+from sim.schema.base import SHARED, Context, ErrorAt, nearest, validation_error
+from sim.schema.quantities import DURATION_MAX_NS, describe, written_duration
 from sim.schema.selectors import EACH, words_of
 
 FAULTS: dict[str, type[Fault]] = {
@@ -34,8 +34,6 @@ NAME = "name"
 
 OCCURRENCES_MAX = 1_000_000
 """The limit on scheduled occurrences of all faults in a run. Each adds records to the trace."""
-
-Mistake = tuple[tuple[str, ...], str]
 
 
 class _Entry:
@@ -77,16 +75,16 @@ def _imported(target: str) -> type[Fault]:
 
 def _read(value: Any, context: Context) -> Fault:
     if not isinstance(value, Mapping):
-        raise ValueError(f"found {found(value)}, expected a mapping such as {{at: 10s, crash: leader}}")
+        raise ValueError(f"found {describe(value)}, expected a mapping such as {{at: 10s, crash: leader}}")
     actions = [key for key in value if key in FAULTS or key == NAME]
     errors = _timing_errors(value)
     if len(actions) != 1:
-        raise mistakes([((), _not_one("action", actions, FAULTS, value)), *errors])
+        raise validation_error([((), _not_one("action", actions, FAULTS, value)), *errors])
     kind = _named(value[NAME], context) if actions == [NAME] else FAULTS[actions[0]]
     if "for" in value and kind.why_no_duration():
         errors.append((("for",), f"found a duration for {kind.name}, {kind.why_no_duration()}"))
     if errors:
-        raise mistakes(errors)
+        raise validation_error(errors)
     fault = kind.model_validate({key: value[key] for key in value if key != NAME}, context=context)
     errors = _time_errors(fault, context)
     if fault.when is None and any("that node" in words_of(selector) for selector in fault.selectors):
@@ -95,32 +93,32 @@ def _read(value: Any, context: Context) -> Fault:
     if per_node and not (fault.rate or fault.seen):
         errors.append(((actions[0],), f"'{per_node}' needs `rate` or `seen`: how often it happens to each"))
     if errors:
-        raise mistakes(errors)
+        raise validation_error(errors)
     return fault
 
 
 def _named(target: Any, context: Context) -> type[Fault]:
     """Import and check the class of a user-defined fault."""
     if not isinstance(target, str) or ":" not in target:
-        text = f"found {found(target)}, expected the class of a fault, such as my_faults:RollingRestart"
-        raise mistakes([((NAME,), text)])
+        text = f"found {describe(target)}, expected the class of a fault, such as my_faults:RollingRestart"
+        raise validation_error([((NAME,), text)])
     try:
         context.trust.check_module(target)
     except ValueError as error:
-        raise mistakes([((NAME,), str(error))]) from None
+        raise validation_error([((NAME,), str(error))]) from None
     try:
         kind = _imported(target)
     except (LookupError, ImportError) as error:
-        raise mistakes([((NAME,), f"unknown fault '{target}': {error.args[0]}")]) from None
+        raise validation_error([((NAME,), f"unknown fault '{target}': {error.args[0]}")]) from None
     common = {name: info for name, info in Fault.model_fields.items() if name != "for_"}
     taken = [name for name in common if kind.model_fields[name].description != common[name].description]
     if taken:
         text = f"{target} redefines {', '.join(taken)}, which every fault has; choose another name"
-        raise mistakes([((NAME,), text)])
+        raise validation_error([((NAME,), text)])
     return kind
 
 
-def _timing_errors(value: Mapping[str, Any]) -> list[Mistake]:
+def _timing_errors(value: Mapping[str, Any]) -> list[ErrorAt]:
     """Return errors unless the entry has exactly one timing, and only options of that timing."""
     timings = [key for key in value if key in TIMINGS]
     if len(timings) != 1:
@@ -140,13 +138,13 @@ def _not_one(what: str, given: list[str], known: Iterable[str], value: Mapping[s
     return f"found no {what}, expected one of {', '.join(known)}{near}"
 
 
-def _time_errors(fault: Fault, context: Context) -> list[Mistake]:
+def _time_errors(fault: Fault, context: Context) -> list[ErrorAt]:
     """Return errors for a fault whose times mean that it would never occur."""
     limit, name = context.duration_ns or DURATION_MAX_NS, "the end of the run"
     if context.heal_at_ns is not None and context.heal_at_ns < limit:
         limit, name = context.heal_at_ns, "liveness.heal_at, when all faults end"
     key, start = fault.first_time
-    errors: list[Mistake] = []
+    errors: list[ErrorAt] = []
     if start >= limit:
         written = f"found {written_duration(start)}, expected a time before {written_duration(limit)}"
         errors.append(((key,), f"{written}, {name}"))
@@ -173,4 +171,4 @@ def check_occurrences(faults: tuple[Fault, ...], context: Context) -> None:
             f"found {sum(counts):,} faults in the run of {written_duration(context.duration_ns)}, "
             f"more than the limit of {OCCURRENCES_MAX:,}; let them happen less often"
         )
-        raise mistakes([((index, key), text)])
+        raise validation_error([((index, key), text)])

@@ -12,7 +12,7 @@ from pydantic import Field, model_validator
 from protocols import api
 from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault
-from sim.schema.base import Model, mistakes
+from sim.schema.base import Model, validation_error
 from sim.schema.selectors import Nodes, Targets
 
 
@@ -76,7 +76,9 @@ class Members(Fault):
     def _changes_something(self) -> Self:
         change = self.members
         if change.voters is None and change.learners is None and change.remove is None:
-            raise mistakes([(("members",), "nothing changes; expected one of voters, learners, remove")])
+            raise validation_error(
+                [(("members",), "nothing changes; expected one of voters, learners, remove")]
+            )
         return self
 
     def begin(self, on: ActiveFault) -> None:

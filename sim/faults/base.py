@@ -14,8 +14,8 @@ from sim.faults.rates import FaultRate
 from sim.faults.triggers import Trigger
 from sim.rng.distributions import Distribution
 from sim.schema.base import Duration, Model, PositiveDuration
-from sim.schema.distributions import Lasting
-from sim.schema.quantities import Counted, Rate, Written, duration
+from sim.schema.distributions import FaultDuration
+from sim.schema.quantities import ObservedCountField, Rate, Syntax, duration
 from sim.schema.selectors import EACH, Nodes, Selector, words_of
 from sim.trace.records import FaultStarted, kind_of
 
@@ -142,7 +142,7 @@ class Fault(Model):
 
     model_config = ConfigDict(json_schema_extra=_in_schema)
 
-    at: Annotated[int | TimeRange, Written(_time, _time_schema, "time")] | None = Field(
+    at: Annotated[int | TimeRange, Syntax(_time, _time_schema, "time")] | None = Field(
         None, description="once, at this time; with a range such as 20s..25s, each run draws the time"
     )
     every: PositiveDuration | None = Field(None, description="periodically, with this period")
@@ -153,7 +153,9 @@ class Fault(Model):
         None, description="with every or when: the maximum random delay of each occurrence"
     )
     rate: FaultRate | None = Field(None, description="at random, at this mean rate (a Poisson process)")
-    seen: Counted | None = Field(None, description="at random, at an observed rate, such as 4 in 18 months")
+    seen: ObservedCountField | None = Field(
+        None, description="at random, at an observed rate, such as 4 in 18 months"
+    )
     from_: Duration | None = Field(
         None, alias="from", description="with rate or seen: the earliest time (default 0s)"
     )
@@ -169,7 +171,7 @@ class Fault(Model):
         None, description="the number of its random stream (default: its index in the list)"
     )
     description: str = Field("", description="a note that is shown in results")
-    for_: Lasting | None = Field(None, alias="for", description="the duration (default: until healed)")
+    for_: FaultDuration | None = Field(None, alias="for", description="the duration (default: until healed)")
 
     name: ClassVar[str]
     noun: ClassVar[str]
@@ -386,7 +388,7 @@ Mode = Annotated[
     Literal["drop", "hold"],
     Field(description="drop: messages are lost (default); hold: they arrive after healing"),
 ]
-RequiredDuration = Annotated[Lasting, Field(alias="for", description="the duration")]
+RequiredDuration = Annotated[FaultDuration, Field(alias="for", description="the duration")]
 """The type of `for` in a fault that requires it: `for_: RequiredDuration`."""
 
 

@@ -14,13 +14,12 @@ from typing import Any
 from sim.faults.base import NETWORK, Fault
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.process import Restart
-from sim.schema.base import Context, mistakes
+from sim.schema.base import Context, ErrorAt, validation_error
 from sim.schema.quantities import written_duration
 from sim.schema.selectors import Nodes, static_nodes
 
 _FOREVER = 1 << 62
 _OVERLAPS_SHOWN = 20  # n faults can overlap n² times
-Mistake = tuple[tuple[int | str, ...], str]
 
 
 def check(faults: tuple[Fault, ...], context: Context) -> None:
@@ -32,7 +31,7 @@ def check(faults: tuple[Fault, ...], context: Context) -> None:
     if context.names is not None:
         errors = [*islice(_overlaps(faults, context), _OVERLAPS_SHOWN), *_restarts(faults, context)]
         if errors:
-            raise mistakes(sorted(errors, key=lambda error: str(error[0])))
+            raise validation_error(sorted(errors, key=lambda error: str(error[0])))
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +44,7 @@ class _Span:
     end: int
 
 
-def _overlaps(faults: tuple[Fault, ...], context: Context) -> Iterator[Mistake]:
+def _overlaps(faults: tuple[Fault, ...], context: Context) -> Iterator[ErrorAt]:
     enders = tuple(fault for fault in faults if type(fault).ends is not Fault.ends)
     starts = [(fault.fixed_at, index) for index, fault in enumerate(faults) if fault.lasts]
     active: list[_Span] = []
@@ -108,7 +107,7 @@ def _end(fault: Fault, start: int, enders: tuple[Fault, ...], context: Context) 
     return min(ends)
 
 
-def _overlap(earlier: _Span, later: _Span, resource: Any, context: Context) -> Mistake:
+def _overlap(earlier: _Span, later: _Span, resource: Any, context: Context) -> ErrorAt:
     until = "" if earlier.end == _FOREVER else f" until {written_duration(earlier.end)}"
     advice = "; heal it first" if earlier.fault.heals else "; end it first"
     on = f" on {' to '.join(resource) if isinstance(resource, tuple) else resource}" if resource else ""
@@ -120,7 +119,7 @@ def _overlap(earlier: _Span, later: _Span, resource: Any, context: Context) -> M
     return (later.index, later.fault.name), message
 
 
-def _restarts(faults: tuple[Fault, ...], context: Context) -> Iterator[Mistake]:
+def _restarts(faults: tuple[Fault, ...], context: Context) -> Iterator[ErrorAt]:
     """Yield an error for each restart whose targets cannot have crashed before."""
     for index, fault in enumerate(faults):
         if not isinstance(fault, Restart) or fault.fixed_at is None:

@@ -9,7 +9,7 @@ from pydantic import Field, model_validator
 
 from sim.faults.base import ActiveFault, Fault
 from sim.rng.distributions import Distribution
-from sim.schema.base import Model, RateError, SignedDuration, mistakes
+from sim.schema.base import Model, RateError, SignedDuration, validation_error
 from sim.schema.distributions import DurationDistribution
 from sim.schema.selectors import Nodes, Targets
 from sim.trace.records import ClockChanged
@@ -126,7 +126,7 @@ class ClockFault(Fault):
     @model_validator(mode="after")
     def _a_step_has_no_duration(self) -> Self:
         if self.clock.step is not None and self.for_ is not None:
-            raise mistakes([(("for",), "a step happens at once and has no duration")])
+            raise validation_error([(("for",), "a step happens at once and has no duration")])
         return self
 
     @property
@@ -161,4 +161,4 @@ class ClockFault(Fault):
     @staticmethod
     def _record(on: ActiveFault, node: Node, step_ns: int = 0) -> None:
         rate_ppm = node.clock.rate_ppb / 1000
-        on.world.trace.milestone(ClockChanged(on.world.now, node.name, step_ns, rate_ppm))
+        on.world.trace.add_event(ClockChanged(on.world.now, node.name, step_ns, rate_ppm))

@@ -81,7 +81,7 @@ class Nemesis:
             return
         groups = resolve_all(fault.selectors, SelectorContext(world, stream, event_node))
         on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all)
-        world.trace.milestone(fault.start_record(world.now, index, on.targets, fault.description))
+        world.trace.add_event(fault.start_record(world.now, index, on.targets, fault.description))
         if fault.lasts:
             self._active[on] = None
         steps = fault.begin(on)
@@ -111,7 +111,7 @@ class Nemesis:
         if on in self._active:
             del self._active[on]
             on.end()
-            self._world.trace.milestone(FaultEnded(self._world.now, on.index, on.fault.name, on.targets))
+            self._world.trace.add_event(FaultEnded(self._world.now, on.index, on.fault.name, on.targets))
 
     def _end_all(self, chosen: Callable[[Fault], bool]) -> None:
         for on in [active for active in self._active if chosen(active.fault)]:

@@ -11,7 +11,7 @@ from pydantic import Field, model_validator
 
 from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration, in_words
 from sim.faults.triggers import ClassName
-from sim.schema.base import Model, PositiveDuration, mistakes
+from sim.schema.base import Model, PositiveDuration, validation_error
 from sim.schema.links import LinkChanges
 from sim.schema.selectors import Nodes, Targets
 
@@ -107,7 +107,7 @@ class Isolate(Fault):
     def _has_another_direction(self) -> Self:
         if self.silent_after is not None and self.direction == "both":
             text = "both directions are cut at once; expected direction in or out"
-            raise mistakes([(("silent_after",), text)])
+            raise validation_error([(("silent_after",), text)])
         return self
 
     def begin(self, on: ActiveFault) -> None:
@@ -248,7 +248,7 @@ class Degrade(Fault):
     def _changes_something(self) -> Self:
         if not self.degrade.changes():
             keys = "latency, loss, duplicate, reorder, fifo, bandwidth"
-            raise mistakes([(("degrade",), f"nothing gets worse; expected one of {keys}")])
+            raise validation_error([(("degrade",), f"nothing gets worse; expected one of {keys}")])
         return self
 
     def begin(self, on: ActiveFault) -> None:

@@ -11,7 +11,7 @@ from protocols import api
 from sim.faults.base import ActiveFault, Fault, RequiredDuration
 from sim.rng.distributions import Constant
 from sim.schema.base import Factor
-from sim.schema.distributions import Lasting
+from sim.schema.distributions import FaultDuration
 from sim.schema.selectors import Targets
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ class Crash(Fault):
     past = "crashed"
     acts_on = "process"
     crash: Targets = Field(description="nodes whose process is killed")
-    restart_after: Lasting | None = Field(
+    restart_after: FaultDuration | None = Field(
         None, description="time until the process restarts (default: it stays down)"
     )
     host: Literal["up", "down"] = Field(
@@ -60,7 +60,7 @@ class Stop(Fault):
     past, category, planned = "was stopped", "crash", True
     acts_on = "process"
     stop: Targets = Field(description="nodes whose process is stopped")
-    restart_after: Lasting | None = Field(
+    restart_after: FaultDuration | None = Field(
         None, description="time until the process restarts (default: it stays down)"
     )
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import Annotated, Any, NamedTuple
 
 from sim.schema import quantities
-from sim.schema.quantities import Rate, Written
+from sim.schema.quantities import Rate, Syntax
 
 
 class Published(NamedTuple):
     """A published rate, the event that it counts, and its source. Most are per machine."""
 
     rate: str
-    about: str
+    description: str
     source: str
 
 
@@ -41,4 +41,4 @@ def _schema() -> dict[str, Any]:
     return {"anyOf": [quantities.rate.schema(), {"enum": [*PUBLISHED], "description": "a published rate"}]}
 
 
-FaultRate = Annotated[Rate, Written(_read, _schema, "often")]
+FaultRate = Annotated[Rate, Syntax(_read, _schema, "often")]

@@ -15,9 +15,9 @@ from pydantic import Field, GetCoreSchemaHandler, model_validator
 from pydantic_core import CoreSchema, core_schema
 
 from protocols.api import NOTES
-from sim.schema.base import Model, PositiveDuration, mistakes, nearest
-from sim.schema.quantities import found
-from sim.schema.selectors import SelectorContext, Someone, resolve
+from sim.schema.base import Model, PositiveDuration, nearest, validation_error
+from sim.schema.quantities import describe
+from sim.schema.selectors import AnyTargets, SelectorContext, resolve
 from sim.trace.expectation import OPERATORS
 from sim.trace.records import kind_of
 
@@ -83,7 +83,7 @@ class TermCondition:
         match = _TERM.fullmatch(text) if isinstance(text, str) else None
         if match is None:
             raise ValueError(
-                f'found {found(value)}, expected a term such as 3, or a condition such as ">= 3"'
+                f'found {describe(value)}, expected a term such as 3, or a condition such as ">= 3"'
             )
         return cls(match[1] or "==", int(match[2]))
 
@@ -92,7 +92,7 @@ class Trigger(Model):
     """An event in the run. Only events that match every given key count."""
 
     event: str = Field(description="the name of the event", json_schema_extra={"enum": list(EVENTS)})
-    node: Someone | None = Field(None, description="count only events at these nodes")
+    node: AnyTargets | None = Field(None, description="count only events at these nodes")
     term: TermCondition | None = Field(None, description="count only events whose term meets this condition")
     nth: Annotated[int, Field(ge=1, le=10**9)] = Field(1, description="trigger on every nth matching event")
     record: ClassName | None = Field(
@@ -121,7 +121,7 @@ class Trigger(Model):
             text = f"only {' and '.join(_MAY_LAST)} begin something that lasts, not {self.event}"
             errors.append((("lasting",), text))
         if errors:
-            raise mistakes(errors)
+            raise validation_error(errors)
         return self
 
     @property

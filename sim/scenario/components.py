@@ -8,8 +8,16 @@ from typing import Annotated, Any
 
 from protocols import registry as protocols
 from sim.schema import quantities
-from sim.schema.base import Context, Names, mistakes, nearest, needed, read_fields, together
-from sim.schema.quantities import Written, found, mapping
+from sim.schema.base import (
+    Context,
+    Names,
+    collect_errors,
+    nearest,
+    read_fields,
+    required_fields,
+    validation_error,
+)
+from sim.schema.quantities import Syntax, describe, mapping
 from sim.schema.trust import Trust
 from sim.workloads import registry as workloads
 
@@ -28,7 +36,7 @@ _REGISTRIES = {"protocol": protocols, "workload": workloads}
 
 
 @dataclass(frozen=True, slots=True)
-class Choice:
+class Component:
     """The protocol or workload that a scenario selects, with its parameters.
 
     Attributes:
@@ -93,7 +101,7 @@ def known_keys(spec: Any) -> tuple[str, ...]:
 def _range(value: object) -> tuple[int, int]:
 
     if not isinstance(value, tuple) or len(value) != 2:
-        raise ValueError(f"found {found(value)}, expected a range such as [150ms, 300ms]")
+        raise ValueError(f"found {describe(value)}, expected a range such as [150ms, 300ms]")
 
     low, high = quantities.duration(value[0]), quantities.duration(value[1])
 
@@ -108,7 +116,7 @@ def _plain(kind: type, expected: str) -> Callable[[Any], Any]:
     def read(value: Any) -> Any:
 
         if type(value) is not kind:
-            raise ValueError(f"found {found(value)}, expected {expected}")
+            raise ValueError(f"found {describe(value)}, expected {expected}")
 
         return value
 
@@ -117,7 +125,7 @@ def _plain(kind: type, expected: str) -> Callable[[Any], Any]:
 
 _DURATION = {"type": "string", "pattern": quantities.duration.pattern}
 
-_RATIO = [{"type": "number", "minimum": 0}, {"type": "string", "pattern": quantities.share.pattern}]
+_RATIO = [{"type": "number", "minimum": 0}, {"type": "string", "pattern": quantities.fraction.pattern}]
 
 _UNITS: dict[str, tuple[Callable[[Any], Any], dict[str, Any]]] = {
     "duration": (quantities.duration, _DURATION),
@@ -146,7 +154,7 @@ def _parameter(field: Field[Any], value: Any) -> Any:
     if unit not in ("flag", "text") and lowest < minimum:
         shown = quantities.written_duration(int(minimum)) if unit.startswith("duration") else minimum
 
-        raise ValueError(f"found {found(value)}, less than the minimum of {shown}")
+        raise ValueError(f"found {describe(value)}, less than the minimum of {shown}")
 
     if unit == "count" and parsed > COUNT_MAX:
         raise ValueError(f"found {parsed}, more than the limit of {COUNT_MAX}")
@@ -157,16 +165,16 @@ def _parameter(field: Field[Any], value: Any) -> Any:
 # Blocks -----------------------------------------------------------------------------------------
 
 
-def _choice(kind: str, written: Any, context: Context) -> Choice:
+def _choice(kind: str, written: Any, context: Context) -> Component:
 
     if not isinstance(written, Mapping):
-        raise ValueError(f"found {found(written)}, expected a name, or a mapping such as {{name: ...}}")
+        raise ValueError(f"found {describe(written)}, expected a name, or a mapping such as {{name: ...}}")
 
-    with together() as at, at("name"):
+    with collect_errors() as at, at("name"):
         name = written.get("name")
 
         if not isinstance(name, str):
-            raise ValueError(f"found {found(name)}, expected the name of a {kind}")
+            raise ValueError(f"found {describe(name)}, expected the name of a {kind}")
 
         spec = specification(kind, name, context.trust)
 
@@ -176,7 +184,7 @@ def _choice(kind: str, written: Any, context: Context) -> Choice:
 
     block_options = {key: written[key] for key in option_keys if key in written}
 
-    with together() as at:
+    with collect_errors() as at:
         with at("unsafe"):
             unsafe = _plain(bool, "true or false")(written.get("unsafe", False))
 
@@ -203,14 +211,14 @@ def _choice(kind: str, written: Any, context: Context) -> Choice:
     if broken and not unsafe:
         advice = "; `unsafe: true` in this block allows it"
 
-        raise mistakes(((), sentence.rstrip(".") + advice) for sentence in broken)
+        raise validation_error(((), sentence.rstrip(".") + advice) for sentence in broken)
 
-    return Choice(kind, name, parameters, unsafe, broken, block_options.get("preset", ""))
+    return Component(kind, name, parameters, unsafe, broken, block_options.get("preset", ""))
 
 
 def _check_intervals(parameters: Any, duration_ns: int | None) -> None:
     """Reject intervals so short, relative to the duration of the run, that it would never finish."""
-    with together() as at:
+    with collect_errors() as at:
         for field in fields(parameters):
             value = getattr(parameters, field.name)
 
@@ -233,7 +241,7 @@ def _preset(spec: Any, name: Any) -> dict[str, Any]:
     presets = {preset.name: preset for preset in spec.presets}
 
     if not isinstance(name, str):
-        raise ValueError(f"found {found(name)}, expected one of {', '.join(presets)}")
+        raise ValueError(f"found {describe(name)}, expected one of {', '.join(presets)}")
 
     if name not in presets:
         raise ValueError(f"unknown preset '{name}'{nearest(name, presets)}")
@@ -241,7 +249,7 @@ def _preset(spec: Any, name: Any) -> dict[str, Any]:
     return dict(presets[name].values())
 
 
-def _protocol(written: Any, context: Context) -> Choice:
+def _protocol(written: Any, context: Context) -> Component:
 
     choice = _choice("protocol", written, context)
 
@@ -275,7 +283,7 @@ def _protocol(written: Any, context: Context) -> Choice:
     return choice
 
 
-def _workload(written: Any, context: Context) -> Choice:
+def _workload(written: Any, context: Context) -> Component:
 
     names, context.names = context.names, None  # the clients are unknown if the block is invalid
 
@@ -328,9 +336,11 @@ def _component_schema(spec: Any, name: str) -> dict[str, Any]:
 
         properties["preset"] = {"enum": [declared.name for declared in spec.presets], "description": text}
 
-    return mapping({"name": {"const": name}, **properties}, ["name", *needed(spec.parameters)], spec.summary)
+    return mapping(
+        {"name": {"const": name}, **properties}, ["name", *required_fields(spec.parameters)], spec.summary
+    )
 
 
-Protocol = Annotated[Choice, Written(_protocol, lambda: _schema("protocol"))]
+Protocol = Annotated[Component, Syntax(_protocol, lambda: _schema("protocol"))]
 
-Workload = Annotated[Choice, Written(_workload, lambda: _schema("workload"))]
+Workload = Annotated[Component, Syntax(_workload, lambda: _schema("workload"))]

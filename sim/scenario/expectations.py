@@ -9,8 +9,8 @@ from typing import Annotated, Any
 from protocols.api import SECOND
 from sim.renames import rename_hint
 from sim.schema import quantities
-from sim.schema.base import Context, nearest, together
-from sim.schema.quantities import Written, found
+from sim.schema.base import Context, collect_errors, nearest
+from sim.schema.quantities import Syntax, describe
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, Condition, MetricInfo
 
 _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>)\s*(.*?)\s*")
@@ -26,14 +26,14 @@ def _count(value: Any) -> float:
         value = int(value)
 
     if type(value) is not int or abs(value) > 10**18:
-        raise ValueError(f"found {found(value)}")
+        raise ValueError(f"found {describe(value)}")
 
     return float(value)
 
 
 _UNITS: dict[str, tuple[Callable[[Any], float], str]] = {
     "seconds": (lambda value: quantities.duration(value) / SECOND, "a duration such as < 1s"),
-    "fraction": (quantities.share, "a percentage such as >= 95%"),
+    "fraction": (quantities.fraction, "a percentage such as >= 95%"),
     "count": (_count, "an integer such as 0 or >= 1"),
     "per_second": (
         lambda value: 0.0 if value in ("0/s", "0/min", "0/h") else quantities.rate(value).per_second,
@@ -77,7 +77,7 @@ def _comparisons(written: Any, unit: str) -> list[tuple[str, float, str]]:
         return [comparison for item in written for comparison in _comparisons(item, unit)]
 
     if len(written) != 2 or any(with_operator):
-        raise ValueError(f"found {found(written)}, expected a range such as [1, 3]")
+        raise ValueError(f"found {describe(written)}, expected a range such as [1, 3]")
 
     (low, high), (minimum, maximum) = written, (_value(end, unit) for end in written)
 
@@ -123,7 +123,7 @@ def conditions(text: Any, metrics: Mapping[str, MetricInfo], line: int = 0) -> t
     match = _LINE.fullmatch(text) if isinstance(text, str) else None
 
     if match is None:
-        raise ValueError(f"found {found(text)}, expected `metric operator value`")
+        raise ValueError(f"found {describe(text)}, expected `metric operator value`")
 
     return tuple(_conditions(match[1], match[2].strip(), line, metrics))
 
@@ -131,11 +131,11 @@ def conditions(text: Any, metrics: Mapping[str, MetricInfo], line: int = 0) -> t
 def _preconditions(written: Any, context: Context) -> tuple[Condition, ...]:
 
     if not isinstance(written, tuple):
-        raise ValueError(f"found {found(written)}, expected a list such as [leader_changes >= 1]")
+        raise ValueError(f"found {describe(written)}, expected a list such as [leader_changes >= 1]")
 
     parsed: list[Condition] = []
 
-    with together() as at:
+    with collect_errors() as at:
         for index, text in enumerate(written):
             with at(index):
                 parsed += conditions(text, context.metrics, context.document.line(("preconditions", index)))
@@ -159,12 +159,12 @@ def _expect(written: Any, context: Context) -> tuple[Condition, ...]:
 
     if not isinstance(written, Mapping):
         raise ValueError(
-            f"found {found(written)}, expected a mapping such as {{leader_changes: 1}}, or {SAFETY}"
+            f"found {describe(written)}, expected a mapping such as {{leader_changes: 1}}, or {SAFETY}"
         )
 
     parsed: list[Condition] = []
 
-    with together() as at:
+    with collect_errors() as at:
         for metric, condition in written.items():
             with at(metric):
                 parsed += _conditions(
@@ -197,6 +197,6 @@ def expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
 
 _PRECONDITIONS_SCHEMA = {"type": "array", "items": {"type": "string", "pattern": _LINE.pattern}}
 
-Expect = Annotated[tuple[Condition, ...], Written(_expect, dict)]  # `json_schema` adds `expect_schema`
+Expect = Annotated[tuple[Condition, ...], Syntax(_expect, dict)]  # `json_schema` adds `expect_schema`
 
-Preconditions = Annotated[tuple[Condition, ...], Written(_preconditions, lambda: _PRECONDITIONS_SCHEMA)]
+Preconditions = Annotated[tuple[Condition, ...], Syntax(_preconditions, lambda: _PRECONDITIONS_SCHEMA)]

@@ -13,17 +13,17 @@ from sim.schema.base import (
     SHARED,
     Context,
     Duration,
+    Fraction,
     Model,
     PositiveDuration,
     RateBound,
     RateError,
     Read,
-    Share,
     either,
-    mistakes,
+    validation_error,
 )
 from sim.schema.distributions import DurationDistribution, OffsetDistribution
-from sim.schema.quantities import Written
+from sim.schema.quantities import Syntax
 from sim.schema.selectors import per_node
 
 
@@ -87,7 +87,7 @@ class DriftModel(Model):
         times = [piece.at_ns for piece in self.piecewise]
 
         if times != sorted(times):
-            raise mistakes([(("piecewise",), "found times out of order, expected them ascending")])
+            raise validation_error([(("piecewise",), "found times out of order, expected them ascending")])
 
         return self
 
@@ -119,7 +119,7 @@ class Ntp(Model):
 class Clocks(Model):
     """The nodes' clocks. A rate error affects timers and the wall clock; an offset only the wall clock."""
 
-    drift: Annotated[Mapping[str, Distribution], Written(_drift, _drift_schema)] = Field(
+    drift: Annotated[Mapping[str, Distribution], Syntax(_drift, _drift_schema)] = Field(
         "0ppm", validate_default=True, description="rate error of all nodes, or {n1: 100ppm, clients: ...}"
     )
 
@@ -153,7 +153,7 @@ class Disk(Model):
         "0s", validate_default=True, description="time to make written records durable"
     )
 
-    torn_writes: Share = Field(
+    torn_writes: Fraction = Field(
         "0%", validate_default=True, description="fraction of crashes that some unsynced records survive"
     )
 

@@ -18,9 +18,9 @@ from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
 from sim.scenario.upgrade import upgrade
 from sim.schema import yaml_document as documents
-from sim.schema.base import Context, keys_of, nearest, synonyms, together
+from sim.schema.base import Context, collect_errors, keys_of, nearest, synonyms
 from sim.schema.links import Network
-from sim.schema.quantities import found
+from sim.schema.quantities import describe
 from sim.schema.trust import Trust
 from sim.schema.yaml_document import Document, Path, Place, parse_value
 from sim.trace.expectation import MetricInfo
@@ -295,13 +295,13 @@ def _replaced(container: Any, path: Path, value: Any) -> Any:
 
     elif not isinstance(parts, Mapping):
         raise ValueError(
-            f"found {found(container)} there, which is not a mapping or list; set the whole value"
+            f"found {describe(container)} there, which is not a mapping or list; set the whole value"
         )
 
     else:
         step = str(step)
 
-    with together() as at, at(step):
+    with collect_errors() as at, at(step):
         parts = {**parts, step: _replaced(parts.get(step), path[1:], value)}
 
     return tuple(parts.values()) if isinstance(container, tuple) else parts

@@ -19,7 +19,7 @@ from sim.scenario.upgrade import VERSION
 from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
 from sim.schema.links import Network
 from sim.schema.quantities import written_duration
-from sim.schema.selectors import Someone
+from sim.schema.selectors import AnyTargets
 from sim.trace.expectation import MetricInfo
 
 DEFAULT_NAME = "scenario"
@@ -52,11 +52,11 @@ class Liveness(Model):
         description="after the deadline, how long the same leader must lead without interruption",
     )
 
-    without: Someone | None = Field(
+    without: AnyTargets | None = Field(
         None, description="nodes that are down during the check, such as minority"
     )
 
-    cut_off: Someone | None = Field(
+    cut_off: AnyTargets | None = Field(
         None, description="nodes that are isolated during the check, such as leader"
     )
 

@@ -16,8 +16,8 @@ from protocols import registry as protocols
 from protocols.api import ProtocolSpec
 from sim.faults.admin import supports
 from sim.faults.base import Fault
-from sim.scenario.components import Choice
-from sim.schema.base import Context, mistakes, nearest
+from sim.scenario.components import Component
+from sim.schema.base import Context, nearest, validation_error
 from sim.schema.selectors import Selector, Several, Word, static_nodes
 from sim.trace.records import kind_of
 from sim.workloads import registry as workloads
@@ -41,7 +41,9 @@ def check_class_names(named: dict[Any, str], protocol: ProtocolSpec) -> None:
     if errors:
         likely = sorted(name for name, is_data in _known.items() if is_data)
 
-        raise mistakes([(at, f"unknown {at[-1]} '{name}'{nearest(name, likely)}") for at, name in errors])
+        raise validation_error(
+            [(at, f"unknown {at[-1]} '{name}'{nearest(name, likely)}") for at, name in errors]
+        )
 
 
 def _exists(name: str) -> bool:
@@ -81,7 +83,7 @@ _ROLES = {
 }
 
 
-def check_admin_commands(faults: tuple[Fault, ...], protocol: Choice, context: Context) -> None:
+def check_admin_commands(faults: tuple[Fault, ...], protocol: Component, context: Context) -> None:
     """Reject admin commands that their target processes do not support with the given parameters.
 
     Raises:
@@ -110,7 +112,7 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: Choice, context: C
     ]
 
     if errors:
-        raise mistakes(errors)
+        raise validation_error(errors)
 
 
 def _possible_targets(selector: Selector, context: Context) -> tuple[str, ...]:

@@ -1,8 +1,8 @@
 """The base class of scenario blocks, and the collection and wording of validation errors.
 
 Each block is one strict, frozen pydantic model, which both defines the syntax and is read by the engine. A
-validator raises ValueError for a single error, and uses `together` or `mistakes` to report several, each
-with its path.
+validator raises ValueError for a single error, and uses `collect_errors` or `validation_error` to report
+several, each with its path.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from pydantic_core import CoreSchema, InitErrorDetails, PydanticCustomError, cor
 from sim.renames import current_name, rename_hint
 from sim.schema import quantities
 from sim.schema.quantities import SHARED as SHARED
-from sim.schema.quantities import found
+from sim.schema.quantities import describe
 from sim.schema.trust import Trust
 from sim.schema.yaml_document import Document, Path
 from sim.trace.expectation import MetricInfo
@@ -40,7 +40,7 @@ PositiveDuration = Annotated[int, quantities.positive_duration]
 
 SignedDuration = Annotated[int, quantities.signed_duration]
 
-Share = Annotated[float, quantities.share]
+Fraction = Annotated[float, quantities.fraction]
 
 EventRate = Annotated[quantities.Rate, quantities.rate]
 
@@ -95,10 +95,13 @@ class Context:
 # Errors -----------------------------------------------------------------------------------------
 
 
+ErrorAt = tuple[Path, str]
+"""An error message, and the path of the value that it is about."""
+
 _WORDED = "scenario"  # the pydantic error type of messages that are already worded
 
 
-def mistakes(errors: Iterable[tuple[Sequence[str | int], str]]) -> ValidationError:
+def validation_error(errors: Iterable[tuple[Sequence[str | int], str]]) -> ValidationError:
     """Return one ValidationError for several (path, message) pairs, relative to the validated value."""
     return ValidationError.from_exception_data(
         _WORDED,
@@ -111,11 +114,11 @@ def mistakes(errors: Iterable[tuple[Sequence[str | int], str]]) -> ValidationErr
     )
 
 
-class together:
+class collect_errors:
     """A context manager that collects errors with their paths, and raises them together when it exits.
 
     >>> try:
-    ...     with together() as at:
+    ...     with collect_errors() as at:
     ...         for key, value in {"a": "5", "b": "5s", "c": "soon"}.items():
     ...             with at(key):
     ...                 _ = quantities.duration(value)
@@ -126,7 +129,7 @@ class together:
 
     def __init__(self) -> None:
 
-        self._errors: list[tuple[Path, str]] = []
+        self._errors: list[ErrorAt] = []
 
     def __enter__(self) -> Callable[..., _At]:
 
@@ -135,7 +138,7 @@ class together:
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
 
         if error is None and self._errors:
-            raise mistakes(self._errors)
+            raise validation_error(self._errors)
 
 
 class _At:
@@ -143,7 +146,7 @@ class _At:
 
     __slots__ = ("_errors", "_path")
 
-    def __init__(self, errors: list[tuple[Path, str]], path: Path) -> None:
+    def __init__(self, errors: list[ErrorAt], path: Path) -> None:
 
         self._errors = errors
 
@@ -236,7 +239,7 @@ class Model(BaseModel):
 
         message = "found nothing after this key; give it a value or leave it out"
 
-        errors: list[tuple[Path, str]] = [((key,), message) for key in empty]
+        errors: list[ErrorAt] = [((key,), message) for key in empty]
 
         try:
             valid = handler(data)
@@ -245,7 +248,7 @@ class Model(BaseModel):
             errors += [entry for entry in _reworded(cls, error) if not entry[0] or entry[0][0] not in empty]
 
         if errors:
-            raise mistakes(errors)
+            raise validation_error(errors)
 
         return valid
 
@@ -255,7 +258,7 @@ def keys_of(model: type[Model]) -> dict[str, FieldInfo]:
     return {info.alias or name: info for name, info in model.model_fields.items()}
 
 
-def _reworded(shape: type[Model], error: ValidationError) -> list[tuple[Path, str]]:
+def _reworded(shape: type[Model], error: ValidationError) -> list[ErrorAt]:
 
     details = error.errors(include_url=False)
 
@@ -303,7 +306,7 @@ def _message(shape: type[Model], detail: Mapping[str, Any]) -> str:
             "True", "true"
         )
 
-    return f"found {found(detail['input'])}, expected {expected}"
+    return f"found {describe(detail['input'])}, expected {expected}"
 
 
 # The expected value in words, by pydantic's error type.
@@ -368,7 +371,7 @@ def read_fields(
 
     values = dict(given)
 
-    with together() as at:
+    with collect_errors() as at:
         for key, value in written.items():
             with at(key):
                 if key not in declared:
@@ -376,7 +379,7 @@ def read_fields(
 
                 values[key] = read(declared[key], value)
 
-        for name in needed(cls):
+        for name in required_fields(cls):
             with at(name):
                 if name not in {*written, *given}:
                     raise ValueError("this key is missing")
@@ -385,7 +388,7 @@ def read_fields(
 
 
 @cache
-def needed(cls: type) -> list[str]:
+def required_fields(cls: type) -> list[str]:
     """Return the names of the fields of a dataclass that have no default."""
     return [
         declared.name for declared in fields(cls) if declared.default is declared.default_factory is MISSING

@@ -18,9 +18,9 @@ from sim.rng.distributions import (
     Uniform,
 )
 from sim.schema import quantities
-from sim.schema.base import Context, nearest, needed, read_fields, together
+from sim.schema.base import Context, collect_errors, nearest, read_fields, required_fields
 from sim.schema.csv_tables import column
-from sim.schema.quantities import Quantity, Written, found, mapping
+from sim.schema.quantities import Quantity, Syntax, describe, mapping
 
 BY_FIELDS = {kind.__name__.lower(): kind for kind in (Normal, Lognormal, Exponential, Pareto)}
 """The distributions that are written as a mapping of their dataclass fields."""
@@ -40,7 +40,7 @@ def read(value: Any, unit: Quantity[int], context: Context) -> Distribution:
     if len(value) != 1:
         raise ValueError(f"found {len(value)} keys, expected one distribution: {', '.join(NAMES)}")
     ((name, content),) = value.items()
-    with together() as at, at(name):
+    with collect_errors() as at, at(name):
         if name == "uniform":
             return _uniform(content, unit)
         if name == "empirical":
@@ -52,9 +52,9 @@ def read(value: Any, unit: Quantity[int], context: Context) -> Distribution:
 
 def _uniform(content: Any, unit: Quantity[int]) -> Distribution:
     if not isinstance(content, tuple) or len(content) != 2:
-        raise ValueError(f"found {found(content)}, expected [low, high]")
+        raise ValueError(f"found {describe(content)}, expected [low, high]")
     ends = []
-    with together() as at:
+    with collect_errors() as at:
         for index, end in enumerate(content):
             with at(index):
                 ends.append(unit(end))
@@ -69,7 +69,7 @@ def _by_fields(kind: type[Distribution], content: Any, unit: Quantity[int]) -> D
     if not isinstance(content, Mapping):
         keys = ", ".join(field.name for field in fields(kind))
 
-        raise ValueError(f"found {found(content)}, expected a mapping with {keys}")
+        raise ValueError(f"found {describe(content)}, expected a mapping with {keys}")
 
     def read_field(field: Any, value: Any) -> int | float:
 
@@ -77,7 +77,7 @@ def _by_fields(kind: type[Distribution], content: Any, unit: Quantity[int]) -> D
             return unit(value)
 
         if isinstance(value, bool) or not isinstance(value, int | float):
-            raise ValueError(f"found {found(value)}, expected a plain number")
+            raise ValueError(f"found {describe(value)}, expected a plain number")
 
         return float(value)
 
@@ -93,12 +93,16 @@ def _by_fields(kind: type[Distribution], content: Any, unit: Quantity[int]) -> D
 def _empirical(content: Any, unit: Quantity[int], context: Context) -> Distribution:
     options = {"file": content} if isinstance(content, str) else content
     if not isinstance(options, Mapping) or "file" not in options:
-        raise ValueError(f"found {found(content)}, expected a file, or {{file: ..., column: ..., unit: ...}}")
-    with together() as at:
+        raise ValueError(
+            f"found {describe(content)}, expected a file, or {{file: ..., column: ..., unit: ...}}"
+        )
+    with collect_errors() as at:
         for key, text in options.items():
             with at(key):
                 if key not in ("file", "column", "unit") or not isinstance(text, str):
-                    raise ValueError(f"found {found(text)}, expected text; the keys are file, column, unit")
+                    raise ValueError(
+                        f"found {describe(text)}, expected text; the keys are file, column, unit"
+                    )
     path = context.trust.file(options["file"])
     # Columns are cached, because a small scenario can name a large file thousands of times.
     key = os.path.realpath(path), tuple(unit.units), options.get("column"), options.get("unit")
@@ -120,13 +124,13 @@ def _lasting(value: Any, context: Context) -> int | Distribution:
     return distribution.value if isinstance(distribution, Constant) else distribution
 
 
-def _of(unit: Quantity[int], name: str) -> Written:
-    return Written(lambda value, context: read(value, unit, context), lambda: schema(unit), name)
+def _of(unit: Quantity[int], name: str) -> Syntax:
+    return Syntax(lambda value, context: read(value, unit, context), lambda: schema(unit), name)
 
 
 DurationDistribution = Annotated[Distribution, _of(quantities.duration, "lengths")]
-Lasting = Annotated[
-    int | Distribution, Written(_lasting, lambda: schema(quantities.positive_duration), "lasting")
+FaultDuration = Annotated[
+    int | Distribution, Syntax(_lasting, lambda: schema(quantities.positive_duration), "lasting")
 ]
 OffsetDistribution = Annotated[Distribution, _of(quantities.signed_duration, "offsets")]
 
@@ -150,7 +154,7 @@ def schema(unit: Quantity[int]) -> dict[str, Any]:
     for name, kind in BY_FIELDS.items():
         keys = {field.name: value if field.type == "int" else number for field in fields(kind)}
 
-        kinds[name] = mapping(keys, needed(kind), kind.__doc__)
+        kinds[name] = mapping(keys, required_fields(kind), kind.__doc__)
 
     kinds["empirical"] = {"anyOf": [text, file], "description": measured}
 

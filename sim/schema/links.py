@@ -10,17 +10,27 @@ from pydantic import Field
 from sim.engine.network.spec import Loss
 from sim.rng.distributions import Distribution, Uniform
 from sim.schema import quantities
-from sim.schema.base import Bandwidth, Context, Model, Read, Share, either, mistakes, nearest, together
+from sim.schema.base import (
+    Bandwidth,
+    Context,
+    Fraction,
+    Model,
+    Read,
+    collect_errors,
+    either,
+    nearest,
+    validation_error,
+)
 from sim.schema.csv_tables import RoundTrips, round_trips
 from sim.schema.distributions import DurationDistribution
-from sim.schema.quantities import Written
+from sim.schema.quantities import Syntax
 from sim.schema.selectors import FixedTargets, per_node
 
 
 class _Burst(Model):
     """The average rate and mean length of bursts of packet loss."""
 
-    rate: Share = Field(description="average fraction of messages that are lost")
+    rate: Fraction = Field(description="average fraction of messages that are lost")
     length: Annotated[float, Field(ge=1, le=1_000_000)] = Field(
         description="mean length of a burst, in messages"
     )
@@ -35,22 +45,22 @@ class _BurstLoss(Model):
 def _loss(loss: _BurstLoss | float, context: Context) -> Loss:
     if not isinstance(loss, _BurstLoss):
         return Loss(loss)
-    share, length = loss.burst.rate, loss.burst.length
-    # The good state must last at least one message on average: share <= length / (length + 1).
-    if share * (length + 1) > length:
+    fraction, length = loss.burst.rate, loss.burst.length
+    # The good state must last at least one message on average: fraction <= length / (length + 1).
+    if fraction * (length + 1) > length:
         limit = f"{100 * length / (length + 1):.4g}%"
         text = f"bursts of {length:g} messages lose at most {limit} on average"
-        raise mistakes([(("burst", "rate"), text)])
-    return Loss(share, float(length))
+        raise validation_error([(("burst", "rate"), text)])
+    return Loss(fraction, float(length))
 
 
-LossField = Annotated[Loss, Read(either(Share, _BurstLoss), _loss)]
+LossField = Annotated[Loss, Read(either(Fraction, _BurstLoss), _loss)]
 
 
 class Reorder(Model):
     """Reordering, by delaying a fraction of the messages."""
 
-    share: Share = Field(description="fraction of messages that are delayed")
+    share: Fraction = Field(description="fraction of messages that are delayed")
     by: DurationDistribution = Field(
         "10ms", validate_default=True, description="additional delay of those messages"
     )
@@ -62,7 +72,7 @@ def _reorder(reorder: Reorder | float, context: Context) -> Reorder:
     return Reorder.model_construct(share=reorder, by=Uniform(0, 10_000_000))
 
 
-ReorderField = Annotated[Reorder, Read(either(Share, Reorder), _reorder)]
+ReorderField = Annotated[Reorder, Read(either(Fraction, Reorder), _reorder)]
 
 
 class LinkChanges(Model):
@@ -72,7 +82,7 @@ class LinkChanges(Model):
         None, description="one-way latency (1ms if it is set nowhere)"
     )
     loss: LossField | None = Field(None, description="fraction of messages that are lost, or a burst model")
-    duplicate: Share | None = Field(None, description="fraction of messages that are delivered twice")
+    duplicate: Fraction | None = Field(None, description="fraction of messages that are delivered twice")
     reorder: ReorderField | None = Field(
         None, description="fraction of messages that are delayed, by default by 0 to 10ms"
     )
@@ -123,7 +133,7 @@ def _matrix(written: Any, context: Context) -> RoundTrips:
     if not isinstance(written, Mapping):
         raise ValueError("expected a CSV file, or a mapping such as {a: {b: 30ms}}")
     cells: dict[tuple[str, str], int] = {}
-    with together() as at:
+    with collect_errors() as at:
         for source, row in written.items():
             with at(source):
                 if not isinstance(row, Mapping):
@@ -141,7 +151,7 @@ _MATRIX = {"anyOf": [{"type": "string"}, {"type": "object", "additionalPropertie
 class _Regions(Model):
     """Nodes in regions, with measured round-trip times between them."""
 
-    matrix: Annotated[RoundTrips, Written(_matrix, lambda: _MATRIX)] = Field(
+    matrix: Annotated[RoundTrips, Syntax(_matrix, lambda: _MATRIX)] = Field(
         description="round-trip times: a CSV file (from,to,rtt_ms, or a square), or {a: {b: 30ms}}"
     )
     place: dict[str, str] = Field(description="the region of each node, role, or `all`")
@@ -158,10 +168,10 @@ def _regions(written: _Regions, context: Context) -> Regions:
             raise ValueError(f"unknown region '{region}'{nearest(region, known)}")
         return region
 
-    with together() as at, at("place"):
+    with collect_errors() as at, at("place"):
         place = per_node(written.place, context, read)
     used = tuple(dict.fromkeys(place.values()))
-    with together() as at, at("matrix"):
+    with collect_errors() as at, at("matrix"):
         one_way = {(a, b): _one_way(written.matrix, a, b) for a in used for b in used}
     if context.names is not None:
         context.names = context.names._replace(regions=used)

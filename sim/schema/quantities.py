@@ -50,7 +50,7 @@ _QUANTITY = re.compile(rf"([+-]?)({NUMBER})(\D*)")
 T = TypeVar("T")
 
 
-def found(value: object) -> str:
+def describe(value: object) -> str:
     """Describe a value from a scenario file for an error message, for example as `a list of 3`."""
     if value is None:
         return "nothing"
@@ -63,7 +63,7 @@ def found(value: object) -> str:
     return "a mapping" if isinstance(value, Mapping) else f"a list of {len(value)}"  # type: ignore[arg-type]
 
 
-class Written:
+class Syntax:
     """Annotation metadata for a value with its own syntax.
 
     `read(value, context)` parses the value, and `schema()` returns its JSON Schema. If `name` is given, the
@@ -104,7 +104,7 @@ def mapping(
     }
 
 
-class Quantity(Written, Generic[T]):
+class Quantity(Syntax, Generic[T]):
     """A parser for a number followed by a unit.
 
     Args:
@@ -144,18 +144,18 @@ class Quantity(Written, Generic[T]):
         numerator, denominator = self._fraction(value)
         if self._make is _WHOLE and numerator % denominator:
             unit = next(unit for unit, size in self.units.items() if size == self._per)
-            raise ValueError(f"found {found(value)}, which is not a whole number of {unit}")
+            raise ValueError(f"found {describe(value)}, which is not a whole number of {unit}")
         if not self.least * denominator <= numerator <= self.most * denominator:
-            raise ValueError(f"found {found(value)}, {self._beyond}")
+            raise ValueError(f"found {describe(value)}, {self._beyond}")
         return self._make(numerator, denominator)
 
     def _fraction(self, value: object) -> tuple[int, int]:
         match = _QUANTITY.fullmatch(value) if isinstance(value, str) else None
         if match is None or match[3] not in self.units:
-            raise ValueError(f"found {found(value)}{self._hint(value)}")
+            raise ValueError(f"found {describe(value)}{self._hint(value)}")
         sign, number, unit = match.groups()
         if sign and self.least >= 0:
-            raise ValueError(f"found {found(value)}, expected {self.expected}, without a sign")
+            raise ValueError(f"found {describe(value)}, expected {self.expected}, without a sign")
         whole, _, decimals = number.partition(".")
         return int(sign + whole + decimals) * self.units[unit], 10 ** len(decimals) * self._per
 
@@ -205,7 +205,7 @@ rate = Quantity(
     "rate", RATES, _rate, "a rate such as 100/s, 6/min or 24/year", 1, 10**6 * DURATION_MAX_NS // SECOND,
     "expected a rate above zero, from once in 10 years to 1000000/s", per=7,
 )  # fmt: skip
-share = Quantity(
+fraction = Quantity(
     "share", {"%": 1}, _FLOAT, "a percentage such as 5%", 0, 1, "more than the limit of 100%", per=100
 )
 factor = Quantity(
@@ -216,7 +216,7 @@ _percentage = Quantity(
 )
 
 
-class Seen(NamedTuple):
+class ObservedCount(NamedTuple):
     """An observed number of events, and the duration of the observation."""
 
     events: int
@@ -233,21 +233,24 @@ _SEEN = rf"([0-9]{{1,9}}) in ({NUMBER}) ({'|'.join(_PERIODS)})s?"
 COUNTED = "a count such as 4 in 18 months"
 
 
-def _seen(value: Any, _: Any) -> Seen:
+def _seen(value: Any, _: Any) -> ObservedCount:
     match = re.fullmatch(_SEEN, value) if isinstance(value, str) else None
     if match is None:
-        raise ValueError(f"found {found(value)}, expected {COUNTED}")
+        raise ValueError(f"found {describe(value)}, expected {COUNTED}")
     events, number, period = match.groups()
     within_ns = int(float(number) * _PERIODS[period] * SECOND)
     if not int(events):
-        raise ValueError(f"found {found(value)}, but a count of 0 gives no rate; use `rate`, such as 1/year")
+        raise ValueError(
+            f"found {describe(value)}, but a count of 0 gives no rate; use `rate`, such as 1/year"
+        )
     if not 0 < within_ns <= int(events) * DURATION_MAX_NS:
-        raise ValueError(f"found {found(value)}, expected at least one in 10 years")
-    return Seen(int(events), within_ns)
+        raise ValueError(f"found {describe(value)}, expected at least one in 10 years")
+    return ObservedCount(int(events), within_ns)
 
 
-Counted = Annotated[
-    Seen, Written(_seen, lambda: {"type": "string", "pattern": f"^{_SEEN}$", "description": COUNTED}, "seen")
+ObservedCountField = Annotated[
+    ObservedCount,
+    Syntax(_seen, lambda: {"type": "string", "pattern": f"^{_SEEN}$", "description": COUNTED}, "seen"),
 ]
 
 

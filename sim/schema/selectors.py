@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 
-from sim.schema.base import Context, Names, nearest, together
-from sim.schema.quantities import Written, found
+from sim.schema.base import Context, Names, collect_errors, nearest
+from sim.schema.quantities import Syntax, describe
 
 if TYPE_CHECKING:
     from sim.engine.world import World
@@ -205,7 +205,7 @@ def parse(value: Any, names: Names | None, words: Iterable[str] = tuple(WORDS)) 
     if not value:
         raise ValueError("found an empty list, expected at least one node")
     parts: list[Single] = []
-    with together() as at:
+    with collect_errors() as at:
         for index, item in enumerate(value):
             with at(index):
                 parts.append(_single(item, names, tuple(words)))
@@ -214,7 +214,7 @@ def parse(value: Any, names: Names | None, words: Iterable[str] = tuple(WORDS)) 
 
 def _single(value: Any, names: Names | None, words: tuple[str, ...]) -> Single:
     if not isinstance(value, str):
-        raise ValueError(f"found {found(value)}, expected nodes such as leader, a follower, or n1")
+        raise ValueError(f"found {describe(value)}, expected nodes such as leader, a follower, or n1")
     text = " ".join(value.split())
     if text in words:
         return Word(text)
@@ -273,7 +273,7 @@ def per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any],
     """
     chosen: dict[str, tuple[int, T]] = {}
 
-    with together() as at:
+    with collect_errors() as at:
         for key, part in written.items():
             with at(key):
                 value, selector = read(part), parse(key, context.names, ("all",))
@@ -291,7 +291,7 @@ def per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any],
     return {node: chosen[node][1] for node in order if node in chosen}
 
 
-class Who(Written):
+class SelectorSyntax(Syntax):
     """Annotation metadata for a selector that may use only the given words."""
 
     def __init__(self, words: Iterable[str] = tuple(WORDS)) -> None:
@@ -303,10 +303,10 @@ class Who(Written):
         )
 
 
-Targets = Annotated[Selector, Who()]
-Someone = Annotated[Selector, Who(word for word in WORDS if word not in ("that node", *EACH))]
+Targets = Annotated[Selector, SelectorSyntax()]
+AnyTargets = Annotated[Selector, SelectorSyntax(word for word in WORDS if word not in ("that node", *EACH))]
 """A selector outside a fault's action, where there is no triggering event and no rate."""
-FixedTargets = Annotated[Selector, Who(("all",))]
+FixedTargets = Annotated[Selector, SelectorSyntax(("all",))]
 """A selector that does not depend on the run: node names, roles, regions or `all`."""
 
 

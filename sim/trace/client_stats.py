@@ -10,7 +10,7 @@ from typing import Any
 
 # Values below 1000 are rounded to units, values below 10,000 to tens, and so on.
 _THOUSANDS: list[int] = [10**digits for digits in range(3, 20)]
-_COUNTS = ("bound_ns", "ok", "fail", "info", "good", "attempts")
+_COUNTS = ("client_timeout_ns", "ok", "fail", "info", "good", "attempts")
 _UNITS: list[int] = [10**digits for digits in range(18)]
 
 
@@ -28,11 +28,11 @@ def three_digits(value_ns: int) -> int:
 class OperationTally:
     """The counts, latencies (three significant digits) and client outages of one run.
 
-    An operation is *good* if it succeeded within the client timeout, `bound_ns`. With operations in order of
+    An operation is *good* if it succeeded within `client_timeout_ns`. With operations in order of
     invocation, an outage lasts from the invocation of a bad one to that of the next good one.
     """
 
-    bound_ns: int
+    client_timeout_ns: int
     ok: int = 0
     fail: int = 0
     info: int = 0
@@ -57,7 +57,7 @@ class OperationTally:
             self.ok += 1
             rounded = three_digits(latency)
             self.latencies[rounded] = self.latencies.get(rounded, 0) + 1
-            good = latency <= self.bound_ns
+            good = latency <= self.client_timeout_ns
         elif outcome == "fail":
             self.fail += 1
         else:
@@ -80,7 +80,7 @@ class OperationTally:
     def finish(self, at_ns: int) -> None:
         """End the run. Operations pending for longer than the client timeout count as `info`."""
         for slot in self._pending:
-            if slot[1] < 0 and at_ns - slot[0] > self.bound_ns:
+            if slot[1] < 0 and at_ns - slot[0] > self.client_timeout_ns:
                 self.info += 1
                 slot[1] = 0
         # More recent pending operations are neither good nor bad, and must not hide later ones.
@@ -104,8 +104,8 @@ class OperationTally:
         """
         latencies = {int(latency): int(count) for latency, count in data["latencies"]}
         outages = [(int(since), int(to)) for since, to in data["outages"]]
-        bound_ns, ok, fail, info, good, attempts = (int(data[name]) for name in _COUNTS)
-        return cls(bound_ns, ok, fail, info, good, attempts, latencies, outages)
+        client_timeout_ns, ok, fail, info, good, attempts = (int(data[name]) for name in _COUNTS)
+        return cls(client_timeout_ns, ok, fail, info, good, attempts, latencies, outages)
 
     @property
     def ended(self) -> int:

@@ -1,4 +1,4 @@
-"""Replays milestones to reconstruct which nodes are running, connected and leading."""
+"""Replays trace events to reconstruct which nodes are running, connected and leading."""
 
 from __future__ import annotations
 
@@ -32,8 +32,19 @@ class State:
     """
 
     __slots__ = (
-        "_peers", "_servers", "_voters", "beliefs", "contenders", "cut", "independent", "live", "resources",
-        "running", "served", "servers", "service_leaders",
+        "_peers",
+        "_servers",
+        "_voters",
+        "contenders",
+        "cut",
+        "independent",
+        "leader_terms",
+        "live",
+        "resources",
+        "running",
+        "served",
+        "servers",
+        "service_leaders",
     )  # fmt: skip
 
     def __init__(
@@ -53,7 +64,7 @@ class State:
         self.live: set[str] = set()
         self.running: set[str] = set()
         self.cut: set[tuple[str, str]] = set()
-        self.beliefs: dict[str, int] = {}  # node -> term, for nodes that consider themselves leader
+        self.leader_terms: dict[str, int] = {}  # node -> term, for nodes that consider themselves leader
         self.served: set[tuple[str, int]] = set()  # the leaders that have served, and in which term
         self.service_leaders: dict[str, int] = {}  # node -> term, for leaders that are only servers
 
@@ -103,7 +114,7 @@ class State:
         A leader that is a server needs a quorum. Any other leader must reach a resource, if there are any.
         Stalled writes are not considered.
         """
-        if (node, self.beliefs.get(node, -1)) not in self.served:
+        if (node, self.leader_terms.get(node, -1)) not in self.served:
             return False
         if node in self._servers:
             return self.has_quorum(node)
@@ -113,13 +124,13 @@ class State:
         """Return whether any resource runs and is connected to `node`."""
         return any(r in self.running and self._connected(node, r) for r in self.resources)
 
-    def highest_believer(self) -> tuple[int, str] | None:
+    def newest_leader(self) -> tuple[int, str] | None:
         """Return (term, node) of the running node that considers itself leader in the highest term."""
         running = self.running
-        believers = [(term, node) for node, term in self.beliefs.items() if node in running]
-        return max(believers) if believers else None
+        leaders = [(term, node) for node, term in self.leader_terms.items() if node in running]
+        return max(leaders) if leaders else None
 
-    def ailment(self, node: str) -> str:
+    def why_cannot_lead(self, node: str) -> str:
         """Return why `node` cannot lead, or "" if it can.
 
         The reasons are "crash", "pause", "partition" (cut links separate it from a majority) and "quorum"
@@ -156,7 +167,7 @@ class State:
     def _crashed(self, record: Crashed) -> None:
         self.live.discard(record.node)
         self.running.discard(record.node)
-        self.beliefs.pop(record.node, None)
+        self.leader_terms.pop(record.node, None)
         self.service_leaders.pop(record.node, None)
 
     def _paused(self, record: Paused) -> None:
@@ -176,10 +187,10 @@ class State:
         self.served.add((record.node, record.term))
 
     def _led(self, record: Led) -> None:
-        self.beliefs[record.node] = record.term
+        self.leader_terms[record.node] = record.term
 
     def _followed(self, record: Followed) -> None:
-        self.beliefs.pop(record.node, None)
+        self.leader_terms.pop(record.node, None)
 
     def _service_led(self, record: ServiceLed) -> None:
         self.service_leaders[record.node] = record.term

@@ -1,6 +1,6 @@
 """The records of a trace, one class for each kind of event.
 
-Times are true (not local) nanoseconds since the start of the run. *Milestones* are rare, and are kept at
+Times are true (not local) nanoseconds since the start of the run. *Trace events* are rare, and are kept at
 every trace level, so the analysis and the verdict never depend on the level. *Details* exist only at the
 levels that their docstrings name.
 """
@@ -18,7 +18,7 @@ from protocols.api import record
 class RunStarted:
     """The first record of every trace, which lists the nodes by role.
 
-    `bound_ns` is the client timeout. With `independent_servers`, the servers form no ensemble, and a
+    `client_timeout_ns` is the client timeout. With `independent_servers`, the servers form no ensemble, and a
     contender must reach a majority of them itself.
     """
 
@@ -31,7 +31,7 @@ class RunStarted:
     servers: tuple[str, ...]
     clients: tuple[str, ...]
     resources: tuple[str, ...]
-    bound_ns: int
+    client_timeout_ns: int
     independent_servers: bool = False
 
 
@@ -224,7 +224,7 @@ class FaultStarted:
     fault: int
     action: str
     targets: tuple[str, ...]
-    about: str
+    description: str
     noun: str = field(default="fault", metadata=NOT_DIGESTED)
     past: str = field(default="was hit by a fault", metadata=NOT_DIGESTED)
     category: str = field(default="", metadata=NOT_DIGESTED)
@@ -257,13 +257,13 @@ class BoundMeasured:
     """The worst value in the run of a bound from the protocol's assumptions or `must_tolerate`.
 
     clock_rate is in parts per billion; clock_error, pause and delay are in nanoseconds. `assumed` and
-    `granted` are None if not stated. `worst_of` is the node or link ("n1>n2"), or "" if the value is 0.
+    `must_tolerate` are None if not stated. `worst_of` is the node or link ("n1>n2"), or "" if the value is 0.
     """
 
     at_ns: int
     bound: str
     assumed: int | None
-    granted: int | None
+    must_tolerate: int | None
     measured: int
     worst_of: str
 
@@ -364,8 +364,8 @@ class Noted:
 class EffectJudged:
     """A resource accepted or rejected a write from `term`. `highest` is the highest earlier term.
 
-    This is a milestone if the write was stale (`term` < `highest`) or rejected, and otherwise a detail (level
-    `summary` and up).
+    The record is kept at every trace level if the write was stale (`term` < `highest`) or rejected, and
+    otherwise only at the levels `summary` and `full`.
     """
 
     at_ns: int
@@ -382,14 +382,14 @@ MADE_AT = ", at "
 
 @record
 class Damaged:
-    """The anomaly `harm` occurred `amount` times at a resource; see `sim.workloads.registry.BUILT_IN`.
+    """An `anomaly` occurred `amount` times at a resource; see `sim.workloads.registry.BUILT_IN`.
 
     `node` caused it in `term`. They are "" and -1 if no single node did. If the responsible line of code is
     known, `detail` ends with `MADE_AT` and that line.
     """
 
     at_ns: int
-    harm: str
+    anomaly: str
     resource: str
     node: str
     term: int
@@ -408,7 +408,7 @@ class DamageTotal:
 
 # Tables of all record classes -------------------------------------------------------------------
 
-MILESTONES: tuple[type, ...] = (
+TRACE_EVENTS: tuple[type, ...] = (
     RunStarted, RunEnded, Led, Followed, ServiceLed, ServiceFollowed, Campaigned, LeaderKnown,
     Served, Answered, MembersChanged, Stalled, Crashed, Started, StartRefused, Paused, Resumed,
     LinksCut, LinksHealed, FaultStarted, FaultEnded, ClockChanged, EffectJudged,
@@ -429,7 +429,7 @@ def _in_lower_case(name: str) -> str:
     return "".join("_" + c.lower() if c.isupper() else c for c in name).lstrip("_")
 
 
-BY_KIND: dict[str, type] = {kind_of(cls): cls for cls in MILESTONES + DETAILS}
+BY_KIND: dict[str, type] = {kind_of(cls): cls for cls in TRACE_EVENTS + DETAILS}
 KINDS = {cls: kind for kind, cls in BY_KIND.items()}
 
 

@@ -13,7 +13,7 @@ class Run:
     """A finished run.
 
     Attributes:
-        records: The milestones, which are kept at every trace level, from `RunStarted` to `RunEnded`.
+        records: The trace events, which are kept at every trace level, from `RunStarted` to `RunEnded`.
         details: The other records, at the levels "summary" and "full".
         tally: The counts and latencies of client operations.
         costs: The numbers of messages, bytes and fsyncs.

@@ -221,7 +221,7 @@ class LogLossChecker(AnomalyChecker):
 
     def close(self) -> None:
         """Search the trace for those violations."""
-        for event in [*self.world.trace.milestones]:
+        for event in [*self.world.trace.events]:
             if type(event) is Violated and event.property in LOST_STATE:
                 detail = f"{event.property}: {event.evidence}"
                 self.count("updates_lost", "log", event.nodes[0], -1, detail)

@@ -137,7 +137,7 @@ class AnomalyChecker:
         """Record `amount` occurrences of an anomaly that `node` caused in `term`."""
         self._counts[anomaly] += amount
         now = self.world.now
-        self.world.trace.milestone(Damaged(now, anomaly, resource, node, term, amount, detail))
+        self.world.trace.add_event(Damaged(now, anomaly, resource, node, term, amount, detail))
 
     def measure(self, name: str, duration_ns: int) -> None:
         """Add a duration to the statistics `<name>.mean` and `<name>.max`."""
@@ -152,7 +152,7 @@ class AnomalyChecker:
             totals |= {f"{name}.mean": total // number, f"{name}.max": longest}
         for name in self._anomalies:
             if name in totals:
-                self.world.trace.milestone(DamageTotal(self.world.now, name, totals[name]))
+                self.world.trace.add_event(DamageTotal(self.world.now, name, totals[name]))
 
 
 class Resource:
@@ -240,7 +240,7 @@ class Resource:
         world.trace.emit("effect", resource, node, term, accepted, self.fence.fenced)
         judged = EffectJudged(world.now, resource, node, term, accepted, highest)
         if term < highest or not accepted:
-            world.trace.milestone(judged)
+            world.trace.add_event(judged)
         else:
             world.trace.detail(judged)
         if accepted:

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 from scipy.stats import binom
 
-from analysis.confidence import Estimate, difference, is_rarer, mean, quantile, share
+from analysis.confidence import Estimate, difference, is_rarer, mean, proportion, quantile
 
 
 def test_the_limits_of_a_median_are_those_of_the_sign_test() -> None:
@@ -96,7 +96,7 @@ def test_a_count_is_rarer_if_chance_would_hardly_make_it_so() -> None:
 
 def test_nothing_in_a_hundred_runs_can_still_be_four_in_a_hundred() -> None:
     """The limits of Clopper and Pearson: (0.05 / 2) ** (1 / 100) runs without it."""
-    none, some, all_of_them = share(0, 100), share(5, 100), share(100, 100)
+    none, some, all_of_them = proportion(0, 100), proportion(5, 100), proportion(100, 100)
 
     assert (none.value, none.low, none.high) == pytest.approx((0, 0, 1 - 0.025**0.01))
     assert (some.value, some.low, some.high) == pytest.approx((0.05, 0.01643, 0.11284), abs=1e-5)
@@ -155,7 +155,7 @@ def test_the_interval_of_a_mean_holds_in_93_to_98_percent(runs: int, repetitions
 @pytest.mark.parametrize("runs", [20, 100, 400])
 def test_the_interval_of_a_share_holds_in_95_percent(runs: int) -> None:
     """Worked out, not drawn: over all numbers of hits, for true shares from 0.5 to 99.5 %."""
-    estimates = [share(hits, runs) for hits in range(runs + 1)]
+    estimates = [proportion(hits, runs) for hits in range(runs + 1)]
     for truth in np.linspace(0.005, 0.995, 100):
         often = binom.pmf(range(runs + 1), runs, truth)
         assert sum(p for p, e in zip(often, estimates, strict=True) if held([e], truth)) >= 0.95

@@ -137,9 +137,7 @@ def test_killed_scheduler_ends_the_sweep_which_can_be_resumed(
     _, stderr = client.communicate(timeout=300)
     resumed = sweep(toy, "--seeds", "2000", "--jobs", "2", "--out", out, "--resume")
 
-    assert (client.returncode, "add --resume" in stderr, "Traceback" in stderr) == (4, True, False), (
-        stderr
-    )
+    assert (client.returncode, "add --resume" in stderr, "Traceback" in stderr) == (4, True, False), stderr
     assert resumed.returncode == 0, resumed.stderr
     assert [row["seed"] for row in content(out)["runs"]] == list(range(2000))
 

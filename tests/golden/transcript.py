@@ -20,11 +20,11 @@ def transcript(scenario: Mapping[str, Any], title: str, *, quiet: Sequence[str] 
     result = run(scenario, seed=1, trace="full")
     # The story ends when the scenario says, even if the run had to wait for a leader.
     end_ns = result.records[0].duration_ns
-    milestones, written = (
+    events, written = (
         [each for each in records if each.at_ns < end_ns] for records in (result.records, result.details)
     )
-    faults = [record for record in milestones if type(record) in (FaultStarted, FaultEnded)]
-    deposed = [record for record in milestones if type(record) is Followed]
+    faults = [record for record in events if type(record) in (FaultStarted, FaultEnded)]
+    deposed = [record for record in events if type(record) is Followed]
     details = [each for each in written if type(each) in (Message, Noted)]
     # What is done to the servers comes before what they do in the same instant.
     story = sorted([*faults, *details, *deposed], key=lambda record: record.at_ns)

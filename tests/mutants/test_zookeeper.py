@@ -255,7 +255,7 @@ def findings(scenario: dict[str, Any], seed: int, mutant: Mutant | None = None) 
             return findings(scenario, seed)
     cluster = build(Topology(from_dict(scenario)), seed)
     cluster.run()
-    records = cluster.trace.milestones
+    records = cluster.trace.events
     found = {record.property for record in records if isinstance(record, Violated)}
     if cluster.now > cluster.scenario.duration_ns:  # the run went on until somebody led
         found.add("no leader")

@@ -93,7 +93,7 @@ def test_any_link_keeps_its_promises(spec: LinkSpec, seed: int) -> None:
     assert all(number * MS + MS <= at for at, number in arrivals)
     assert max((numbers.count(number) for number in numbers), default=0) <= (2 if spec.duplicate else 1)
     assert not spec.fifo or numbers == sorted(numbers)
-    assert spec.loss.share or set(numbers) == set(range(80))
+    assert spec.loss.fraction or set(numbers) == set(range(80))
     assert arrivals == _run(spec, seed, nodes=4).arrivals("n2")
     assert arrivals == _run(spec, seed, nodes=2, level="full").arrivals("n2")
 

@@ -30,7 +30,7 @@ NODES = ("n1", "n2", "n3")
 
 
 def result(*records: Any, reason: str = "stop_when", operations: Sequence[Operation] = ()) -> Result:
-    """Return the result of a run with these milestones, which ends at one second."""
+    """Return the result of a run with these trace events, which ends at one second."""
     ended = RunEnded(1000 * MS, reason)
     return Result([*records, ended], list(operations), OperationTally(MS), Costs(weigh=False), 0)
 

@@ -353,7 +353,7 @@ def test_processes_that_live_on_keep_the_phases_of_their_ticks(scenario: str, fa
     cluster.start()
     cluster.kernel.run()
 
-    hit = [name for r in cluster.trace.milestones if type(r) is FaultStarted for name in r.targets]
+    hit = [name for r in cluster.trace.events if type(r) is FaultStarted for name in r.targets]
     again = {name: hit.count(name) if scenario == "kill" else 0 for name in phases}
     assert len(hit) == 5
     assert {name: len(seen) - 1 for name, seen in phases.items()} == again

@@ -97,7 +97,7 @@ def result(
     scenario: Any = None,
     drawn: dict[str, str] | None = None,
 ) -> Result:
-    """Return the result of a run in which those milestones happened, and no client took part."""
+    """Return the result of a run in which those trace events happened, and no client took part."""
     first, *later = leader_crash() if records is None else records
     assert isinstance(first, RunStarted)
     name = "toy" if scenario is None else scenario.name

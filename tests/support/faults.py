@@ -39,10 +39,10 @@ def at(cluster: Cluster, time_ms: float) -> Cluster:
 
 
 def of(cluster: Cluster, kind: type) -> list[Any]:
-    """Return the milestones of one kind so far."""
-    return [record for record in cluster.trace.milestones if type(record) is kind]
+    """Return the trace events of one kind so far."""
+    return [record for record in cluster.trace.events if type(record) is kind]
 
 
 def times_ms(cluster: Cluster, kind: type) -> list[int]:
-    """Return when milestones of one kind happened, in whole milliseconds."""
+    """Return when trace events of one kind happened, in whole milliseconds."""
     return [record.at_ns // MS for record in of(cluster, kind)]

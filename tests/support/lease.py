@@ -51,7 +51,7 @@ def outcome(layout: Topology, seed: int = 1) -> Outcome:
     taken = [0]
     cluster.trace.listen("effect", lambda *judged: taken.append(cluster.now))
     cluster.run()
-    records = cluster.trace.milestones
+    records = cluster.trace.events
     led = [record.at_ns for record in records if type(record) is Led]
     return Outcome(
         longest_overlap_s(cluster),
@@ -68,7 +68,7 @@ def longest_gap_s(cluster: Cluster) -> float:
     """Return the longest time without a leader between two leaderships."""
     leading: set[str] = set()
     longest, since = 0, None
-    for record in cluster.trace.milestones:
+    for record in cluster.trace.events:
         if type(record) is Led:
             if not leading and since is not None:
                 longest = max(longest, record.at_ns - since)
@@ -90,7 +90,7 @@ def longest_overlap_s(cluster: Cluster) -> float:
         for other in leading.values():
             longest = max(longest, at_ns - max(began, other))
 
-    for record in cluster.trace.milestones:
+    for record in cluster.trace.events:
         if type(record) is Led:
             leading.setdefault(record.node, record.at_ns)
         elif type(record) is Followed and record.node in leading:

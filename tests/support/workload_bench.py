@@ -72,7 +72,7 @@ class Bench:
         at(self.cluster, time_ms).finish()
         found = {total.metric: total.value for total in of(self.cluster, DamageTotal)}
         sums: dict[str, int] = {}
-        for harm in of(self.cluster, Damaged):
-            sums[harm.harm] = sums.get(harm.harm, 0) + harm.amount
-        assert all(found[harm] == amount for harm, amount in sums.items())
+        for record in of(self.cluster, Damaged):
+            sums[record.anomaly] = sums.get(record.anomaly, 0) + record.amount
+        assert all(found[name] == amount for name, amount in sums.items())
         return found

@@ -183,9 +183,9 @@ class World:
         assert self.cluster.trace.digest is not None
         return self.cluster.trace.digest.hexdigest()
 
-    def milestones(self, *kinds: type) -> list[Any]:
-        """Return the milestones of these kinds, in order."""
-        return [record for record in self.cluster.trace.milestones if isinstance(record, kinds)]
+    def trace_events(self, *kinds: type) -> list[Any]:
+        """Return the trace events of these kinds, in order."""
+        return [record for record in self.cluster.trace.events if isinstance(record, kinds)]
 
 
 def probes(world: World, nodes: int, blocks: dict[str, Any]) -> Topology:

@@ -211,8 +211,8 @@ def _anomalies(records: Sequence[Record]) -> Iterator[tuple[int, str]]:
     for record in records:
         if type(record) is Violated and record.property not in _SHOWN:
             name = record.property
-        elif type(record) is Damaged and record.harm in ANOMALIES and record.harm != "stale_writes":
-            name = record.harm
+        elif type(record) is Damaged and record.anomaly in ANOMALIES and record.anomaly != "stale_writes":
+            name = record.anomaly
         else:
             continue
         if name not in seen:

@@ -502,6 +502,7 @@ TOPICS = {
     "metrics": Topic(_metrics, lambda metric: (metric["name"], f"{metric['unit']}: {metric['doc']}")),
     "properties": Topic(_properties, lambda checked: (checked["name"], checked["doc"])),
     "rates": Topic(
-        _rates, lambda rate: (rate["name"], f"{rate['rate']}: {rate['about']}. Source: {rate['source']}")
+        _rates,
+        lambda rate: (rate["name"], f"{rate['rate']}: {rate['description']}. Source: {rate['source']}"),
     ),
 }

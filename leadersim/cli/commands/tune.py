@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from analysis.confidence import FEWEST_FOR_A_MEAN, share
+from analysis.confidence import FEWEST_FOR_A_MEAN, proportion
 from leadersim.cli.options import Request, need_paths, request_options
 from leadersim.cli.output.console import Exit, json_of, known_metric
 from leadersim.cli.output.sweep_summary import comparison_table, is_slower, mean_goal, why_not_comparable
@@ -102,7 +102,7 @@ def _named(summary: Summary) -> str:
 
 def _limits(best: Summary) -> str:
     """Return the faults for which the recommendation holds, and an upper limit on its failure rate."""
-    upper_limit = share(0, best.runs).high or 0.0
+    upper_limit = proportion(0, best.runs).high or 0.0
     scenario = best.configuration.load()
     faults = [*map(phrase, scenario.written.get("faults", ()))]
     held = "; ".join(faults) if 0 < len(faults) <= 3 else "the faults of this scenario"

@@ -143,7 +143,9 @@ def spans(records: Sequence[Record]) -> list[Span]:
                 following.links if isinstance(following, LinksCut) and following.at_ns == record.at_ns else ()
             )
             what = f"{record.action} {sides(record.targets, cut)}".rstrip()
-            description = f" ({record.about})" if record.about and record.about != what else ""
+            description = (
+                f" ({record.description})" if record.description and record.description != what else ""
+            )
             occurrences.append(Span(record.fault, record.at_ns, None, what + description))
         elif isinstance(record, FaultEnded) and active.get((record.fault, record.targets)):
             first = active[record.fault, record.targets].pop(0)

@@ -186,12 +186,12 @@ def _assumptions(result: Result, look: Look) -> Parts:
     table = Table(box=None, show_header=False, padding=(0, 2, 0, 1))
     table.add_row("", f"{result.protocol} tolerates", "must_tolerate", "worst seen", style="dim")
     for bound in held:
-        assumed, granted, worst, beyond = (
+        assumed, must_tolerate, worst, beyond = (
             "-" if value is None else format_value(value, bound.unit)
-            for value in (bound.assumed, bound.granted, bound.measured, bound.exceeded_by)
+            for value in (bound.assumed, bound.must_tolerate, bound.measured, bound.exceeded_by)
         )
         too_much = Text(f"{beyond} too much" if bound.exceeded_by is not None else "", "yellow")
-        table.add_row(bound.bound, assumed, granted, f"{worst} {bound.worst_of}".rstrip(), too_much)
+        table.add_row(bound.bound, assumed, must_tolerate, f"{worst} {bound.worst_of}".rstrip(), too_much)
     yield table
 
 

@@ -70,7 +70,7 @@ class _Source:
         self._loss: _LossChain | None = None
         if spec.extra_latency is not None:
             self._extra = Sampler(spec.extra_latency, seed.key(f"link {link} jitter"), drawn)
-        if spec.loss.share > 0:
+        if spec.loss.fraction > 0:
             self._loss = _LossChain(spec.loss, seed.key(f"link {link} loss"), drawn)
 
     def array(self) -> Rows:
@@ -86,22 +86,22 @@ class _Source:
 class _LossChain:
     """Decides which messages are lost. Its arrays are in reverse order, like all blocks."""
 
-    __slots__ = ("_bad", "_drawn", "_enter", "_key", "_leave", "_share")
+    __slots__ = ("_bad", "_drawn", "_enter", "_key", "_leave", "_mean_loss")
 
     def __init__(self, loss: Loss, key: int, drawn: int) -> None:
         self._key = key
         self._drawn = drawn
         self._bad = False
-        self._share = int(loss.share * _TWO_64)
+        self._mean_loss = int(loss.fraction * _TWO_64)
         self._leave = int(_TWO_64 / loss.burst)
-        stay = loss.share / (1 - loss.share) / loss.burst if loss.share < 1 else 1.0
+        stay = loss.fraction / (1 - loss.fraction) / loss.burst if loss.fraction < 1 else 1.0
         self._enter = int(min(stay, 1.0) * _TWO_64)
 
     def lost(self, size: int) -> npt.NDArray[np.bool_]:
         drawn = words(self._key, self._drawn, size)
         self._drawn += size
-        if self._leave >= _TWO_64 or self._share >= _TWO_64:
-            return drawn < np.uint64(min(self._share, (1 << 64) - 1))
+        if self._leave >= _TWO_64 or self._mean_loss >= _TWO_64:
+            return drawn < np.uint64(min(self._mean_loss, (1 << 64) - 1))
         return np.array([self._step(word) for word in drawn[::-1].tolist()], dtype=np.bool_)[::-1]
 
     def _step(self, word: int) -> bool:
@@ -149,9 +149,9 @@ class _Group:
         self._transform = transform(spec.latency)
         self._latency = name_keys(f"link {source}>{target} latency" for source, target in pairs)
         self._loss: Words | None = None
-        if spec.loss.share > 0:
+        if spec.loss.fraction > 0:
             self._loss = name_keys(f"link {source}>{target} loss" for source, target in pairs)
-        self._limit = np.uint64(min(int(spec.loss.share * 2.0**64), (1 << 64) - 1))
+        self._limit = np.uint64(min(int(spec.loss.fraction * 2.0**64), (1 << 64) - 1))
 
     def draw(self, seed: Seed) -> Rows:
         drawn = self._transform(first_words(seed.keys(self._latency), FIRST_BLOCK))

@@ -144,14 +144,14 @@ class Network:
         closed = tuple(pair for pair in touched if self.link(*pair).cut(token, mode))
         self._reroute(touched)
         if closed:
-            self._trace.milestone(LinksCut(self.now, closed))
+            self._trace.add_event(LinksCut(self.now, closed))
 
     def heal(self, token: object) -> None:
         """Undo the cuts of `token`."""
         opened = tuple(pair for pair, link in self.links.items() if link.heal(token))
         self._reroute(self.links)  # all links: a remaining cut may have another mode
         if opened:
-            self._trace.milestone(LinksHealed(self.now, opened))
+            self._trace.add_event(LinksHealed(self.now, opened))
 
     def degrade(self, token: object, specs: dict[Pair, LinkSpec], stream: str) -> None:
         """Apply `specs` to the links until `restore(token)`."""

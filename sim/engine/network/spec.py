@@ -9,14 +9,14 @@ from sim.rng.distributions import Constant, Distribution
 
 @dataclass(frozen=True, slots=True)
 class Loss:
-    """Packet loss: the fraction `share` of messages, in bursts of mean length `burst` (1: independent).
+    """Packet loss: a `fraction` of the messages, in bursts of mean length `burst` (1: independent).
 
     Bursts follow Gilbert's two-state model (Bell System Technical Journal 39, 1960), in which the bad state
     loses every message. P(bad -> good) is 1 / `burst`, and P(good -> bad) is chosen so that the mean loss is
-    `share`.
+    `fraction`.
     """
 
-    share: float = 0.0
+    fraction: float = 0.0
     burst: float = 1.0
 
 

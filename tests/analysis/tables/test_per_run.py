@@ -147,7 +147,7 @@ def test_messages_have_a_latency_if_they_arrived() -> None:
     assert table["fields"].tolist() == [{"term": 1}] * 2
 
 
-def test_events_merge_milestones_and_details() -> None:
+def test_events_merge_trace_events_and_details() -> None:
     """In order of time; what has no column of its own is in `values`."""
     found = busy()
     found.records.insert(-1, Violated(26 * SECOND, "fencing", ("r",), "x", ""))

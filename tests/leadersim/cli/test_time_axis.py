@@ -11,9 +11,11 @@ from tests.support.cli_fakes import S
 TEN = Scale(10 * S, 10)
 
 
-def began(at_s: int, fault: int = 0, *targets: str, action: str = "crash", about: str = "") -> FaultStarted:
+def began(
+    at_s: int, fault: int = 0, *targets: str, action: str = "crash", description: str = ""
+) -> FaultStarted:
     """Return a fault that began."""
-    return FaultStarted(at_s * S, fault, action, targets or ("n1",), about)
+    return FaultStarted(at_s * S, fault, action, targets or ("n1",), description)
 
 
 def ended(at_s: int, fault: int = 0, *targets: str, action: str = "crash") -> FaultEnded:
@@ -57,7 +59,11 @@ def test_first_strike_ends_first() -> None:
 
 def test_key_says_when_for_how_long_and_what() -> None:
     """One line per fault of the scenario, with its text if it has one."""
-    records = [began(1, 1, "n2", action="pause", about="GC"), ended(3, 1, "n2"), began(4, 0, "n1", "n3")]
+    records = [
+        began(1, 1, "n2", action="pause", description="GC"),
+        ended(3, 1, "n2"),
+        began(4, 0, "n1", "n3"),
+    ]
 
     assert fault_keys(spans(records)) == ["a  at 4s: crash n1 n3", "b  at 1s for 2s: pause n2 (GC)"]
 

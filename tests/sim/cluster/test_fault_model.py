@@ -51,9 +51,9 @@ def test_pause_of_a_node(length: int, excess: str) -> None:
     cluster = lock(
         {"at": "5s", "pause": "n1", "for": f"{length}ms"}, {"at": "8s", "pause": "n2", "for": "50ms"}
     )
-    outside, granted = judged(cluster, 9000)
+    outside, tolerated = judged(cluster, 9000)
 
-    assert (excess in outside, bool(outside), granted) == (True, bool(excess), "")
+    assert (excess in outside, bool(outside), tolerated) == (True, bool(excess), "")
     assert not excess or "n1 was paused" in outside
 
 
@@ -62,7 +62,7 @@ def test_two_leaders_in_one_term_are_never_excused() -> None:
     cluster = at(lock({"at": "5s", "pause": "n1", "for": "1500ms"}), 9000)
     for name in ("exclusive_leadership", "election_safety"):
         cluster.report(name, ("n1", "n2"), "found")
-    excused, other = (record for record in cluster.trace.milestones if type(record) is Violated)
+    excused, other = (record for record in cluster.trace.events if type(record) is Violated)
 
     assert "exceeded by 1.3s" in excused.broken_assumption
     assert other.broken_assumption == ""
@@ -109,11 +109,11 @@ def test_clocks_and_pauses_of_others_are_no_excuse() -> None:
 def test_what_the_scenario_grants_is_no_excuse() -> None:
     """A protocol that tolerates less than its scenario grants does not fit: the verdict is to say so."""
     pause = {"at": "5s", "pause": "n1", "for": "1s"}
-    outside, granted = judged(lock(pause, must_tolerate={"pause": "1s"}), 9000)
+    outside, tolerated = judged(lock(pause, must_tolerate={"pause": "1s"}), 9000)
     beyond, _ = judged(lock(pause, must_tolerate={"pause": "900ms"}), 9000)
 
     assert outside == ""
-    assert granted.endswith("lock-server tolerates 200ms, must_tolerate is 1s (exceeded by 800ms)")
+    assert tolerated.endswith("lock-server tolerates 200ms, must_tolerate is 1s (exceeded by 800ms)")
     assert beyond.endswith("lock-server tolerates 200ms, must_tolerate is 900ms (exceeded by 800ms)")
 
 
@@ -128,7 +128,7 @@ def test_protocol_that_assumes_nothing_has_no_excuse() -> None:
 
 
 @pytest.mark.parametrize(
-    ("assumed", "granted", "measured", "broken", "outside"),
+    ("assumed", "must_tolerate", "measured", "broken", "outside"),
     [
         (None, None, 9, False, False),
         (None, 5, 9, False, False),
@@ -140,9 +140,9 @@ def test_protocol_that_assumes_nothing_has_no_excuse() -> None:
         (5, 3, 6, True, True),
     ],
 )
-def test_bound(assumed: Any, granted: Any, measured: int, broken: bool, outside: bool) -> None:
+def test_bound(assumed: Any, must_tolerate: Any, measured: int, broken: bool, outside: bool) -> None:
     """Every case of two limits and a value."""
-    bound = Bound("pause", "", assumed, granted)
+    bound = Bound("pause", "", assumed, must_tolerate)
 
     assert (bound.is_broken(measured), bound.is_outside(measured)) == (broken, outside)
 
@@ -229,13 +229,13 @@ def test_verdict_tells_a_bug_from_what_is_outside() -> None:
 
 
 def test_bounds_are_in_the_result() -> None:
-    """As a table and as JSON: what is assumed, granted and measured."""
+    """As a table and as JSON: what is assumed, must_tolerate and measured."""
     result = broken_lock()
     pause = {
         "bound": "pause",
         "unit": "s",
         "assumed": 0.2,
-        "granted": None,
+        "must_tolerate": None,
         "measured": 6.0,
         "worst_of": result.violations[0].nodes[0],
         "exceeded_by": 5.8,
@@ -274,4 +274,4 @@ def test_promise_under_a_condition_is_not_judged_once_that_is_broken(pause: str,
     cluster = build(Topology(from_dict(scenario(faults, protocol={"name": "raft"})), bold), 1)
     cluster.run()
 
-    assert {r.property for r in cluster.trace.milestones if type(r) is Violated} == violated
+    assert {r.property for r in cluster.trace.events if type(r) is Violated} == violated

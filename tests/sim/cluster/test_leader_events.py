@@ -1,4 +1,4 @@
-"""From the events of a protocol to the milestones that the analysis needs."""
+"""From the events of a protocol to the trace events that the analysis needs."""
 
 from __future__ import annotations
 
@@ -31,20 +31,20 @@ class Play:
         else:
             host.note(kind, *values)
 
-    def milestones(self) -> list[object]:
+    def trace_events(self) -> list[object]:
         """Return what the watch wrote, after the end of the run."""
         self.world.run(S)
         self.world.cluster.leader_events.finish()
-        return self.world.milestones(*KINDS)
+        return self.world.trace_events(*KINDS)
 
 
-def test_candidacies_and_known_leaders_become_milestones() -> None:
+def test_candidacies_and_known_leaders_become_trace_events() -> None:
     """As they are reported."""
     play = Play()
     play.at(1, "n1", "campaigned", 4)
     play.at(2, "n2", "leader_known", "n1", 4)
 
-    assert [Campaigned(MS, "n1", 4), LeaderKnown(2 * MS, "n2", "n1", 4)] == play.milestones()
+    assert [Campaigned(MS, "n1", 4), LeaderKnown(2 * MS, "n2", "n1", 4)] == play.trace_events()
 
 
 def test_the_first_commit_of_a_leader_is_its_service() -> None:
@@ -59,7 +59,7 @@ def test_the_first_commit_of_a_leader_is_its_service() -> None:
     play.at(6, "n1", "committed", 3, 1)
     play.at(7, "n2", "committed", 3, 2)
 
-    assert [Served(3 * MS, "n1", 1), Served(7 * MS, "n2", 2)] == play.milestones()
+    assert [Served(3 * MS, "n1", 1), Served(7 * MS, "n2", 2)] == play.trace_events()
 
 
 def test_a_command_that_commits_late_is_a_stall() -> None:
@@ -74,7 +74,7 @@ def test_a_command_that_commits_late_is_a_stall() -> None:
     play.at(351, "n1", "committed", 3, 1)
 
     stalls = [Stalled(301 * MS, "n1", 1, 200 * MS), Stalled(351 * MS, "n1", 1, 250 * MS)]
-    assert [Served(100 * MS, "n1", 1), *stalls] == play.milestones()
+    assert [Served(100 * MS, "n1", 1), *stalls] == play.trace_events()
 
 
 def test_a_commit_of_several_commands_is_one_stall() -> None:
@@ -85,7 +85,7 @@ def test_a_commit_of_several_commands_is_one_stall() -> None:
         play.at(ms, "n1", "append", ms // 10 - 1)
     play.at(500, "n1", "committed", 3, 1)
 
-    assert [Served(500 * MS, "n1", 1), Stalled(500 * MS, "n1", 1, 10 * MS)] == play.milestones()
+    assert [Served(500 * MS, "n1", 1), Stalled(500 * MS, "n1", 1, 10 * MS)] == play.trace_events()
 
 
 def test_what_waits_at_the_end_of_the_run_is_a_stall_if_it_waited_long_enough() -> None:
@@ -94,7 +94,7 @@ def test_what_waits_at_the_end_of_the_run_is_a_stall_if_it_waited_long_enough() 
         play = Play()
         play.at(0, "n1", "lead", 1)
         play.at(issued_ms, "n1", "append", 0)
-        assert expected == play.milestones()
+        assert expected == play.trace_events()
 
 
 def test_what_an_old_leader_never_committed_is_a_stall() -> None:
@@ -109,7 +109,7 @@ def test_what_an_old_leader_never_committed_is_a_stall() -> None:
     play.at(800, "n2", "committed", 2, 2)
 
     stalls = [Stalled(20 * MS, "n1", 1, 10 * MS), Stalled(800 * MS, "n2", 2, 610 * MS)]
-    assert [stalls[0], Served(800 * MS, "n2", 2), stalls[1]] == play.milestones()
+    assert [stalls[0], Served(800 * MS, "n2", 2), stalls[1]] == play.trace_events()
 
 
 def test_what_a_crashed_leader_had_not_committed_is_no_stall() -> None:
@@ -119,7 +119,7 @@ def test_what_a_crashed_leader_had_not_committed_is_no_stall() -> None:
     play.at(10, "n1", "append", 0)
     play.world.at(20 * MS, play.world.node("n1").crash)
 
-    assert play.milestones() == []
+    assert play.trace_events() == []
 
 
 def test_a_leader_of_a_higher_term_takes_the_place_of_one_that_does_not_know_yet() -> None:
@@ -133,7 +133,7 @@ def test_a_leader_of_a_higher_term_takes_the_place_of_one_that_does_not_know_yet
     play.at(50, "n2", "committed", 1, 2)
     play.at(900, "n1", "follow", "higher term")
 
-    assert [Served(50 * MS, "n2", 2), Stalled(900 * MS, "n1", 1, 10 * MS)] == play.milestones()
+    assert [Served(50 * MS, "n2", 2), Stalled(900 * MS, "n1", 1, 10 * MS)] == play.trace_events()
 
 
 def test_a_leader_of_a_lower_term_takes_nobodys_place() -> None:
@@ -144,7 +144,7 @@ def test_a_leader_of_a_lower_term_takes_nobodys_place() -> None:
     play.at(20, "n1", "lead", 1)
     play.at(300, "n2", "committed", 1, 2)
 
-    assert play.milestones() == [Served(300 * MS, "n2", 2), Stalled(300 * MS, "n2", 2, 10 * MS)]
+    assert play.trace_events() == [Served(300 * MS, "n2", 2), Stalled(300 * MS, "n2", 2, 10 * MS)]
 
 
 def test_a_replaced_leader_that_never_steps_down_stalls_until_the_end() -> None:
@@ -154,7 +154,7 @@ def test_a_replaced_leader_that_never_steps_down_stalls_until_the_end() -> None:
     play.at(10, "n1", "append", 0)
     play.at(20, "n2", "lead", 2)
 
-    assert play.milestones() == [Stalled(S, "n1", 1, 10 * MS)]
+    assert play.trace_events() == [Stalled(S, "n1", 1, 10 * MS)]
 
 
 def test_a_lease_holder_serves_in_a_term_that_came_before() -> None:
@@ -169,7 +169,7 @@ def test_a_lease_holder_serves_in_a_term_that_came_before() -> None:
             play.world.at((ms + later) * MS, lambda write=write: watch.effect(*write))  # type: ignore[misc]
 
     served = [Served(1 * MS, "n1", 2), Served(2 * MS, "n2", 1), Served(3 * MS, "n3", 1)]
-    assert served == play.milestones()
+    assert served == play.trace_events()
 
 
 def test_the_first_success_of_any_client_from_an_term_is_an_answer() -> None:
@@ -180,4 +180,4 @@ def test_the_first_success_of_any_client_from_an_term_is_an_answer() -> None:
         answer = (client, f"n{term}", term)
         play.world.at(ms * MS, lambda answer=answer: watch.answered(*answer))  # type: ignore[misc]
 
-    assert [Answered(MS, "c1", "n1", 1), Answered(3 * MS, "c2", "n3", 3)] == play.milestones()
+    assert [Answered(MS, "c1", "n1", 1), Answered(3 * MS, "c2", "n3", 3)] == play.trace_events()

@@ -1,4 +1,4 @@
-"""Members that change: the milestone, who has a quorum then, and commitment by their majorities."""
+"""Members that change: the trace event, who has a quorum then, and commitment by their majorities."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ SERVERS = ("n1", "n2", "n3", "n4", "n5")
 RAFT: dict[str, Any] = {"name": "raft", "nodes": 5, "voters": 3, "membership": "joint"}
 
 
-def test_the_first_configuration_and_the_leaders_become_milestones() -> None:
+def test_the_first_configuration_and_the_leaders_become_trace_events() -> None:
     """Once each, although every server reports them."""
     change = {"at": "2s", "members": {"voters": "n4", "remove": "n1"}}
     cluster = at(world([{"at": "1ms", "campaign": "n2"}, change], protocol=RAFT), 3000)

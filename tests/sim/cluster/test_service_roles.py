@@ -80,8 +80,8 @@ def play(cluster: Cluster, *steps: tuple[int, str, str, Any]) -> Cluster:
 
 
 def found(cluster: Cluster, *kinds: type) -> list[Any]:
-    """Return the milestones of these kinds."""
-    return [record for record in cluster.trace.milestones if isinstance(record, kinds)]
+    """Return the trace events of these kinds."""
+    return [record for record in cluster.trace.events if isinstance(record, kinds)]
 
 
 def test_a_server_leads_its_service_and_a_contender_leads() -> None:
@@ -108,7 +108,7 @@ def _contenders_only() -> ProtocolSpec:
     return ProtocolSpec("toy", "a toy", NoParameters, (role,), lambda _: ())
 
 
-def test_what_servers_tell_of_their_own_election_is_no_milestone() -> None:
+def test_what_servers_tell_of_their_own_election_is_no_trace_event() -> None:
     """Their terms are others, and would be taken for candidacies for the leadership that is judged."""
     cluster = play(
         world(),
@@ -164,7 +164,7 @@ def test_terms_without_order_are_counted() -> None:
     assert found(cluster, LeaderKnown) == [LeaderKnown(5 * MS, "n1", "n2", 2)]
     assert found(cluster, ServiceLed) == [ServiceLed(6 * MS, "s1", 4)]
     assert (cluster.nodes["n2"].leading_term, cluster.nodes["n2"].leads()) == (2, 17)
-    assert [row.new_term for row in elections(cluster.trace.milestones)] == [1, 2]
+    assert [row.new_term for row in elections(cluster.trace.events)] == [1, 2]
 
 
 def test_acquisition_order() -> None:

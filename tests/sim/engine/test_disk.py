@@ -255,7 +255,7 @@ def test_a_full_disk_kills_the_process_when_its_step_is_over(fsync: int) -> None
     world.run()
 
     assert (seen, world.numbers("n2")) == ([True], [1])
-    lives = [record for record in world.milestones(Crashed, StartRefused, Started) if record.node == "n1"]
+    lives = [record for record in world.trace_events(Crashed, StartRefused, Started) if record.node == "n1"]
     assert [
         Started(0, "n1", 0),
         Crashed(MS, "n1", "disk full", True),
@@ -277,7 +277,7 @@ def test_a_damaged_disk_refuses_the_start() -> None:
     world.at(3 * MS, node.start)
     world.run()
 
-    assert [StartRefused(3 * MS, "n1", "checksum mismatch")] == world.milestones(StartRefused)
+    assert [StartRefused(3 * MS, "n1", "checksum mismatch")] == world.trace_events(StartRefused)
     assert not node.up
 
 

@@ -148,7 +148,7 @@ def test_cuts_are_recorded_when_links_close_and_open() -> None:
     steps = [(5, "drop", "a"), (15, "hold", "b"), (25, "heal", "a"), (45, "heal", "b")]
     world = _world(steps)
 
-    assert [LinksCut(5 * MS, (LINK,)), LinksHealed(45 * MS, (LINK,))] == world.milestones(
+    assert [LinksCut(5 * MS, (LINK,)), LinksHealed(45 * MS, (LINK,))] == world.trace_events(
         LinksCut, LinksHealed
     )
 

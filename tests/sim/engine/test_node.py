@@ -35,7 +35,7 @@ def test_a_crash_loses_what_was_in_memory_and_a_restart_begins_a_new_incarnation
     assert world.fired["n1"] == [(3 * MS, "new")]
     assert [
         Started(0, "n1", 0), Crashed(MS, "n1", "crash", True), Started(2 * MS, "n1", 1),
-    ] == [record for record in world.milestones(Started, Crashed) if record.node == "n1"]  # fmt: skip
+    ] == [record for record in world.trace_events(Started, Crashed) if record.node == "n1"]  # fmt: skip
 
 
 def test_crashes_leave_no_timers_behind() -> None:
@@ -83,8 +83,8 @@ def test_a_crash_ends_a_belief() -> None:
     world.run()
 
     assert world.node("n1").leading_term is None
-    assert [Led(0, "n1", 3), Followed(MS, "n1", 3, "crashed")] == world.milestones(Led, Followed)
-    assert len(world.milestones(Crashed)) == 1
+    assert [Led(0, "n1", 3), Followed(MS, "n1", 3, "crashed")] == world.trace_events(Led, Followed)
+    assert len(world.trace_events(Crashed)) == 1
 
 
 def test_following_without_having_led_says_nothing() -> None:
@@ -92,7 +92,7 @@ def test_following_without_having_led_says_nothing() -> None:
     world = World().start()
     world.probes["n1"].host.follow("hearsay")
 
-    assert world.milestones(Followed) == []
+    assert world.trace_events(Followed) == []
 
 
 def test_starting_a_running_node_and_resuming_one_that_is_not_paused_change_nothing() -> None:
@@ -103,7 +103,7 @@ def test_starting_a_running_node_and_resuming_one_that_is_not_paused_change_noth
     world.node("n1").resume(timers_first=True)
 
     assert probe is world.probes["n1"]
-    assert world.milestones(Resumed) == []
+    assert world.trace_events(Resumed) == []
 
 
 # Refused -------------------------------------------------------------------------------------------

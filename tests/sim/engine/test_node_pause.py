@@ -41,7 +41,7 @@ def test_a_pause_queues_arrivals_and_delays_timers_to_its_end(timers_first: bool
     timers, messages = ["t1", "t2"], list(range(3, 8))
     late = [(50 * MS, what) for what in (timers + messages if timers_first else messages + timers)]
     assert [(5 * MS, 1), (9 * MS, 2), *late, (100 * MS, "t3")] == seen
-    assert [Paused(10 * MS, "n2"), Resumed(50 * MS, "n2")] == world.milestones(Paused, Resumed)
+    assert [Paused(10 * MS, "n2"), Resumed(50 * MS, "n2")] == world.trace_events(Paused, Resumed)
 
 
 @pytest.mark.parametrize("served_ns", [0, MS])
@@ -92,7 +92,7 @@ def test_the_clock_goes_on_and_so_does_belief_during_a_pause() -> None:
     assert (world.node("n2").leading_term, world.node("n2").clock.now()) == (1, S // 2)
     world.run()
 
-    assert world.milestones(Followed) == []
+    assert world.trace_events(Followed) == []
 
 
 def test_a_second_pause_at_the_instant_of_the_resume_delays_all_again() -> None:
@@ -117,7 +117,7 @@ def test_a_crash_of_a_paused_node_ends_the_pause_and_forgets_what_had_queued_up(
     world.at(20 * MS, world.node("n2").start)
     world.at(30 * MS, lambda: world.send("n1", "n2", 2))
     world.run(60 * MS)
-    assert world.milestones(Resumed) == []
+    assert world.trace_events(Resumed) == []
     _pause(world, 60 * MS, 70 * MS, timers_first=True)
     world.run()
 

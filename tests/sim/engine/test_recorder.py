@@ -75,12 +75,12 @@ def test_integers_beyond_63_bits_are_digested_too(huge: int) -> None:
     """A seed may be anything below 2**64."""
     assert _digest([huge]) != _digest([huge - 1])
     trace = Trace(Kernel(), "digest")
-    trace.milestone(RunStarted(0, "s", "p", huge, S, (), (), (), (), S))
+    trace.add_event(RunStarted(0, "s", "p", huge, S, (), (), (), (), S))
     assert trace.digest is not None
     assert len(trace.digest.hexdigest()) == 32
 
 
-def test_every_field_of_a_milestone_is_in_the_digest() -> None:
+def test_every_field_of_a_trace_event_is_in_the_digest() -> None:
     """Numbers, texts, tuples and floats."""
     records = [
         Campaigned(1, "n1", 2), Campaigned(2, "n1", 2), Campaigned(1, "n2", 2), Campaigned(1, "n1", 3),
@@ -90,7 +90,7 @@ def test_every_field_of_a_milestone_is_in_the_digest() -> None:
     digests = []
     for record in records:
         trace = Trace(Kernel(), "digest")
-        trace.milestone(record)
+        trace.add_event(record)
         assert trace.digest is not None
         digests.append(trace.digest.hexdigest())
 
@@ -208,7 +208,7 @@ def test_the_level_changes_neither_what_happens_nor_the_digest(link: LinkSpec, s
     assert runs["off"].cluster.trace.digest is None
     for world in runs.values():
         assert runs["full"].heard == world.heard
-        assert runs["full"].cluster.trace.milestones == world.cluster.trace.milestones
+        assert runs["full"].cluster.trace.events == world.cluster.trace.events
 
 
 def test_the_seed_decides_the_digest() -> None:

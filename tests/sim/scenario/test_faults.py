@@ -15,7 +15,7 @@ from sim.faults import FAULTS, Fault
 from sim.faults.base import TimeRange
 from sim.faults.triggers import EVENTS, TermCondition
 from sim.rng.distributions import Constant, Exponential, Uniform
-from sim.schema.quantities import Seen, rate
+from sim.schema.quantities import ObservedCount, rate
 from sim.schema.selectors import EACH, WORDS, Node, Region, Role, Selector, Several, Word
 
 SMALL = """\
@@ -68,7 +68,7 @@ def check(fault: Fault, expected: dict[str, Any]) -> None:
             {"rate.period_ns": 10 * S, "first_time": ("from", S), "until": 20 * S},
         ),
         ("rate: machine-fails", {"rate": rate("0.56/year")}),
-        ("seen: 4 in 18 months", {"seen": Seen(4, 18 * 730 * 3600 * S), "at": None}),
+        ("seen: 4 in 18 months", {"seen": ObservedCount(4, 18 * 730 * 3600 * S), "at": None}),
         ("when: {event: leader_elected}", {"when.event": "leader_elected", "first_time": ("delay", 0)}),
         (
             "when: {event: saved, node: leader, record: hard_state, nth: 3}, delay: 5ms, times: 2",

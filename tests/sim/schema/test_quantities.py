@@ -104,11 +104,11 @@ def test_rate_refuses(written: object) -> None:
 
 def test_share_is_a_percentage_only() -> None:
     """5% is 0.05; a plain 0.05 could be a percentage as well, and is refused."""
-    assert [quantities.share(text) for text in ("0%", "0.1%", "5%", "100%")] == [0.0, 0.001, 0.05, 1.0]
+    assert [quantities.fraction(text) for text in ("0%", "0.1%", "5%", "100%")] == [0.0, 0.001, 0.05, 1.0]
     with pytest.raises(ValueError, match=r"found 0.05 without a unit, expected a percentage such as 5%"):
-        quantities.share(0.05)
+        quantities.fraction(0.05)
     with pytest.raises(ValueError, match="found '101%', more than the limit of 100%"):
-        quantities.share("101%")
+        quantities.fraction("101%")
 
 
 def test_ratio_is_a_number_or_a_percentage() -> None:

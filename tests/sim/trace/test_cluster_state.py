@@ -58,13 +58,13 @@ def test_quorum_of_a_node_that_is_no_server_lies_beside_it() -> None:
     assert not world_after(*events, LinksCut(3, isolation("x", "b"))).has_quorum("x")
 
 
-def test_ailment_of_a_node_that_is_no_server() -> None:
+def test_why_cannot_lead_for_a_node_that_is_no_server() -> None:
     """The service is there and out of reach, or it has no quorum for anybody."""
     start = Started(1, "x", 0)
 
-    assert world_after(start, LinksCut(2, isolation("x"))).ailment("x") == "partition"
-    assert world_after(start, *crash(2, "a"), *crash(2, "b")).ailment("x") == "quorum"
-    assert world_after(start, *crash(2, "a"), independent=True).ailment("x") == ""
+    assert world_after(start, LinksCut(2, isolation("x"))).why_cannot_lead("x") == "partition"
+    assert world_after(start, *crash(2, "a"), *crash(2, "b")).why_cannot_lead("x") == "quorum"
+    assert world_after(start, *crash(2, "a"), independent=True).why_cannot_lead("x") == ""
 
 
 def test_half_of_the_servers_is_no_quorum() -> None:
@@ -74,20 +74,20 @@ def test_half_of_the_servers_is_no_quorum() -> None:
     assert not world.any_quorum()
 
 
-def test_ailment_names_what_keeps_a_node_from_leading() -> None:
+def test_why_cannot_lead_names_what_keeps_a_node_from_leading() -> None:
     """A crash hides a pause, a pause hides a partition, a partition is not a loss of servers."""
-    assert world_after().ailment("a") == ""
-    assert world_after(Paused(1, "a"), *crash(2, "a")).ailment("a") == "crash"
-    assert world_after(LinksCut(1, isolation("a")), Paused(1, "a")).ailment("a") == "pause"
-    assert world_after(LinksCut(1, isolation("a")), *crash(1, "b")).ailment("a") == "partition"
-    assert world_after(*crash(1, "b"), *crash(1, "c")).ailment("a") == "quorum"
+    assert world_after().why_cannot_lead("a") == ""
+    assert world_after(Paused(1, "a"), *crash(2, "a")).why_cannot_lead("a") == "crash"
+    assert world_after(LinksCut(1, isolation("a")), Paused(1, "a")).why_cannot_lead("a") == "pause"
+    assert world_after(LinksCut(1, isolation("a")), *crash(1, "b")).why_cannot_lead("a") == "partition"
+    assert world_after(*crash(1, "b"), *crash(1, "c")).why_cannot_lead("a") == "quorum"
 
 
 def test_a_crash_ends_a_pause_and_a_belief() -> None:
     """A new incarnation runs and believes nothing, even if the end of the pause is still to come."""
     world = world_after(Led(1, "a", 1), Paused(2, "a"), *crash(3, "a"), Started(4, "a", 1))
 
-    assert (world.running, world.beliefs) == ({"a", "b", "c"}, {})
+    assert (world.running, world.leader_terms) == ({"a", "b", "c"}, {})
     world.apply(Resumed(5, "b"))
     assert world.running == {"a", "b", "c"}
 
@@ -97,12 +97,12 @@ def test_the_dead_are_not_resumed() -> None:
     assert world_after(Paused(1, "a"), *crash(2, "a"), Resumed(3, "a")).running == {"b", "c"}
 
 
-def test_highest_believer_runs() -> None:
+def test_newest_leader_runs() -> None:
     """A paused believer believes, but is not there."""
     world = world_after(Led(1, "a", 1), Led(2, "b", 2), Paused(3, "b"))
 
-    assert world.highest_believer() == (1, "a")
-    assert world.beliefs == {"a": 1, "b": 2}
+    assert world.newest_leader() == (1, "a")
+    assert world.leader_terms == {"a": 1, "b": 2}
 
 
 def test_healed_links_carry_again() -> None:

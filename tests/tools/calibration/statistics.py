@@ -69,6 +69,6 @@ STATISTICS: dict[str, Callable[[Sequence[float]], Estimate]] = {
     "p99.9": lambda values: quantile(values, 0.999),
     "max": lambda values: Estimate(max(values)),
     "mean": mean,
-    "share": lambda values: confidence.share(round(sum(values)), len(values)),
+    "share": lambda values: confidence.proportion(round(sum(values)), len(values)),
 }
 """Estimates by name, each from the values of all trials, of which there is at least one."""
