@@ -9,7 +9,6 @@ from sim.trace.records import (
     Answered,
     Campaigned,
     Crashed,
-    EffectJudged,
     FaultEnded,
     FaultStarted,
     Followed,
@@ -23,6 +22,7 @@ from sim.trace.records import (
     RunStarted,
     Served,
     Started,
+    WriteJudged,
 )
 
 NODES = ("n1", "n2", "n3")
@@ -77,18 +77,18 @@ def split_brain() -> Result:
         ),
         LinksCut(5000 * MS, cut),
         *_election("n2", 2, 5200),
-        EffectJudged(7000 * MS, "store", "n1", 1, True, 2),
+        WriteJudged(7000 * MS, "store", "n1", 1, True, 2),
         FaultEnded(8000 * MS, 0, "partition", ("n1", "n2", "n3")),
         LinksHealed(8000 * MS, cut),
         Followed(8010 * MS, "n1", 1, "higher term"),
     ]
-    accepted = [EffectJudged(at * MS, "store", "n2", 2, True, 2) for at in (6000, 6500)]
+    accepted = [WriteJudged(at * MS, "store", "n2", 2, True, 2) for at in (6000, 6500)]
     sent = [
         Message(8010 * MS, 8005 * MS, "n2", "n1", "AppendEntries", "delivered", {"term": 2}),
         Message(5300 * MS, 5300 * MS, "n2", "n1", "AppendEntries", "cut", {"term": 2}),
     ]
     run = _run(*events, end=10_000)
-    run.details, run.level, run.effects_accepted = [*accepted, *sent], "full", 3
+    run.details, run.level, run.writes_accepted = [*accepted, *sent], "full", 3
     return run
 
 

@@ -21,7 +21,7 @@ from sim.errors import TraceError
 from sim.files import write_text
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Condition
-from sim.trace.records import TRACE_EVENTS, EffectJudged, Operation, Record, RunStarted, Violated
+from sim.trace.records import TRACE_EVENTS, Operation, Record, RunStarted, Violated, WriteJudged
 from sim.trace.run_data import Run
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ class Result(Run):
         details: The additional trace events of the levels `summary` and `full`.
         tally: Totals over the client commands.
         costs: Totals of messages, bytes and disk syncs.
-        effects_accepted: The number of writes that stores accepted.
+        writes_accepted: The number of writes that stores accepted.
         digest: A hash of the trace. Equal digests mean identical runs. It is empty at trace level `off`.
         level: The trace level: "off", "digest", "summary" or "full".
         drawn: The values that were drawn at random for this seed, such as clock offsets, as text by name.
@@ -305,7 +305,7 @@ class Result(Run):
             "sums": {
                 "tally": self.tally.as_dict(),
                 "costs": asdict(self.costs),
-                "effects_accepted": self.effects_accepted,
+                "writes_accepted": self.writes_accepted,
             },
         }
         records = [*self.records, *self.details]
@@ -387,7 +387,7 @@ def read_run(path: Path, leave_out: Collection[str] = ()) -> Result:
 
 
 def _is_always_recorded(record: Record) -> bool:
-    if type(record) is EffectJudged:
+    if type(record) is WriteJudged:
         return not record.accepted or record.term < record.highest
     return type(record) in _ALWAYS_RECORDED
 
@@ -395,7 +395,7 @@ def _is_always_recorded(record: Record) -> bool:
 def _with_sums(path: Path, records: list[Record], details: list[Record]) -> Result:
     saved = _saved_result(path, records)
     if not saved:
-        effects = sum(type(record) is EffectJudged and record.accepted for record in (*records, *details))
+        effects = sum(type(record) is WriteJudged and record.accepted for record in (*records, *details))
         tally = tally_of(records, details)
         return Result(records, details, tally, Costs(), effects, level=_level(details), expect=None)
     try:
@@ -405,7 +405,7 @@ def _with_sums(path: Path, records: list[Record], details: list[Record]) -> Resu
             details,
             OperationTally.from_dict(sums["tally"]),
             Costs(**sums["costs"]),
-            int(sums["effects_accepted"]),
+            int(sums["writes_accepted"]),
             **{name: saved[name] for name in ("digest", "level", "drawn", "description", "replay")},
             preconditions=_conditions(saved.get("preconditions")) or (),
             expect=_conditions(saved.get("expect")),
@@ -437,7 +437,7 @@ def _conditions(saved: Sequence[dict[str, Any]] | None) -> list[Condition] | Non
 
 
 def _level(details: Sequence[Record]) -> str:
-    kinds = {type(record) for record in details} - {EffectJudged, Operation}
+    kinds = {type(record) for record in details} - {WriteJudged, Operation}
     return "full" if kinds else "summary" if details else "digest"
 
 

@@ -104,7 +104,7 @@ def _run_data(cluster: Cluster) -> Run:
         details=cluster.trace.details or [],
         tally=cluster.tally,
         costs=cluster.costs,
-        effects_accepted=cluster.effects_accepted,
+        writes_accepted=cluster.writes_accepted,
         digest="" if digest is None else digest.hexdigest(),
         level=cluster.trace.level,
         drawn=cluster.drawn,

@@ -18,7 +18,7 @@ from analysis.measures.facts import Facts
 from analysis.measures.metrics import METRICS
 from analysis.measures.verdict import bounds
 from sim.errors import UserError
-from sim.trace.records import Damaged, Message, Operation, as_dict, kind_of
+from sim.trace.records import AnomalyDetected, Message, Operation, as_dict, kind_of
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -236,7 +236,7 @@ _ROWS: dict[str, Callable[[Facts], Iterable[Any]]] = {
     "failovers": lambda facts: facts.failovers,
     "leaderships": lambda facts: facts.leaderships,
     "incidents": lambda facts: facts.incidents,
-    "anomalies": lambda facts: facts.of(Damaged),
+    "anomalies": lambda facts: facts.of(AnomalyDetected),
     "assumptions": lambda facts: bounds(facts.run.records),
     "outages": lambda facts: facts.outages,
     "operations": lambda facts: sorted(

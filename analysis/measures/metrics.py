@@ -28,7 +28,15 @@ from analysis.measures.state_history import started
 from protocols.api import SECOND
 from sim.renames import rename_hint
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, MetricInfo, MetricUnit
-from sim.trace.records import Campaigned, Damaged, DamageTotal, EffectJudged, FaultStarted, Led, Violated
+from sim.trace.records import (
+    AnomalyDetected,
+    AnomalyTotal,
+    Campaigned,
+    FaultStarted,
+    Led,
+    Violated,
+    WriteJudged,
+)
 from sim.trace.run_data import Run
 from sim.workloads.registry import BUILT_IN
 
@@ -269,7 +277,7 @@ def lost_writes(facts: Facts) -> Value:
 
     The value is None if the run had no client or workload that could have lost a write.
     """
-    totals = [total.value for total in facts.of(DamageTotal) if total.metric == "updates_lost"]
+    totals = [total.value for total in facts.of(AnomalyTotal) if total.metric == "updates_lost"]
     count = len(facts.incidents_of("lost_write")) + sum(totals)
     return count if count or totals or facts.run.tally.ended else None
 
@@ -406,19 +414,19 @@ _interval_metrics(
 @metric("detail.writes.accepted", unit="count")
 def writes_accepted(facts: Facts) -> Value:
     """Writes that stores accepted from leaders."""
-    return facts.run.effects_accepted
+    return facts.run.writes_accepted
 
 
 @metric("detail.writes.refused", unit="count")
 def writes_refused(facts: Facts) -> Value:
     """Writes that stores refused because of an old fencing token."""
-    return sum(not write.accepted for write in facts.of(EffectJudged))
+    return sum(not write.accepted for write in facts.of(WriteJudged))
 
 
 @metric("detail.anomalies", unit="count")
 def anomalies(facts: Facts) -> Value:
     """Anomalies of all kinds that the workload counted at its resource."""
-    return sum(anomaly.amount for anomaly in facts.of(Damaged)) if facts.of(DamageTotal) else None
+    return sum(anomaly.amount for anomaly in facts.of(AnomalyDetected)) if facts.of(AnomalyTotal) else None
 
 
 ANOMALIES: dict[str, MetricInfo] = {
@@ -437,7 +445,7 @@ def anomaly_metric(anomaly: str) -> str:
 
 
 def _anomaly_total(anomaly: str, facts: Facts) -> Value:
-    value: Value = {total.metric: total.value for total in facts.of(DamageTotal)}.get(anomaly)
+    value: Value = {total.metric: total.value for total in facts.of(AnomalyTotal)}.get(anomaly)
     return value / SECOND if value is not None and ANOMALIES[anomaly].unit == "seconds" else value
 
 

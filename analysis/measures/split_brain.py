@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
 from analysis.measures.state_history import causes_at
-from sim.trace.records import LOST_STATE, Crashed, EffectJudged, Followed, Led, Record, Violated
+from sim.trace.records import LOST_STATE, Crashed, Followed, Led, Record, Violated, WriteJudged
 
 
 @dataclass(frozen=True, slots=True)
@@ -193,7 +193,7 @@ def stale_writes(records: Sequence[Record]) -> list[Incident]:
             detail=f"{record.resource} had seen term {record.highest}",
         )
         for record in records
-        if type(record) is EffectJudged and record.accepted and record.term < record.highest
+        if type(record) is WriteJudged and record.accepted and record.term < record.highest
     ]  # fmt: skip
 
 

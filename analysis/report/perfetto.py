@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from analysis.measures.state_history import bands, end_ns, nodes_of, stays
-from sim.trace.records import EffectJudged, Message, Record, as_dict
+from sim.trace.records import Message, Record, WriteJudged, as_dict
 
 if TYPE_CHECKING:
     from analysis.result import Result
@@ -29,7 +29,7 @@ def perfetto(run: Result, from_ns: int = 0, to_ns: int | None = None) -> str:
     It covers the closed interval from `from_ns` to `to_ns`. The format requires times in microseconds.
     """
     to_ns = end_ns(run.records) if to_ns is None else to_ns
-    instants = [*run.records, *(record for record in run.details if type(record) is EffectJudged)]
+    instants = [*run.records, *(record for record in run.details if type(record) is WriteJudged)]
     instants = [record for record in instants if from_ns <= record.at_ns <= to_ns and _node(record)]
     ends = [end for end in _ends(run.details) if from_ns <= end.at_ns <= to_ns]
     names = dict.fromkeys([*nodes_of(run.records), *map(_node, instants), *(end.node for end in ends)])

@@ -10,7 +10,7 @@ from analysis.formatting import format_duration
 from analysis.measures.failovers import Failover
 from analysis.measures.metrics import ANOMALIES, HEADLINE_ANOMALIES, Metrics
 from analysis.measures.state_history import started
-from sim.trace.records import MADE_AT, Crashed, Damaged, EffectJudged, Led, Record, Resumed
+from sim.trace.records import MADE_AT, AnomalyDetected, Crashed, Led, Record, Resumed, WriteJudged
 
 
 @dataclass(frozen=True, slots=True)
@@ -167,9 +167,9 @@ class OldLeader:
 
 def old_leaders(records: Sequence[Record]) -> list[OldLeader]:
     """Return the leaders that made stale writes, ordered by their first one."""
-    by_leader: dict[tuple[str, int], list[EffectJudged]] = {}
+    by_leader: dict[tuple[str, int], list[WriteJudged]] = {}
     for record in records:
-        if type(record) is EffectJudged and record.accepted and record.term < record.highest:
+        if type(record) is WriteJudged and record.accepted and record.term < record.highest:
             by_leader.setdefault((record.node, record.term), []).append(record)
     return [
         OldLeader(node, term, stale[0].highest, stale[0].at_ns, stale[-1].at_ns, len(stale))
@@ -194,7 +194,7 @@ def _old_leader_event(old: OldLeader, records: Sequence[Record]) -> Event:
 def _line(old: OldLeader, records: Sequence[Record]) -> str:
     """Return `, at FILE:LINE` for the code that made the first stale write, or "" if it is unknown."""
     for record in records:
-        if type(record) is Damaged and (record.node, record.term) == (old.node, old.term):
+        if type(record) is AnomalyDetected and (record.node, record.term) == (old.node, old.term):
             _, made_at, line = record.detail.partition(MADE_AT)
             return made_at + line.rpartition(", for ")[2].partition(" in ")[0]
     return ""

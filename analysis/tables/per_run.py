@@ -15,7 +15,7 @@ from analysis import sweep_files as parts
 from analysis.measures.columns import KEY, LEVELS, TABLES, frame, series, with_columns
 from analysis.result import Result, read_run, run_folders
 from sim.errors import TraceError, UserError
-from sim.trace.records import EffectJudged
+from sim.trace.records import WriteJudged
 
 Source = Result | str | Path | pd.DataFrame | Iterable[Any]
 """A result, a path (trace file, directory of one run, of several, or of a sweep), or several of these.
@@ -385,7 +385,7 @@ def _run(run: Result) -> pd.DataFrame:
 
 def _writes_of_run(run: Result) -> pd.DataFrame:
     incidents = run.metrics.facts.incidents
-    accepted = [r for r in (*run.records, *run.details) if type(r) is EffectJudged and r.accepted]
+    accepted = [r for r in (*run.records, *run.details) if type(r) is WriteJudged and r.accepted]
     within = [
         [write for write in accepted if incident.from_ns <= write.at_ns <= incident.to_ns]
         for incident in incidents

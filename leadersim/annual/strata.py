@@ -23,7 +23,7 @@ from sim.rng.streams import Seed
 from sim.run import simulate, topology_of
 from sim.scenario import Scenario
 from sim.schema.quantities import written_duration
-from sim.trace.records import Damaged
+from sim.trace.records import AnomalyDetected
 from sim.trace.run_data import Run
 from sim.workloads.registry import keeps_log
 
@@ -234,7 +234,7 @@ def figures_of(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = (
     gaps = [to - since for since, to in timeline.system_gaps if since >= since_ns]
     overlaps = [to - since for since, to in timeline.split_brain if since >= since_ns]
     stale = [event for event in facts.incidents_of("stale_write") if event.from_ns >= since_ns]
-    anomalies = [event for event in facts.of(Damaged) if event.at_ns >= since_ns]
+    anomalies = [event for event in facts.of(AnomalyDetected) if event.at_ns >= since_ns]
     return {
         "failovers": sum(failover.from_ns >= since_ns for failover in facts.failovers),
         "downtime": sum(gaps) / SECOND,

@@ -13,7 +13,6 @@ from leadersim.loading import from_dict
 from leadersim.runner.single import simulate
 from sim.trace.records import (
     Crashed,
-    EffectJudged,
     FaultEnded,
     FaultStarted,
     Followed,
@@ -24,6 +23,7 @@ from sim.trace.records import (
     ServiceLed,
     Started,
     Violated,
+    WriteJudged,
 )
 from sim.trace.run_data import Run
 
@@ -89,7 +89,7 @@ def _describe(record: Any, faults: Mapping[int, FaultStarted]) -> str:
             return f"{record.noun} begins for {', '.join(record.targets) or 'the cluster'}"
         case FaultEnded() if faults[record.fault].category not in SHOWN_BY_NODE:
             return f"{faults[record.fault].noun} ends"
-        case EffectJudged() if record.accepted:
+        case WriteJudged() if record.accepted:
             return f"{record.resource} accepts a write of {record.node} from term {record.term}"
     return ""
 

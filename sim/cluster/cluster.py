@@ -53,7 +53,7 @@ class Cluster:
         self.tally = OperationTally(scenario.client_timeout_ns)
         self.nodes: dict[str, Node] = {}
         self.network: Network
-        self.effects_accepted = 0
+        self.writes_accepted = 0
         self.finalizers: list[Callable[[], None]] = []  # called at the end of the run
         self.torn_write_nodes: list[str] = []  # nodes on which a crash currently leaves a torn write
         self.ended = ""

@@ -90,7 +90,7 @@ class World(Protocol):
     roles: dict[str, Role]  # of each node of the protocol
     group: Group
     tally: OperationTally
-    effects_accepted: int
+    writes_accepted: int
     torn_write_nodes: list[str]  # nodes on which a crash currently leaves a torn write
     finalizers: list[Callable[[], None]]  # called at the end of the run
 

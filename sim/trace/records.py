@@ -361,7 +361,7 @@ class Noted:
 
 
 @record
-class EffectJudged:
+class WriteJudged:
     """A resource accepted or rejected a write from `term`. `highest` is the highest earlier term.
 
     The record is kept at every trace level if the write was stale (`term` < `highest`) or rejected, and
@@ -381,7 +381,7 @@ MADE_AT = ", at "
 
 
 @record
-class Damaged:
+class AnomalyDetected:
     """An `anomaly` occurred `amount` times at a resource; see `sim.workloads.registry.BUILT_IN`.
 
     `node` caused it in `term`. They are "" and -1 if no single node did. If the responsible line of code is
@@ -398,7 +398,7 @@ class Damaged:
 
 
 @record
-class DamageTotal:
+class AnomalyTotal:
     """The final value of one of a workload's anomaly metrics, as a count or in nanoseconds."""
 
     at_ns: int
@@ -411,8 +411,8 @@ class DamageTotal:
 TRACE_EVENTS: tuple[type, ...] = (
     RunStarted, RunEnded, Led, Followed, ServiceLed, ServiceFollowed, Campaigned, LeaderKnown,
     Served, Answered, MembersChanged, Stalled, Crashed, Started, StartRefused, Paused, Resumed,
-    LinksCut, LinksHealed, FaultStarted, FaultEnded, ClockChanged, EffectJudged,
-    Damaged, DamageTotal, BoundMeasured, Violated,
+    LinksCut, LinksHealed, FaultStarted, FaultEnded, ClockChanged, WriteJudged,
+    AnomalyDetected, AnomalyTotal, BoundMeasured, Violated,
 )  # fmt: skip
 DETAILS: tuple[type, ...] = (Operation, Message, Saved, Synced, TimerFired, Noted)
 

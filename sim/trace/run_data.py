@@ -17,7 +17,7 @@ class Run:
         details: The other records, at the levels "summary" and "full".
         tally: The counts and latencies of client operations.
         costs: The numbers of messages, bytes and fsyncs.
-        effects_accepted: The number of writes that external resources accepted.
+        writes_accepted: The number of writes that external resources accepted.
         digest: The hash of the run's events. It is empty if none was computed, as at the level "off".
         level: The trace level.
         drawn: Initial conditions that were drawn at random, such as clock drifts, as text by name.
@@ -27,7 +27,7 @@ class Run:
     details: list[Record]
     tally: OperationTally
     costs: Costs
-    effects_accepted: int
+    writes_accepted: int
     digest: str = ""
     level: str = "digest"
     drawn: dict[str, str] = field(default_factory=dict)

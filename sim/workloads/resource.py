@@ -15,7 +15,7 @@ from copy import copy
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from protocols.api import Handler, Host, NodeId, message, record
-from sim.trace.records import Damaged, DamageTotal, EffectJudged
+from sim.trace.records import AnomalyDetected, AnomalyTotal, WriteJudged
 from sim.workloads.fencing import NONE_ADMITTED, Admitted, OwnerQuery, OwnerReply, fence_for
 
 if TYPE_CHECKING:
@@ -137,7 +137,7 @@ class AnomalyChecker:
         """Record `amount` occurrences of an anomaly that `node` caused in `term`."""
         self._counts[anomaly] += amount
         now = self.world.now
-        self.world.trace.add_event(Damaged(now, anomaly, resource, node, term, amount, detail))
+        self.world.trace.add_event(AnomalyDetected(now, anomaly, resource, node, term, amount, detail))
 
     def measure(self, name: str, duration_ns: int) -> None:
         """Add a duration to the statistics `<name>.mean` and `<name>.max`."""
@@ -152,7 +152,7 @@ class AnomalyChecker:
             totals |= {f"{name}.mean": total // number, f"{name}.max": longest}
         for name in self._anomalies:
             if name in totals:
-                self.world.trace.add_event(DamageTotal(self.world.now, name, totals[name]))
+                self.world.trace.add_event(AnomalyTotal(self.world.now, name, totals[name]))
 
 
 class Resource:
@@ -236,9 +236,9 @@ class Resource:
         world, resource, highest = self.checker.world, self.host.id, self._highest_term
         term = world.nodes[node].term_of(write.term)
         self._highest_term = max(highest, term)
-        world.effects_accepted += accepted
+        world.writes_accepted += accepted
         world.trace.emit("effect", resource, node, term, accepted, self.fence.fenced)
-        judged = EffectJudged(world.now, resource, node, term, accepted, highest)
+        judged = WriteJudged(world.now, resource, node, term, accepted, highest)
         if term < highest or not accepted:
             world.trace.add_event(judged)
         else:

@@ -13,7 +13,7 @@ import pytest
 
 from leadersim.loading import from_dict
 from sim.run import simulate
-from sim.trace.records import EffectJudged, Led, Violated
+from sim.trace.records import Led, Violated, WriteJudged
 from sim.workloads import resource
 from sim.workloads.fencing import ByOwner, Claim
 from tests.mutants.leases import AsNumbers
@@ -50,8 +50,8 @@ def trial(protocols: tuple[str, ...], fenced: bool, seed: int) -> Trial:
         records[0].protocol,
         frozenset(record.property for record in records if type(record) is Violated),
         sum(type(record) is Led for record in records),
-        result.effects_accepted,
-        sum(type(record) is EffectJudged and not record.accepted for record in records),
+        result.writes_accepted,
+        sum(type(record) is WriteJudged and not record.accepted for record in records),
     )
 
 

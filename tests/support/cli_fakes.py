@@ -107,7 +107,7 @@ def result(
         details=[],
         tally=OperationTally(S),
         costs=Costs(messages=1234),
-        effects_accepted=0,
+        writes_accepted=0,
         drawn=drawn or {},
         preconditions=preconditions,
         expect=expect,

@@ -30,7 +30,7 @@ def run(records: list[Record], details: Sequence[Record] = (), **others: Any) ->
     usual: dict[str, Any] = {
         "tally": OperationTally(BOUND),
         "costs": Costs(),
-        "effects_accepted": 0,
+        "writes_accepted": 0,
         "level": "full",
     }
     return Result(records, list(details), **(usual | others))

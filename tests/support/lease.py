@@ -11,7 +11,7 @@ from protocols.api import SECOND, ProtocolSpec
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.run import build
-from sim.trace.records import EffectJudged, Followed, Led, Violated
+from sim.trace.records import Followed, Led, Violated, WriteJudged
 
 GOLDEN = 0.6180339887498949
 """Multiples of it, modulo 1, cover every phase evenly, however many there are."""
@@ -59,7 +59,7 @@ def outcome(layout: Topology, seed: int = 1) -> Outcome:
         led[0] / SECOND if led else None,
         any(cluster.leading_term(node) is not None for node in cluster.contenders),
         longest_gap_s(cluster),
-        sum(type(r) is EffectJudged and not r.accepted and r.term >= r.highest for r in records),
+        sum(type(r) is WriteJudged and not r.accepted and r.term >= r.highest for r in records),
         (cluster.now - taken[-1]) / SECOND,
     )
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from protocols.api import MS
 from sim.cluster.cluster import Cluster
-from sim.trace.records import Damaged, DamageTotal
+from sim.trace.records import AnomalyDetected, AnomalyTotal
 from sim.workloads.resource import Effect, EffectReply, Inquiry
 from tests.support.faults import at, of, world
 
@@ -70,9 +70,9 @@ class Bench:
     def damage(self, time_ms: float = 10_000) -> dict[str, int]:
         """Return all that was counted (lengths in nanoseconds), at the end of a run of that length."""
         at(self.cluster, time_ms).finish()
-        found = {total.metric: total.value for total in of(self.cluster, DamageTotal)}
+        found = {total.metric: total.value for total in of(self.cluster, AnomalyTotal)}
         sums: dict[str, int] = {}
-        for record in of(self.cluster, Damaged):
+        for record in of(self.cluster, AnomalyDetected):
             sums[record.anomaly] = sums.get(record.anomaly, 0) + record.amount
         assert all(found[name] == amount for name, amount in sums.items())
         return found

@@ -15,15 +15,15 @@ from analysis.measures.metrics import ANOMALIES, Metrics
 from analysis.measures.split_brain import Leadership, leaderships
 from analysis.measures.state_history import bands, end_ns, nodes_of, started, stays
 from sim.trace.records import (
+    AnomalyDetected,
     Campaigned,
     Crashed,
-    Damaged,
-    EffectJudged,
     LeaderKnown,
     LinksCut,
     Record,
     Served,
     Violated,
+    WriteJudged,
 )
 
 Role = Literal["leads", "follows", "campaigns", "serves", "none"]
@@ -153,7 +153,7 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
     start, led = started(records), facts.leaderships
     nodes, places = nodes_of(records), reigns(led)
     lane = {node: place for place, node in enumerate(nodes)}
-    judged = [record for record in records if type(record) is EffectJudged and record.node in lane]
+    judged = [record for record in records if type(record) is WriteJudged and record.node in lane]
     return {
         "end": _us(end_ns(records)),
         "digest": facts.run.digest,
@@ -211,7 +211,11 @@ def _anomalies(records: Sequence[Record]) -> Iterator[tuple[int, str]]:
     for record in records:
         if type(record) is Violated and record.property not in _SHOWN:
             name = record.property
-        elif type(record) is Damaged and record.anomaly in ANOMALIES and record.anomaly != "stale_writes":
+        elif (
+            type(record) is AnomalyDetected
+            and record.anomaly in ANOMALIES
+            and record.anomaly != "stale_writes"
+        ):
             name = record.anomaly
         else:
             continue
@@ -250,7 +254,7 @@ def _excerpts(
         to_ns = min(served.get((node, term), at_ns + NEAR_NS), at_ns + FAR_NS)
         margin_ns = max(2_000_000, (to_ns - from_ns) // 8)
         yield node, term, (at_ns, max(0, from_ns - margin_ns), to_ns + margin_ns), f"How {node} was elected"
-    stale = next((r for r in records if type(r) is EffectJudged and r.accepted and r.term < r.highest), None)
+    stale = next((r for r in records if type(r) is WriteJudged and r.accepted and r.term < r.highest), None)
     if stale is not None and (stale.node, stale.term) in reigns(led):
         since, to = max(0, stale.at_ns - NEAR_NS // 2), stale.at_ns + NEAR_NS // 3
         yield stale.node, stale.term, (stale.at_ns, since, to), STALE

@@ -9,7 +9,6 @@ from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
     Answered,
     Campaigned,
-    EffectJudged,
     Followed,
     LeaderKnown,
     Led,
@@ -18,6 +17,7 @@ from sim.trace.records import (
     Served,
     Started,
     Violated,
+    WriteJudged,
 )
 from tests.support.handmade_runs import BOUND, crash, isolation, recorded, run
 
@@ -27,7 +27,7 @@ EVENTS: list[Record] = [
     # Cut off, a believes on until 70; b wins term 3 after c failed in term 2.
     LinksCut(40, isolation("a")), Campaigned(44, "c", 2), Campaigned(50, "b", 3), Led(53, "b", 3),
     LeaderKnown(54, "c", "b", 3), Served(57, "b", 3), Answered(60, "k", "b", 3),
-    EffectJudged(61, "r", "a", 1, True, 3), EffectJudged(62, "r", "a", 1, False, 3),
+    WriteJudged(61, "r", "a", 1, True, 3), WriteJudged(62, "r", "a", 1, False, 3),
     Followed(70, "a", 1, "higher term"),
     Violated(71, "log_matching", ("a", "b"), "entry 3", ""),
     Violated(72, "log_matching", ("a", "c"), "entry 3", "lying fsync"),
@@ -83,7 +83,7 @@ def tally() -> OperationTally:
 def measured() -> Metrics:
     """Return the metrics of the run."""
     costs = Costs(weigh=True, messages=50, bytes=900, fsyncs=7)
-    return Metrics(run(recorded(*EVENTS), tally=tally(), costs=costs, effects_accepted=7))
+    return Metrics(run(recorded(*EVENTS), tally=tally(), costs=costs, writes_accepted=7))
 
 
 @pytest.mark.parametrize("name", sorted(NUMBERS))

@@ -7,7 +7,6 @@ from analysis.measures.state_history import causes_at
 from sim.trace.records import (
     LOST_STATE,
     ClockChanged,
-    EffectJudged,
     FaultEnded,
     Followed,
     Led,
@@ -17,6 +16,7 @@ from sim.trace.records import (
     Resumed,
     Stalled,
     Violated,
+    WriteJudged,
 )
 from tests.support.handmade_runs import END, crash, fault, isolation, recorded
 
@@ -122,9 +122,9 @@ def test_one_node_that_leads_an_term_twice_is_no_incident() -> None:
 def test_dual_effect_is_an_accepted_effect_of_a_lower_term() -> None:
     """A rejected one is what fencing is for; one of the same term is in order."""
     events = [
-        EffectJudged(3, "r", "a", 1, False, 2),
-        EffectJudged(4, "r", "b", 2, True, 2),
-        EffectJudged(5, "r", "a", 1, True, 2),
+        WriteJudged(3, "r", "a", 1, False, 2),
+        WriteJudged(4, "r", "b", 2, True, 2),
+        WriteJudged(5, "r", "a", 1, True, 2),
     ]
 
     assert found(*events) == [Incident("stale_write", 5, 5, ("a",), (1,), "unknown", "r had seen term 2")]
@@ -135,7 +135,7 @@ def test_a_dual_effect_has_the_cause_of_the_dual_belief_before() -> None:
     events = [
         Led(1, "a", 1), fault(10, 3, "pause", "a"), Paused(10, "a"), Led(15, "b", 2), Resumed(20, "a"),
         FaultEnded(20, 3, "pause", ("a",)), Followed(21, "a", 1, "x"),
-        EffectJudged(25, "r", "a", 1, True, 2), EffectJudged(26, "r", "a", 0, True, 2),
+        WriteJudged(25, "r", "a", 1, True, 2), WriteJudged(26, "r", "a", 0, True, 2),
     ]  # fmt: skip
 
     assert [(one.kind, one.cause) for one in found(*events)] == [

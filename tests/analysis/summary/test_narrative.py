@@ -6,7 +6,6 @@ from analysis.summary.narrative import answer, events
 from sim.faults import FAULTS
 from sim.trace.records import (
     Crashed,
-    EffectJudged,
     Followed,
     Led,
     Paused,
@@ -14,6 +13,7 @@ from sim.trace.records import (
     Resumed,
     RunEnded,
     Served,
+    WriteJudged,
 )
 from tests.support.cli_fakes import S, all_started, begun, leader_crash, result
 
@@ -71,7 +71,7 @@ def test_hand_over_is_no_loss() -> None:
 def test_stale_writes_come_before_the_loss() -> None:
     """n1 wakes up at 5 s, after n2 took over, and writes from 5.1 s to 5.6 s."""
     pause = FAULTS["pause"].start_record(2 * S, 0, ("n1",))
-    stale = [EffectJudged(at * S // 10, "r1", "n1", 1, True, 2) for at in (51, 56)]
+    stale = [WriteJudged(at * S // 10, "r1", "n1", 1, True, 2) for at in (51, 56)]
     sentences, found = told(
         pause, Paused(2 * S, "n1"), Led(4 * S, "n2", 2), Served(4 * S, "n2", 2), Resumed(5 * S, "n1"), *stale
     )

@@ -13,7 +13,6 @@ from protocols.api import SECOND
 from sim.trace.client_stats import OperationTally
 from sim.trace.records import (
     Campaigned,
-    EffectJudged,
     Led,
     Message,
     Operation,
@@ -21,6 +20,7 @@ from sim.trace.records import (
     Served,
     Stalled,
     Violated,
+    WriteJudged,
 )
 from tests.support.handmade_runs import BOUND, crash, recorded, run
 from tests.support.paths import ROOT
@@ -164,7 +164,7 @@ def test_events_merge_trace_events_and_details() -> None:
 
 def test_an_effect_keeps_its_resource_in_values() -> None:
     """`node` is who issued it."""
-    found = run(recorded(EffectJudged(5, "r", "a", 1, True, 2)))
+    found = run(recorded(WriteJudged(5, "r", "a", 1, True, 2)))
     row = found.events.iloc[-2]
 
     assert (row["node"], row["term"], row["values"]["resource"]) == ("a", 1, "r")

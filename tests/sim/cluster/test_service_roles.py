@@ -190,4 +190,4 @@ def test_a_raft_leader_with_every_switch_can_be_asked_whether_it_leads() -> None
     short = ["duration=2s", "faults=[]", "preconditions=[]", "expect={}"]
     result = run("external-store-unfenced", overrides=[*switches, *short])
 
-    assert result.effects_accepted > 0
+    assert result.writes_accepted > 0

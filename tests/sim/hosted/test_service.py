@@ -10,7 +10,7 @@ import leadersim
 from leadersim.loading import from_dict
 from sim.errors import UserError
 from sim.run import excerpt, simulate
-from sim.trace.records import Crashed, Damaged
+from sim.trace.records import AnomalyDetected, Crashed
 from tests.sim.hosted.lock import paying
 from tests.sim.hosted.test_locks import CUT, scenario
 
@@ -18,7 +18,7 @@ from tests.sim.hosted.test_locks import CUT, scenario
 def test_stale_writes_of_a_service_are_counted_with_their_line() -> None:
     """Each call of `pay` is a write. A leader that is paused for 20 s keeps paying when it resumes."""
     result = leadersim.run(scenario("PAYING", [{"at": "20s", "pause": "leader", "for": "20s"}]))
-    stale = [record for record in result.records if type(record) is Damaged]
+    stale = [record for record in result.records if type(record) is AnomalyDetected]
 
     assert stale
     assert len(stale) == result.metrics["stale_writes"]

@@ -13,14 +13,13 @@ from sim.errors import TraceError, UserError
 from sim.trace.files import FORMAT, VERSION, in_order, read, write_jsonl, write_parquet
 from sim.trace.records import (
     BY_KIND,
+    AnomalyDetected,
+    AnomalyTotal,
     Answered,
     BoundMeasured,
     Campaigned,
     ClockChanged,
     Crashed,
-    Damaged,
-    DamageTotal,
-    EffectJudged,
     FaultEnded,
     FaultStarted,
     Followed,
@@ -47,6 +46,7 @@ from sim.trace.records import (
     Synced,
     TimerFired,
     Violated,
+    WriteJudged,
 )
 
 # One of every kind, in order of time, with what JSON might spoil: nested tuples, quotes, letters of all
@@ -72,9 +72,9 @@ SAMPLE: list[Record] = [
     FaultStarted(16, 0, "crash", ("n1",), "why"),
     FaultEnded(17, 0, "crash", ("n1", "n2")),
     ClockChanged(18, "n1", -5, 0.1),
-    EffectJudged(19, "r1", "n1", 1, True, 0),
-    Damaged(19, "jobs_run_twice", "r1", "n1", 1, 2, "job 7"),
-    DamageTotal(19, "jobs_run_twice", 2),
+    WriteJudged(19, "r1", "n1", 1, True, 0),
+    AnomalyDetected(19, "jobs_run_twice", "r1", "n1", 1, 2, "job 7"),
+    AnomalyTotal(19, "jobs_run_twice", 2),
     BoundMeasured(19, "pause", None, 10**9, 5, "n1"),
     Violated(20, "election_safety", ("n1", "n2"), "both lead in 1", ""),
     ServiceLed(20, "s1", 7),

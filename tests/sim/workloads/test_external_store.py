@@ -9,7 +9,7 @@ import pytest
 
 from protocols.api import MS
 from sim.cluster.cluster import Cluster
-from sim.trace.records import EffectJudged, Led, Violated
+from sim.trace.records import Led, Violated, WriteJudged
 from sim.workloads.external_store import Parameters, check
 from sim.workloads.resource import Effect, EffectReply
 from tests.support.faults import at, of, world
@@ -26,7 +26,7 @@ def test_unfenced_store_accepts_a_stale_write() -> None:
 
     assert bench.judged == [(1, True), (2, True), (1, True), (1, True)]
     assert [record.property for record in of(bench.cluster, Violated)] == ["stale_write"]
-    stale = of(bench.cluster, EffectJudged)
+    stale = of(bench.cluster, WriteJudged)
     assert [(record.term, record.highest, record.accepted) for record in stale] == [(1, 2, True)] * 2
     assert bench.damage() == {"stale_writes": 2}
 
@@ -39,7 +39,7 @@ def test_write_is_stale_from_the_successors_first_read_on() -> None:
     bench.effect(30, "n1", 1)
 
     assert [record.property for record in of(bench.cluster, Violated)] == ["stale_write"]
-    assert [(record.term, record.highest) for record in of(bench.cluster, EffectJudged)] == [(1, 2)]
+    assert [(record.term, record.highest) for record in of(bench.cluster, WriteJudged)] == [(1, 2)]
     assert bench.damage() == {"stale_writes": 1}
 
 
@@ -55,7 +55,7 @@ def test_fenced_store_rejects_a_stale_write_and_says_so() -> None:
     ]
     assert bench.judged == [(1, True), (2, True), (1, False), (2, True)]
     assert of(bench.cluster, Violated) == []
-    assert bench.cluster.effects_accepted == 3
+    assert bench.cluster.writes_accepted == 3
     assert bench.damage() == {"stale_writes": 0}
 
 
@@ -65,7 +65,7 @@ def test_fence_waits_for_the_disk_before_a_write_takes_effect() -> None:
     for time, term in ((10, 5), (15, 5), (20, 4)):
         bench.send(time, "n1", Effect, term)
 
-    assert at(bench.cluster, 29).effects_accepted == 0
+    assert at(bench.cluster, 29).writes_accepted == 0
     at(bench.cluster, 31)
     assert bench.judged == [(5, True), (5, True), (4, False)]
     assert bench.answered == [30, 30, 30]

@@ -13,7 +13,7 @@ from protocols.api import MS
 from sim.cluster.cluster import Cluster
 from sim.errors import UserError
 from sim.run import simulate
-from sim.trace.records import EffectJudged, Followed, Led
+from sim.trace.records import Followed, Led, WriteJudged
 from sim.workloads.application import Application
 from sim.workloads.fencing import Admitted, Claim, OwnerQuery, OwnerReply
 from sim.workloads.resource import Effect
@@ -127,12 +127,12 @@ def test_a_leader_that_was_refused_leads_again_and_is_admitted() -> None:
     cut = {"at": "0s", "cut": {"from": ["n1", "n2"], "to": "r1"}, "for": "1500ms"}
     cluster = at(world([cut], protocol=REDLOCK, workload=FENCED), 5000)
     first, second = of(cluster, Led)
-    refused = [record for record in of(cluster, EffectJudged) if not record.accepted]
+    refused = [record for record in of(cluster, WriteJudged) if not record.accepted]
 
     assert {record.term for record in refused} == {first.term}
     assert [record.reason for record in of(cluster, Followed)] == ["released"]
     assert 1500 <= of(cluster, Followed)[0].at_ns // MS < second.at_ns // MS < 2500
-    assert cluster.effects_accepted >= 10 * (5 - second.at_ns // MS / 1000) - 1
+    assert cluster.writes_accepted >= 10 * (5 - second.at_ns // MS / 1000) - 1
 
 
 def test_subscribers_are_fenced_by_the_generation_of_the_registry() -> None:
@@ -146,7 +146,7 @@ def test_subscribers_are_fenced_by_the_generation_of_the_registry() -> None:
     assert (registry.admitted.generation, subscriber.admitted.token) == (2, 2)
 
     cluster.nodes["c1"].handlers[Effect](old.node, Effect(1, 99, (1, old.node, 1), claim=1))
-    refused = of(at(cluster, 6501), EffectJudged)[-1]
+    refused = of(at(cluster, 6501), WriteJudged)[-1]
     assert (refused.resource, refused.node, refused.accepted) == ("c1", old.node, False)
     assert new.node != old.node
 
