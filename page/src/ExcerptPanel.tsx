@@ -60,7 +60,7 @@ interface DiagramProps {
 }
 
 function SpaceTimeDiagram({ drawing, excerpt, messages, width, focus, chain, shown, hover, pick }: DiagramProps) {
-  const [, , from, to] = excerpt, narrow = width < 520;
+  const [, at, from, to, , reign] = excerpt, narrow = width < 520;
   const left = narrow ? 28 : 46, step = narrow ? 36 : 42, top = 34;
   const participants = [...new Set([...drawing.nodes, ...drawing.resources, ...messages.flatMap((m) => [m[0], m[1]])])]
     .filter((name, i) => i < drawing.contenders || messages.some((m) => m[0] === name || m[1] === name));
@@ -78,6 +78,7 @@ function SpaceTimeDiagram({ drawing, excerpt, messages, width, focus, chain, sho
       {ticks(from, to, narrow ? 3 : 6).map((t) => (
         <g class="axis" key={t}><line x1={x(t)} x2={x(t)} y1="18" y2={height} /><text x={x(t)} y="12" text-anchor="middle">{(t / 1e6).toFixed(3)} s</text></g>
       ))}
+      {reign < 0 && <path class="violation" d={`M${x(at)} 18V${height}`} />}
       {participants.map((name) => <g class="lane" key={name}>
         <text class="name" x={left - 8} y={y(name) + 4} text-anchor="end">{drawing.resources.includes(name) ? (narrow ? 'db' : 'store') : name}</text>
         <g clip-path="url(#within)">

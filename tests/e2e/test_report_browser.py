@@ -76,6 +76,7 @@ def test_report_opens_on_a_violation(browser: Any, tmp_path: Path) -> None:
     opened.page.locator(".message").first.wait_for(state="attached")
 
     assert opened.page.locator(".excerpt h2").inner_text() == "Violation of linearizability"
+    assert opened.page.locator(".excerpt .violation").count() == 1
     assert {"c1", "c2"} & set(opened.page.locator(".excerpt .name").all_text_contents())
     assert opened.complaints == []
 

@@ -77,7 +77,7 @@ def test_a_glance_has_the_numbers_of_the_picture(ground: Playground) -> None:
     """What stands under the name of a protocol is what its lanes would show."""
     setup = ground.start()["setup"] | {"faults": [NEW]}
     found = ground.draw(setup)
-    two, down = (sum(to - since for since, to in found[name]) for name in ("two_leaders", "losses"))
+    two, down = (sum(to - since for since, to in found[name]) for name in ("split_brain", "failovers"))
 
     assert ground.glance(setup) == [
         len(found["stale"]),
