@@ -36,7 +36,7 @@ class SimulatorError(LeadersimError):
 
 @dataclass(frozen=True, slots=True, order=True)
 class Problem:
-    """One mistake in a scenario.
+    """One error in a scenario.
 
     Attributes:
         file: The file, or the command-line argument that is wrong, such as `--set seed=x`.

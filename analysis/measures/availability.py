@@ -23,7 +23,7 @@ from sim.trace.records import FaultStarted, Led, Record, Served, Stalled
 
 Interval = tuple[int, int]
 VIEWS = {
-    "system": "there was no working leader (the start of the run is one)",
+    "system": "there was no working leader (as at the start of the run)",
     "leadership": "no running node considered itself leader",
     "client": "client commands were not answered within client_timeout",
 }
@@ -115,11 +115,18 @@ class _Scan:
     """Replays the trace and collects the intervals of a `Timeline`."""
 
     __slots__ = (
-        "_acts_at_once", "_gaps", "_leaderless", "_quorate", "_two_writers", "leaders", "stalled", "world",
+        "_acts_at_once",
+        "_gaps",
+        "_leaderless",
+        "_quorate",
+        "_two_writers",
+        "cluster",
+        "leaders",
+        "stalled",
     )  # fmt: skip
 
-    def __init__(self, world: State, from_ns: int, acts_at_once: bool) -> None:
-        self.world = world
+    def __init__(self, cluster: State, from_ns: int, acts_at_once: bool) -> None:
+        self.cluster = cluster
         self._acts_at_once = acts_at_once
         self.stalled: dict[tuple[str, int], int] = {}  # stalled commands by (node, term)
         self.leaders = [(from_ns, "")]
@@ -134,27 +141,29 @@ class _Scan:
             leader = record.node, record.term
             self.stalled[leader] = self.stalled.get(leader, 0) + (1 if kind is _StallBegan else -1)
         else:
-            return self.world.apply(record)
+            return self.cluster.apply(record)
         return True
 
     def look(self, at_ns: int) -> None:
-        world = self.world
-        leaders = [leader for leader in world.leader_terms.items() if leader[0] in world.running]
+        cluster = self.cluster
+        leaders = [leader for leader in cluster.leader_terms.items() if leader[0] in cluster.running]
         serving = [
-            (term, node) for node, term in leaders if not self.stalled.get((node, term)) and world.works(node)
+            (term, node)
+            for node, term in leaders
+            if not self.stalled.get((node, term)) and cluster.works(node)
         ]
         leader = max(serving)[1] if serving else ""
         if leader != self.leaders[-1][1]:
             self.leaders.append((at_ns, leader))
         self._gaps.now(at_ns, not serving)
         self._leaderless.now(at_ns, not leaders)
-        self._quorate.now(at_ns, world.any_quorum())
+        self._quorate.now(at_ns, cluster.any_quorum())
         self._two_writers.now(
             at_ns, len(leaders) > 1 and len({term for node, term in leaders if self._acts(node)}) > 1
         )
 
     def _acts(self, node: str) -> bool:
-        return self.world.reaches_resource(node) if self.world.resources else self._acts_at_once
+        return self.cluster.reaches_resource(node) if self.cluster.resources else self._acts_at_once
 
     def finish(self, from_ns: int, to_ns: int) -> Timeline:
         return Timeline(

@@ -24,7 +24,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from operator import attrgetter
 
-from analysis.measures.state_history import FaultsOn, instants, started
+from analysis.measures.state_history import ActiveFaults, instants, started
 from sim.trace.cluster_state import State
 from sim.trace.records import Answered, Campaigned, Crashed, LeaderKnown, Led, Record, Served
 
@@ -130,76 +130,79 @@ def elections(records: Sequence[Record]) -> list[Election]:
     Raises:
         ValueError: The records do not begin with RunStarted.
     """
-    needed = calls(records).elections
     history = _History(records)
-    return [history.election(call) for call in needed]
+    return [history.election(progress) for progress in search_elections(records).elections]
 
 
 class _History:
     """The candidacies, winners, announcements and answers of a run, each in order of time."""
 
-    __slots__ = ("announced", "answered", "campaigned", "ended_at_ns", "first_in_term", "set_out", "won")
+    __slots__ = (
+        "announced", "answered", "campaigned", "candidacy_at_ns", "ended_at_ns", "first_in_term", "won",
+    )  # fmt: skip
 
     def __init__(self, records: Sequence[Record]) -> None:
         self.ended_at_ns = records[-1].at_ns
         self.campaigned = [r for r in records if type(r) is Campaigned]
         self.answered = [r for r in records if type(r) is Answered]
-        self.set_out = {(r.node, r.term): r.at_ns for r in reversed(self.campaigned)}
+        self.candidacy_at_ns = {(r.node, r.term): r.at_ns for r in reversed(self.campaigned)}
         self.first_in_term = {r.term: r.at_ns for r in reversed(self.campaigned)}
         self.won = {r.term for r in records if type(r) is Led}
         self.announced = list(_announcements(records))
 
-    def election(self, call: Call) -> Election:
-        since, new_term = call.fault_at_ns, call.new_term
-        winning = self._winning(call)
-        first = self._first_candidacy(call, winning)
+    def election(self, progress: ElectionProgress) -> Election:
+        since, new_term = progress.fault_at_ns, progress.new_term
+        winning = self._winning(progress)
+        first = self._first_candidacy(progress, winning)
         return Election(
             fault_at_ns=since,
-            cause=call.cause,
-            old_leader=call.old_leader,
-            old_term=call.old_term,
-            new_leader=call.new_leader,
+            cause=progress.cause,
+            old_leader=progress.old_leader,
+            old_term=progress.old_term,
+            new_leader=progress.new_leader,
             new_term=new_term,
-            serving_leader=call.serving_leader,
-            serving_term=call.serving_term,
-            elected_ns=_difference(call.believed_at_ns, since),
+            serving_leader=progress.serving_leader,
+            serving_term=progress.serving_term,
+            elected_ns=_difference(progress.elected_at_ns, since),
             announced_ns=_difference(_first(self.announced, since, new_term), since),
-            served_ns=_difference(call.served_at_ns, since),
+            served_ns=_difference(progress.served_at_ns, since),
             answered_ns=_difference(_first(self.answered, since, new_term), since),
             end_ns=self.ended_at_ns - since,
             first_candidacy_ns=_difference(first, since),
             winning_candidacy_ns=_difference(winning, since),
-            last_round_began_ns=_difference(self._last_round_began(call, first, winning), since),
-            split_rounds=self._split_rounds(call),
+            last_round_began_ns=_difference(self._last_round_began(progress, first, winning), since),
+            split_rounds=self._split_rounds(progress),
         )
 
-    def _winning(self, call: Call) -> int | None:
+    def _winning(self, progress: ElectionProgress) -> int | None:
         """Return when the winner became a candidate, or the time of the fault if that was earlier."""
-        if call.believed_at_ns is None or call.new_leader is None or call.new_term is None:
+        if progress.elected_at_ns is None or progress.new_leader is None or progress.new_term is None:
             return None
-        at_ns = self.set_out.get((call.new_leader, call.new_term))
-        if at_ns is None or at_ns > call.believed_at_ns:
+        at_ns = self.candidacy_at_ns.get((progress.new_leader, progress.new_term))
+        if at_ns is None or at_ns > progress.elected_at_ns:
             return None
-        return max(at_ns, call.fault_at_ns)
+        return max(at_ns, progress.fault_at_ns)
 
-    def _first_candidacy(self, call: Call, winning: int | None) -> int | None:
-        first = _first(self.campaigned, call.fault_at_ns, call.old_term + 1)
+    def _first_candidacy(self, progress: ElectionProgress, winning: int | None) -> int | None:
+        first = _first(self.campaigned, progress.fault_at_ns, progress.old_term + 1)
         if winning is None:
             # The protocol has no candidacies, or the winner needed none.
-            return None if call.believed_at_ns is not None else first
+            return None if progress.elected_at_ns is not None else first
         return winning if first is None else min(first, winning)
 
-    def _last_round_began(self, call: Call, first: int | None, winning: int | None) -> int | None:
+    def _last_round_began(
+        self, progress: ElectionProgress, first: int | None, winning: int | None
+    ) -> int | None:
         if first is None or winning is None:
             return None
-        assert call.new_term is not None
-        return max(first, min(winning, self.first_in_term.get(call.new_term, winning)))
+        assert progress.new_term is not None
+        return max(first, min(winning, self.first_in_term.get(progress.new_term, winning)))
 
-    def _split_rounds(self, call: Call) -> int:
-        to = self.ended_at_ns if call.served_at_ns is None else call.served_at_ns
-        since = bisect_left(self.campaigned, call.fault_at_ns, key=_AT)
+    def _split_rounds(self, progress: ElectionProgress) -> int:
+        to = self.ended_at_ns if progress.served_at_ns is None else progress.served_at_ns
+        since = bisect_left(self.campaigned, progress.fault_at_ns, key=_AT)
         upto = bisect_left(self.campaigned, to + 1, key=_AT)
-        tried = {c.term for c in self.campaigned[since:upto] if c.term > call.old_term}
+        tried = {c.term for c in self.campaigned[since:upto] if c.term > progress.old_term}
         return len(tried - self.won)
 
 
@@ -207,14 +210,14 @@ def _announcements(records: Sequence[Record]) -> Iterable[LeaderKnown]:
     """Yield each event with which a majority of the contenders came to know a leader."""
     contenders = started(records).contenders
     majority = len(contenders) // 2 + 1
-    heard: dict[tuple[str, int], set[str]] = {}
+    informed: dict[tuple[str, int], set[str]] = {}
     for record in records:
         if type(record) in (Led, LeaderKnown) and record.node in contenders:
             leader = record.node if type(record) is Led else record.leader
-            knowing = heard.setdefault((leader, record.term), set())
-            before = len(knowing)
-            knowing.add(record.node)
-            if before < len(knowing) == majority:
+            nodes = informed.setdefault((leader, record.term), set())
+            before = len(nodes)
+            nodes.add(record.node)
+            if before < len(nodes) == majority:
                 yield record
 
 
@@ -230,7 +233,7 @@ def _first(events: Sequence[Record], since_ns: int, term: int | None) -> int | N
 
 
 @dataclass(slots=True)
-class Call:
+class ElectionProgress:
     """The progress of one election during the search. Fields are None until their event has happened."""
 
     fault_at_ns: int
@@ -239,7 +242,7 @@ class Call:
     old_term: int  # 0 at the start of the run
     new_leader: str | None = None
     new_term: int | None = None
-    believed_at_ns: int | None = None
+    elected_at_ns: int | None = None
     serving_leader: str | None = None
     serving_term: int | None = None
     served_at_ns: int | None = None
@@ -247,15 +250,15 @@ class Call:
 
 
 @dataclass(frozen=True, slots=True)
-class Calls:
+class SearchResult:
     """The elections of a run in time order, and the number of averted ones."""
 
-    elections: tuple[Call, ...]
+    elections: tuple[ElectionProgress, ...]
     averted: int
 
 
-def calls(records: Sequence[Record]) -> Calls:
-    """Find when a new leader was needed, starting with the start of the run.
+def search_elections(records: Sequence[Record]) -> SearchResult:
+    """Find each time that a new leader was needed, including the start of the run.
 
     The old leader has recovered if it considers itself leader and has a quorum for one client timeout, or
     until the end of the run. The wait excludes a leader that resumes only to step down.
@@ -273,29 +276,20 @@ class _Search:
     """Replays the trace instant by instant. At any time there is either an open election or a leader."""
 
     __slots__ = (
-        "averted",
-        "candidacies",
-        "client_timeout_ns",
-        "crashed",
-        "done",
-        "faults",
-        "leader",
-        "open",
-        "served",
-        "since_ns",
-        "world",
+        "averted", "candidacies", "client_timeout_ns", "crashed", "done", "faults", "leader", "open",
+        "served", "since_ns", "state",
     )  # fmt: skip
 
-    def __init__(self, world: State, at_ns: int, client_timeout_ns: int) -> None:
-        self.world = world
+    def __init__(self, state: State, at_ns: int, client_timeout_ns: int) -> None:
+        self.state = state
         self.client_timeout_ns = client_timeout_ns
-        self.done: list[Call] = []
+        self.done: list[ElectionProgress] = []
         self.averted = 0
-        self.open: Call | None = Call(at_ns, "start", "", 0)
+        self.open: ElectionProgress | None = ElectionProgress(at_ns, "start", "", 0)
         self.leader = ("", 0)  # the node and its term
         self.since_ns = at_ns  # when it began to serve
         self.candidacies: dict[tuple[str, int], int] = {}
-        self.faults = FaultsOn()
+        self.faults = ActiveFaults()
         self.crashed: set[str] = set()  # at this instant
         self.served: list[Served] = []  # at this instant
 
@@ -314,62 +308,65 @@ class _Search:
                 self.crashed.add(record.node)
             else:
                 self.faults.apply(record)
-            changed |= self.world.apply(record)
+            changed |= self.state.apply(record)
         return changed or bool(self.served)
 
     def step(self, at_ns: int) -> bool:
         """Make at most one state transition, and return whether there was one."""
         if self.open is None:
             return self._watch_leader(at_ns)
-        if self.open.believed_at_ns is None:
+        if self.open.elected_at_ns is None:
             return self._await_new_leader(self.open, at_ns)
         return self._await_service(self.open, at_ns)
 
     def _watch_leader(self, at_ns: int) -> bool:
         node, term = self.leader
-        highest = self.world.newest_leader()
+        highest = self.state.newest_leader()
         if not self._leads(node, term):
             # It may have crashed and started again at one instant.
-            struck = "crash" if node in self.crashed else self.world.why_cannot_lead(node)
-            self._call(at_ns, struck or self._fault_on(node))
+            reason = "crash" if node in self.crashed else self.state.why_cannot_lead(node)
+            self._open_election(at_ns, reason or self._fault_on(node))
         elif highest is not None and highest[0] > term:
             # The old leader was healthy, so the election is dated from the other node's candidacy.
             candidacy = self.candidacies.get((highest[1], highest[0]), at_ns)
-            self._call(max(candidacy, self.since_ns), self._fault_on(node))
+            self._open_election(max(candidacy, self.since_ns), self._fault_on(node))
         else:
             return False
         return True
 
     def _leads(self, node: str, term: int) -> bool:
-        return self.world.leader_terms.get(node) == term and self.world.has_quorum(node)
+        return self.state.leader_terms.get(node) == term and self.state.has_quorum(node)
 
     def _fault_on(self, node: str) -> str:
         fault = self.faults.latest_on(node)
         if fault is not None:
             return fault.action
-        return "partition" if self.world.is_touched(node) else "unforced"
+        return "partition" if self.state.has_cut_link(node) else "unforced"
 
-    def _call(self, fault_at_ns: int, cause: str) -> None:
-        self.open = Call(fault_at_ns, cause, *self.leader)
+    def _open_election(self, fault_at_ns: int, cause: str) -> None:
+        self.open = ElectionProgress(fault_at_ns, cause, *self.leader)
 
-    def _await_new_leader(self, call: Call, at_ns: int) -> bool:
-        if call.recovered_at_ns is not None and at_ns - call.recovered_at_ns >= self.client_timeout_ns:
+    def _await_new_leader(self, progress: ElectionProgress, at_ns: int) -> bool:
+        if (
+            progress.recovered_at_ns is not None
+            and at_ns - progress.recovered_at_ns >= self.client_timeout_ns
+        ):
             return self._avert()
-        highest = self.world.newest_leader()
-        if highest is not None and highest[0] > call.old_term:
-            call.believed_at_ns = at_ns
-            call.new_term, call.new_leader = highest
+        highest = self.state.newest_leader()
+        if highest is not None and highest[0] > progress.old_term:
+            progress.elected_at_ns = at_ns
+            progress.new_term, progress.new_leader = highest
             return True
-        return self._await_recovery(call, at_ns)
+        return self._await_recovery(progress, at_ns)
 
-    def _await_recovery(self, call: Call, at_ns: int) -> bool:
-        if self._leads(call.old_leader, call.old_term):
-            if call.recovered_at_ns is None:
-                call.recovered_at_ns = at_ns
-        elif call.recovered_at_ns is not None:
-            if self.world.leader_terms.get(call.old_leader) == call.old_term:
+    def _await_recovery(self, progress: ElectionProgress, at_ns: int) -> bool:
+        if self._leads(progress.old_leader, progress.old_term):
+            if progress.recovered_at_ns is None:
+                progress.recovered_at_ns = at_ns
+        elif progress.recovered_at_ns is not None:
+            if self.state.leader_terms.get(progress.old_leader) == progress.old_term:
                 return self._avert()  # another fault has hit it, which starts the next election
-            call.recovered_at_ns = None
+            progress.recovered_at_ns = None
         return False
 
     def _avert(self) -> bool:
@@ -377,22 +374,22 @@ class _Search:
         self.open = None
         return True
 
-    def _await_service(self, call: Call, at_ns: int) -> bool:
-        assert call.new_term is not None
+    def _await_service(self, progress: ElectionProgress, at_ns: int) -> bool:
+        assert progress.new_term is not None
         for served in self.served:
-            if served.term >= call.new_term:
-                call.served_at_ns = self.since_ns = at_ns
-                call.serving_leader, call.serving_term = self.leader = served.node, served.term
-                self.done.append(call)
+            if served.term >= progress.new_term:
+                progress.served_at_ns = self.since_ns = at_ns
+                progress.serving_leader, progress.serving_term = self.leader = served.node, served.term
+                self.done.append(progress)
                 self.open = None
                 return True
         return False
 
-    def finish(self) -> Calls:
+    def finish(self) -> SearchResult:
         """Close the search at the end of the run."""
-        call = self.open
-        if call is not None and call.believed_at_ns is None and call.recovered_at_ns is not None:
+        progress = self.open
+        if progress is not None and progress.elected_at_ns is None and progress.recovered_at_ns is not None:
             self._avert()
         if self.open is not None:
             self.done.append(self.open)
-        return Calls(tuple(self.done), self.averted)
+        return SearchResult(tuple(self.done), self.averted)

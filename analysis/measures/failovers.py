@@ -15,7 +15,7 @@ from typing import Any
 
 from analysis.confidence import Estimate, quantile
 from analysis.measures.availability import Interval, Timeline, overlaps_ns, timeline
-from analysis.measures.state_history import FaultsOn, started
+from analysis.measures.state_history import ActiveFaults, started
 from sim.trace.records import ClockChanged, FaultEnded, FaultStarted, Followed, Led, Record, RunStarted
 
 _AT = attrgetter("at_ns")
@@ -157,16 +157,14 @@ def _suspects(records: Sequence[Record], at: Sequence[int]) -> Iterator[Suspects
     client_timeout_ns = started(records).client_timeout_ns
     changes = [record for record in records if type(record) in (FaultStarted, FaultEnded, ClockChanged)]
     starts = [record for record in changes if type(record) is FaultStarted]
-    now, taken = FaultsOn(), 0
+    now, taken = ActiveFaults(), 0
     for at_ns in at:
         upto = bisect_right(changes, at_ns, key=_AT)
         for change in changes[taken:upto]:
             now.apply(change)
         taken = upto
-        first, middle = (
-            bisect_left(starts, at_ns - client_timeout_ns, key=_AT),
-            bisect_right(starts, at_ns, key=_AT),
-        )
+        first = bisect_left(starts, at_ns - client_timeout_ns, key=_AT)
+        middle = bisect_right(starts, at_ns, key=_AT)
         after = starts[middle : bisect_right(starts, at_ns + client_timeout_ns, key=_AT)]
         yield starts[first:middle][::-1], [*reversed(now.on.values()), *after]
 
@@ -174,7 +172,7 @@ def _suspects(records: Sequence[Record], at: Sequence[int]) -> Iterator[Suspects
 def _responsible_fault(
     suspects: Sequence[FaultStarted], leader: str, start: RunStarted
 ) -> FaultStarted | None:
-    """Return the first fault that hit the leader or its links, or helped to take its majority or stores."""
+    """Return the first fault that hit the leader, or helped to disable a majority or all stores."""
     hit = {node for fault in suspects for node in fault.targets}
     taken = set(start.servers) if 2 * len(hit.intersection(start.servers)) >= len(start.servers) else set()
     if hit.issuperset(start.resources):

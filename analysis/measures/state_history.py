@@ -124,9 +124,9 @@ def _between(node: str, changes: Sequence[tuple[int, tuple[str, int]]], to_ns: i
 class _Nodes:
     """The state and term of each node after the events applied so far."""
 
-    def __init__(self, nodes: Sequence[str], world: State) -> None:
+    def __init__(self, nodes: Sequence[str], cluster: State) -> None:
         self.now: dict[str, tuple[str, int]] = dict.fromkeys(nodes, ("not started", 0))
-        self._world = world
+        self._cluster = cluster
         self._candidates: set[str] = set()
         self._crashed: set[str] = set()
 
@@ -134,16 +134,16 @@ class _Nodes:
         """Apply the events of one instant, and yield each node that changed with its new state and term."""
         if not any([self._apply(record) for record in simultaneous]):
             return
-        world = self._world
+        cluster = self._cluster
         for node, before in self.now.items():
-            now = self._state(node), world.leader_terms.get(node) or world.service_leaders.get(node, 0)
+            now = self._state(node), cluster.leader_terms.get(node) or cluster.service_leaders.get(node, 0)
             if now != before:
                 self.now[node] = now
                 yield node, now
 
     def _apply(self, record: Record) -> bool:
         """Apply one event, and return whether it can change a state."""
-        changed = self._world.apply(record)
+        changed = self._cluster.apply(record)
         if isinstance(record, Campaigned):
             self._candidates.add(record.node)
         elif isinstance(record, Led | LeaderKnown | Crashed):
@@ -155,23 +155,23 @@ class _Nodes:
         return True
 
     def _state(self, node: str) -> str:
-        world = self._world
-        if node not in world.live:
+        cluster = self._cluster
+        if node not in cluster.live:
             return "crashed" if node in self._crashed else "not started"
-        if node not in world.running:
+        if node not in cluster.running:
             return "paused"
-        leads = node in world.leader_terms or node in world.service_leaders
-        if world.why_cannot_lead(node) == "partition":
+        leads = node in cluster.leader_terms or node in cluster.service_leaders
+        if cluster.why_cannot_lead(node) == "partition":
             return "leader, partitioned" if leads else "partitioned"
         if leads:
-            return "leader" if node in world.leader_terms else "service leader"
+            return "leader" if node in cluster.leader_terms else "service leader"
         return "candidate" if node in self._candidates else "follower"
 
 
 # Faults ------------------------------------------------------------------------------------------
 
 
-class FaultsOn:
+class ActiveFaults:
     """The active faults, newest last.
 
     A repeating fault can be active several times at once, with different targets.
@@ -268,7 +268,7 @@ def causes_at(records: Sequence[Record], at: Sequence[int], otherwise: str = "un
     """
     if not at:
         return []
-    faults = FaultsOn()
+    faults = ActiveFaults()
     causes: list[str] = []
     for at_ns, simultaneous in instants(records):
         while len(causes) < len(at) and at[len(causes)] < at_ns:
@@ -285,9 +285,9 @@ def named(fault: FaultStarted | None) -> str:
     return "" if fault is None else f"{fault.action} (fault {fault.fault})"
 
 
-def _cause(faults: FaultsOn, simultaneous: Sequence[Record]) -> str:
+def _cause(faults: ActiveFaults, simultaneous: Sequence[Record]) -> str:
     if type(simultaneous[0]) is RunStarted:
         return "start"
-    struck = next((record for record in reversed(simultaneous) if type(record) is FaultStarted), None)
+    started_fault = next((record for record in reversed(simultaneous) if type(record) is FaultStarted), None)
     events = (_EVENTS[type(record)](record) for record in simultaneous if type(record) in _EVENTS)
-    return named(struck or faults.latest()) or next(events, "")
+    return named(started_fault or faults.latest()) or next(events, "")

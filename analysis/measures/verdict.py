@@ -118,7 +118,7 @@ def judge(
     violations = tuple(record for record in run.records if type(record) is Violated)
     failures = [*_unexpected(violations, expect or ()), *_unexpected_anomalies(values, expect or ())]
     failures += [f"expected {outcome}" for outcome in expected if outcome.ok is False]
-    doubts = ["nothing says what was expected of this run"] if expect is None else []
+    doubts = ["the expectations of this run are unknown"] if expect is None else []
     doubts += [f"never reached {outcome}" for outcome in reached if not outcome.ok]
     doubts += [f"compared nothing: {outcome}" for outcome in expected if outcome.ok is None]
     status: Status = "fail" if failures else "inconclusive" if doubts else "pass"

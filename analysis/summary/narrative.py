@@ -149,8 +149,8 @@ def _cause(failover: Failover, crashed: bool) -> str:
     victims = fault.targets
     if failover.old_leader in victims:
         victims = (failover.old_leader,)
-    who = " ".join(victims) if len(victims) < 3 else f"{len(victims)} nodes"
-    return f"{who} {fault.past}"
+    subject = " ".join(victims) if len(victims) < 3 else f"{len(victims)} nodes"
+    return f"{subject} {fault.past}"
 
 
 @dataclass(frozen=True, slots=True)

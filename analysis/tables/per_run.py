@@ -426,17 +426,17 @@ def table(source: Source, name: str) -> pd.DataFrame:
 def collect(
     source: Source,
     name: str,
-    of_one: Callable[[Result], pd.DataFrame],
+    of_run: Callable[[Result], pd.DataFrame],
     of_table: Callable[[pd.DataFrame], pd.DataFrame] = lambda table: table,
 ) -> pd.DataFrame:
     """Return one table for all runs in a source.
 
-    `of_one` builds the table from a single run. `of_table` builds it from the table `name`, which is either
+    `of_run` builds the table from a single run. `of_table` builds it from the table `name`, which is either
     read from a sweep or given as the source.
     """
     if isinstance(source, pd.DataFrame):
         return of_table(source)
-    parts = [part for part in _parts(source, name, of_one, of_table) if len(part)]
+    parts = [part for part in _parts(source, name, of_run, of_table) if len(part)]
     if not parts:
         return of_table(_empty(name))
     return parts[0] if len(parts) == 1 else pd.concat(parts, ignore_index=True)
@@ -445,13 +445,13 @@ def collect(
 def _parts(
     source: Any,
     name: str,
-    of_one: Callable[[Result], pd.DataFrame],
+    of_run: Callable[[Result], pd.DataFrame],
     of_table: Callable[[pd.DataFrame], pd.DataFrame],
 ) -> Iterator[pd.DataFrame]:
     if isinstance(source, pd.DataFrame):
         yield of_table(source)
     elif isinstance(source, Result):
-        rows = of_one(source)
+        rows = of_run(source)
         for place, (column, kind) in enumerate(KEY.items()):
             value = source.name if column == "scenario" else getattr(source, column)
             rows.insert(place, column, series([value] * len(rows), kind))
@@ -462,10 +462,10 @@ def _parts(
             yield of_table(_swept(path, name))
             return
         for folder in run_folders(path) or [path]:  # keeps one run in memory at a time
-            yield from _parts(read_run(folder), name, of_one, of_table)
+            yield from _parts(read_run(folder), name, of_run, of_table)
     elif isinstance(source, Iterable):
         for item in source:
-            yield from _parts(item, name, of_one, of_table)
+            yield from _parts(item, name, of_run, of_table)
     else:
         raise UserError(f"expected a result, a path or several of them, found {type(source).__name__}")
 

@@ -1,4 +1,4 @@
-"""Derives the leadership and membership trace events that the analysis needs from protocol events."""
+"""Turns the events that a protocol reports into trace events about leadership and membership."""
 
 from __future__ import annotations
 

@@ -132,7 +132,7 @@ class Disk:
             self._synced(self._generation)
         self.assess()
 
-    def tell_truth(self) -> None:
+    def stop_lying(self) -> None:
         """Stop lying about fsyncs, and persist the records that were falsely reported as durable."""
         self.lying = False
         for record in self._lied:

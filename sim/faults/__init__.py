@@ -79,7 +79,7 @@ def _read(value: Any, context: Context) -> Fault:
     actions = [key for key in value if key in FAULTS or key == NAME]
     errors = _timing_errors(value)
     if len(actions) != 1:
-        raise validation_error([((), _not_one("action", actions, FAULTS, value)), *errors])
+        raise validation_error([((), _not_exactly_one("action", actions, FAULTS, value)), *errors])
     kind = _named(value[NAME], context) if actions == [NAME] else FAULTS[actions[0]]
     if "for" in value and kind.why_no_duration():
         errors.append((("for",), f"found a duration for {kind.name}, {kind.why_no_duration()}"))
@@ -91,7 +91,7 @@ def _read(value: Any, context: Context) -> Fault:
         errors.append(((actions[0],), "'that node' needs `when:`, whose event has a node"))
     per_node = next((word for selector in fault.selectors for word in words_of(selector) if word in EACH), "")
     if per_node and not (fault.rate or fault.seen):
-        errors.append(((actions[0],), f"'{per_node}' needs `rate` or `seen`: how often it happens to each"))
+        errors.append(((actions[0],), f"'{per_node}' needs `rate` or `seen`, which then applies per node"))
     if errors:
         raise validation_error(errors)
     return fault
@@ -122,15 +122,15 @@ def _timing_errors(value: Mapping[str, Any]) -> list[ErrorAt]:
     """Return errors unless the entry has exactly one timing, and only options of that timing."""
     timings = [key for key in value if key in TIMINGS]
     if len(timings) != 1:
-        return [((), _not_one("timing", timings, TIMINGS, value))]
+        return [((), _not_exactly_one("timing", timings, TIMINGS, value))]
     return [
-        ((key,), f"found '{key}' with '{timings[0]}'; it goes with {' or '.join(partners)}")
+        ((key,), f"found '{key}' with '{timings[0]}'; it requires {' or '.join(partners)}")
         for key, partners in TIMING_OPTIONS.items()
         if key in value and timings[0] not in partners
     ]
 
 
-def _not_one(what: str, given: list[str], known: Iterable[str], value: Mapping[str, Any]) -> str:
+def _not_exactly_one(what: str, given: list[str], known: Iterable[str], value: Mapping[str, Any]) -> str:
     if given:
         return f"found {' and '.join(given)}, expected exactly one {what}"
     hints = (nearest(key, known) for key in value)
@@ -146,8 +146,8 @@ def _time_errors(fault: Fault, context: Context) -> list[ErrorAt]:
     key, start = fault.first_time
     errors: list[ErrorAt] = []
     if start >= limit:
-        written = f"found {written_duration(start)}, expected a time before {written_duration(limit)}"
-        errors.append(((key,), f"{written}, {name}"))
+        text = f"found {written_duration(start)}, expected a time before {written_duration(limit)}"
+        errors.append(((key,), f"{text}, {name}"))
     if fault.until is not None and fault.until <= start:
         text = f"found a time that is not after the first one, {written_duration(start)}"
         errors.append((("until",), text))
@@ -169,6 +169,6 @@ def check_occurrences(faults: tuple[Fault, ...], context: Context) -> None:
         key = next(key for key in TIMINGS if getattr(faults[index], key) is not None)
         text = (
             f"found {sum(counts):,} faults in the run of {written_duration(context.duration_ns)}, "
-            f"more than the limit of {OCCURRENCES_MAX:,}; let them happen less often"
+            f"more than the limit of {OCCURRENCES_MAX:,}; make them less frequent"
         )
         raise validation_error([((index, key), text)])

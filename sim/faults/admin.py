@@ -77,7 +77,7 @@ class Members(Fault):
         change = self.members
         if change.voters is None and change.learners is None and change.remove is None:
             raise validation_error(
-                [(("members",), "nothing changes; expected one of voters, learners, remove")]
+                [(("members",), "found no change; expected one of voters, learners, remove")]
             )
         return self
 

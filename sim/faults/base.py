@@ -37,7 +37,7 @@ TIMING_OPTIONS = {  # each key that refines a timing, and the timings that accep
 }
 
 NETWORK = "shape of the network"
-"""`acts_on` of faults that divide the whole network. Two at once would leave the groups undefined."""
+"""The `acts_on` value of faults that divide the whole network. Two at once would be ambiguous."""
 
 
 def _in_schema(schema: dict[str, Any], kind: type[Fault]) -> None:
@@ -117,7 +117,7 @@ class Fault(Model):
         past: What happened to a target, such as "was paused". Default: "was hit by a" and the noun.
         category: The kind of effect. `explain` disables the categories "crash", "pause", "partition",
             "disk" and "clock" one at a time. Default: that of the parent class, or else `name`.
-        planned: Whether it asks a leader to give up, so that the failover counts as planned.
+        planned: Whether it asks a leader to step down, so that the failover counts as planned.
         acts_on: What it changes, such as "process". A scenario is rejected if two faults with the same
             value certainly overlap on the same node or link. Default: it conflicts with nothing.
         heals: Whether the `heal` fault ends it.
@@ -147,25 +147,25 @@ class Fault(Model):
     )
     every: PositiveDuration | None = Field(None, description="periodically, with this period")
     first: Duration | None = Field(
-        None, description="with every: the time of the first occurrence (default: one period)"
+        None, description="with `every`: the time of the first occurrence (default: one period)"
     )
     jitter: Duration | None = Field(
-        None, description="with every or when: the maximum random delay of each occurrence"
+        None, description="with `every` or `when`: the maximum random delay of each occurrence"
     )
     rate: FaultRate | None = Field(None, description="at random, at this mean rate (a Poisson process)")
     seen: ObservedCountField | None = Field(
         None, description="at random, at an observed rate, such as 4 in 18 months"
     )
     from_: Duration | None = Field(
-        None, alias="from", description="with rate or seen: the earliest time (default 0s)"
+        None, alias="from", description="with `rate` or `seen`: the earliest time (default 0s)"
     )
     until: Duration | None = Field(
-        None, description="with every, rate or seen: no occurrence from this time on"
+        None, description="with `every`, `rate` or `seen`: no occurrence from this time on"
     )
     when: Trigger | None = Field(None, description="when an event occurs")
-    delay: Duration | None = Field(None, description="with when: the time from the event to the fault")
+    delay: Duration | None = Field(None, description="with `when`: the time from the event to the fault")
     times: Annotated[int, Field(ge=1, le=10**6)] | None = Field(
-        None, description="with when: the maximum number of occurrences (default 1)"
+        None, description="with `when`: the maximum number of occurrences (default 1)"
     )
     stream: Annotated[int, Field(ge=0, le=10**6)] | None = Field(
         None, description="the number of its random stream (default: its index in the list)"
@@ -205,7 +205,7 @@ class Fault(Model):
         """Return a noun phrase for an entry of `faults:`, without its timing: "pause of the leader".
 
         Args:
-            entry: The mapping as the scenario file has it.
+            entry: The entry as it is written in the scenario file.
         """
         value = entry.get(cls.main_key(), True)
         if value is True:
@@ -221,7 +221,7 @@ class Fault(Model):
         """Return how often the fuzzer draws `random_entry`, relative to other faults.
 
         The default, 0, means never. The built-in faults have weights from 1 to 5, which the fuzzer sets
-        itself. Only faults that are registered under their `name` are asked.
+        itself. Only faults that are registered under their `name` are considered.
 
         Args:
             tolerated: The fault model of the test case. Return 0 if the fault would exceed it.

@@ -1,7 +1,8 @@
 """Rejects faults that conflict, because it would be unclear which of the two takes effect.
 
-Only certain conflicts are rejected: faults at fixed times, on nodes that do not depend on the run (`crash:
-leader` twice may hit two different nodes). Periodic, random and event-triggered faults are not checked.
+A conflict is rejected only if it occurs in every run: both faults must have fixed times and fixed targets.
+Two entries `crash: leader`, for example, may hit different nodes. Periodic, random and event-triggered faults
+are not checked.
 """
 
 from __future__ import annotations
@@ -92,7 +93,7 @@ def _shared(first: Fault, second: Fault, context: Context) -> frozenset[Any] | N
 
 
 def _end(fault: Fault, start: int, enders: tuple[Fault, ...], context: Context) -> int:
-    """Return until when a fault is certainly active: its own end, that by one of `enders`, or for ever."""
+    """Return the earliest time at which a fault can end, by itself or through one of `enders`."""
     duration = fault.duration_ns
     if not isinstance(duration, int | None):
         return start  # its duration is random
@@ -114,7 +115,7 @@ def _overlap(earlier: _Span, later: _Span, resource: Any, context: Context) -> E
     line = context.document.line(("faults", earlier.index))
     message = (
         f"found {later.fault.name} at {written_duration(later.start)} while the {earlier.fault.name} of "
-        f"{f'line {line}' if line else f'faults.{earlier.index}'} is still on{on}{until}{advice}"
+        f"{f'line {line}' if line else f'faults.{earlier.index}'} is still active{on}{until}{advice}"
     )
     return (later.index, later.fault.name), message
 
@@ -126,7 +127,7 @@ def _restarts(faults: tuple[Fault, ...], context: Context) -> Iterator[ErrorAt]:
             continue
         if not any(_may_kill(other, fault, fault.fixed_at, context) for other in faults):
             at = written_duration(fault.fixed_at)
-            yield (index, "restart"), f"found a restart at {at} of what has not crashed before"
+            yield (index, "restart"), f"found a restart at {at} of a process that has not crashed before"
 
 
 def _may_kill(fault: Fault, restart: Restart, at: int, context: Context) -> bool:

@@ -72,9 +72,9 @@ class DiskFault(Fault):
                     self._set_fsync(on, node, "fault", self.disk.fsync)
                 case "lying":
                     disk.lying = True
-                    # Broken now, not at the crash that exposes it: new commits are not durable.
+                    # The assumption is broken at once, not at a later crash: new commits are not durable.
                     on.world.break_assumption(f"stable storage (the disk of {name} lies)")
-                    on.hold(("lying", name), disk.tell_truth)
+                    on.hold(("lying", name), disk.stop_lying)
                 case "torn":
                     on.world.torn_write_nodes.append(name)
                     on.at_end(partial(on.world.torn_write_nodes.remove, name))

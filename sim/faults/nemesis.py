@@ -34,8 +34,8 @@ class Nemesis:
     def _schedule(self, index: int, fault: Fault, stream: Stream) -> None:
         begin = partial(self._begin, index, fault, stream)
         if fault.when is None:
-            # Occurrences are queued one at a time, but counted and given their keys now. So a fault precedes
-            # the other events of its instant, and its times do not depend on what it draws when it begins.
+            # Occurrences are queued one at a time, but their tie-breaking keys are reserved now. A fault thus
+            # precedes the other events of its instant, and its times do not depend on its later draws.
             times = self._times(index, fault, stream.copy())
             keys = self._world.reserve_keys(sum(1 for _ in self._times(index, fault, stream)))
             self._env.call_each(((time_ns, "") for time_ns in times), keys, begin, fault.jitter or 0)

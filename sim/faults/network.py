@@ -131,7 +131,7 @@ def around(nodes: Sequence[str], everyone: Sequence[str], direction: str) -> lis
 
 
 class Bridge(Fault):
-    """Partition the servers into two halves that only the bridge nodes both reach."""
+    """Partition the servers into two halves. Only the bridge nodes can reach both."""
 
     example = "{at: 10s, bridge: a follower, for: 5s}"
     noun, past, category = "bridge partition", "was partitioned", "partition"
@@ -178,13 +178,13 @@ class Ring(Fault):
 
 
 def majorities_ring(servers: Sequence[str]) -> list[Pair]:
-    """Return the links to cut so that every server sees a majority, and no two the same one.
+    """Return the links to cut so that every server reaches a different majority.
 
-    Jepsen's majorities-ring: each sees as many neighbours on each side as a majority needs. With three
-    servers or fewer all are neighbours, and nothing is cut.
+    Each server keeps its links to as many neighbours on either side as it needs for a majority. With three
+    servers or fewer, all are neighbours and no link is cut.
     """
     n = len(servers)
-    reach = (n // 2 + 1) // 2  # neighbours on each side; with itself at least a majority
+    reach = (n // 2 + 1) // 2  # neighbours on each side, which form a majority with the server
     return [
         (servers[i], servers[j])
         for i, j in product(range(n), range(n))
@@ -201,12 +201,12 @@ class _Flapping(Model):
 
 
 class Flap(Fault):
-    """Cut and restore links in turns."""
+    """Cut and restore links alternately."""
 
     example = "{at: 10s, flap: {between: [leader, others], up: 1s, down: 1s}, for: 5s}"
     noun, past, category = "flapping link", "had a flapping link", "partition"
     acts_on, heals = "flapping", True
-    flap: _Flapping = Field(description="the links and their rhythm")
+    flap: _Flapping = Field(description="the links, and their up and down times")
     mode: Mode = "drop"
     for_: RequiredDuration
 
@@ -248,7 +248,7 @@ class Degrade(Fault):
     def _changes_something(self) -> Self:
         if not self.degrade.changes():
             keys = "latency, loss, duplicate, reorder, fifo, bandwidth"
-            raise validation_error([(("degrade",), f"nothing gets worse; expected one of {keys}")])
+            raise validation_error([(("degrade",), f"found no link property; expected one of {keys}")])
         return self
 
     def begin(self, on: ActiveFault) -> None:

@@ -21,7 +21,7 @@ _NOTES = "perspectives.mvdirona.com/2008/06/11"
 PUBLISHED = {
     # 1,000 failures of 1,800 machines; 20 and 5 of 45 racks.
     "machine-fails": Published("0.56/year", "a machine fails", _DEAN),
-    "rack-fails": Published("0.44/year", "its rack is gone, for 1 to 6 h", f"{_DEAN} ({_NOTES})"),
+    "rack-fails": Published("0.44/year", "its rack is unreachable for 1 to 6 h", f"{_DEAN} ({_NOTES})"),
     "rack-loses-packets": Published("0.11/year", "its rack loses half of the packets", _DEAN),
     "network-maintenance": Published(
         "4/year", "connections are lost at random for 30 min, in the whole cluster", f"{_DEAN} ({_NOTES})"
@@ -41,4 +41,4 @@ def _schema() -> dict[str, Any]:
     return {"anyOf": [quantities.rate.schema(), {"enum": [*PUBLISHED], "description": "a published rate"}]}
 
 
-FaultRate = Annotated[Rate, Syntax(_read, _schema, "often")]
+FaultRate = Annotated[Rate, Syntax(_read, _schema, "faultRate")]

@@ -17,7 +17,7 @@ from pydantic_core import CoreSchema, core_schema
 from protocols.api import NOTES
 from sim.schema.base import Model, PositiveDuration, nearest, validation_error
 from sim.schema.quantities import describe
-from sim.schema.selectors import AnyTargets, SelectorContext, resolve
+from sim.schema.selectors import SelectorContext, TriggerTargets, resolve
 from sim.trace.expectation import OPERATORS
 from sim.trace.records import kind_of
 
@@ -29,7 +29,7 @@ EVENTS: dict[str, str] = {
     "leader_elected": "led",  # a node starts to act as leader
     "leader_lost": "followed",  # it steps down, or crashes as leader
     "leader_serves": "served",  # a new leader has committed, or written to a store, for the first time
-    "service_leader_elected": "service_led",  # a member of a coordination service leads the others
+    "service_leader_elected": "service_led",  # a server of a coordination service becomes its leader
     "service_leader_lost": "service_followed",
     "crashed": "crashed",
     "restarted": "started",
@@ -37,13 +37,13 @@ EVENTS: dict[str, str] = {
     "resumed": "resumed",
     "saving": "saving",  # a record was handed to the disk, and is not durable yet
     "saved": "saved",  # a record became durable
-    "received": "received",  # a message of another node reached the process
+    "received": "received",  # a message from another node reached the process
     **{kind: kind for kind in NOTES},  # what protocols report
 }
-"""The event names in scenarios, and what `sim.engine.recorder` calls them."""
+"""Maps each event name in a scenario to its kind in `sim.engine.recorder`."""
 
 ClassName = Annotated[str, Field(pattern=r"^[a-z][a-z0-9_]*$")]
-"""How a scenario writes a class of record or message: RequestVote is request_vote."""
+"""The name of a record or message class in snake case, such as request_vote for RequestVote."""
 
 _WITH_RECORD = ("saving", "saved")
 _MAY_LAST = ("leader_elected", "leader_serves")
@@ -92,7 +92,7 @@ class Trigger(Model):
     """An event in the run. Only events that match every given key count."""
 
     event: str = Field(description="the name of the event", json_schema_extra={"enum": list(EVENTS)})
-    node: AnyTargets | None = Field(None, description="count only events at these nodes")
+    node: TriggerTargets | None = Field(None, description="count only events at these nodes")
     term: TermCondition | None = Field(None, description="count only events whose term meets this condition")
     nth: Annotated[int, Field(ge=1, le=10**9)] = Field(1, description="trigger on every nth matching event")
     record: ClassName | None = Field(
@@ -118,7 +118,7 @@ class Trigger(Model):
         if self.term is not None and self.event in _WITHOUT_TERM:
             errors.append((("term",), f"the event {self.event} has no term"))
         if self.lasting is not None and self.event not in _MAY_LAST:
-            text = f"only {' and '.join(_MAY_LAST)} begin something that lasts, not {self.event}"
+            text = f"only {' and '.join(_MAY_LAST)} accept `lasting`, not {self.event}"
             errors.append((("lasting",), text))
         if errors:
             raise validation_error(errors)
@@ -156,7 +156,7 @@ class Trigger(Model):
 
     def _matches(self, node: str, values: tuple[Any, ...], world: World, stream: Stream) -> bool:
         if self.event == "restarted" and values[0] == 0:
-            return False  # the first start of a process is no restart
+            return False  # the first start of a process is not a restart
         if self.node is not None and node not in resolve(self.node, SelectorContext(world, stream, node)):
             return False
         if self.term is not None and not self.term.holds(values[self._term_position]):

@@ -17,7 +17,7 @@ from sim.rng.normal_table import LOW, NODES, SCALE
 
 _TOP = (1 << 32) - 1
 GRID = (*NODES, *(_TOP - word for word in reversed(NODES)))
-"""The 32-bit words whose quantiles are computed; between them draws are interpolated."""
+"""The 32-bit words whose quantiles are computed. Draws between them are interpolated."""
 
 _NORMAL = (*LOW, *(-z for z in reversed(LOW)))  # standard normal quantiles at the grid, times SCALE
 _Z99 = Decimal("2.32634787404084110088560778")  # the standard normal 0.99 quantile

@@ -22,16 +22,12 @@ from sim.schema.trust import Trust
 from sim.workloads import registry as workloads
 
 NODES_MAX = 1000
-
 COUNT_MAX = 10**6
-
-TIMES_MAX = 10**9
-
+INTERVALS_MAX = 10**9
 """The largest ratio of a run's duration to an interval parameter. Beyond it, a run would take days."""
 
 
 # The registries import a component only on its first lookup, so importing this module stays cheap.
-
 _REGISTRIES = {"protocol": protocols, "workload": workloads}
 
 
@@ -43,21 +39,16 @@ class Component:
         kind: "protocol" or "workload".
         name: Its registered name, or `module:Attribute`.
         parameters: An instance of its parameters dataclass.
-        unsafe: Whether the block says `unsafe: true`, which allows parameters that fail its check.
+        unsafe: Whether the block sets `unsafe: true`, which allows parameters that fail its check.
         broken_rules: The messages of that check, if it failed.
         preset: The preset that the parameters start from; "" for the component's own defaults.
     """
 
     kind: str
-
     name: str
-
     parameters: Any
-
     unsafe: bool
-
     broken_rules: tuple[str, ...]
-
     preset: str
 
     @property
@@ -70,20 +61,14 @@ def specification(kind: str, name: str, trust: Trust | None = None) -> Any:
     """Return the spec of a protocol or workload; raise ValueError if it is unknown or not trusted."""
     if trust is not None and ":" in name:
         trust.check_module(name)
-
     registry: Any = _REGISTRIES[kind]
-
     try:
         return registry.get(name)
-
     except KeyError as error:
         if kind == "protocol" and name in protocols.AMBIGUOUS:
             raise ValueError(str(error)) from None
-
         reason = f": {error}" if ":" in name else nearest(name, registry.names())
-
         raise ValueError(f"unknown {kind} '{name}'{reason}") from None
-
     except ImportError as error:
         raise ValueError(f"the {kind} '{name}' cannot be imported: {error}") from None
 
@@ -91,7 +76,6 @@ def specification(kind: str, name: str, trust: Trust | None = None) -> Any:
 def known_keys(spec: Any) -> tuple[str, ...]:
     """Return the keys that are valid in the block of a protocol or workload."""
     preset = ("preset",) if getattr(spec, "presets", ()) else ()
-
     return ("name", "unsafe", *preset, *(field.name for field in fields(spec.parameters)))
 
 
@@ -99,32 +83,24 @@ def known_keys(spec: Any) -> tuple[str, ...]:
 
 
 def _range(value: object) -> tuple[int, int]:
-
     if not isinstance(value, tuple) or len(value) != 2:
         raise ValueError(f"found {describe(value)}, expected a range such as [150ms, 300ms]")
-
     low, high = quantities.duration(value[0]), quantities.duration(value[1])
-
     if low > high:
         raise ValueError(f"found {value[0]} above {value[1]}, expected [lowest, highest]")
-
     return low, high
 
 
 def _plain(kind: type, expected: str) -> Callable[[Any], Any]:
-
     def read(value: Any) -> Any:
-
         if type(value) is not kind:
             raise ValueError(f"found {describe(value)}, expected {expected}")
-
         return value
 
     return read
 
 
 _DURATION = {"type": "string", "pattern": quantities.duration.pattern}
-
 _RATIO = [{"type": "number", "minimum": 0}, {"type": "string", "pattern": quantities.fraction.pattern}]
 
 _UNITS: dict[str, tuple[Callable[[Any], Any], dict[str, Any]]] = {
@@ -139,80 +115,53 @@ _UNITS: dict[str, tuple[Callable[[Any], Any], dict[str, Any]]] = {
         {"type": "string", "pattern": quantities.rate.pattern},
     ),
 }
-
 """The parser and the JSON Schema for each unit of `protocols.api.parameter`."""
 
 
 def _parameter(field: Field[Any], value: Any) -> Any:
-
     unit, minimum = field.metadata["unit"], field.metadata["minimum"] or 0
-
     parsed = _UNITS[unit][0](value)
-
     lowest = parsed[0] if unit == "duration_range" else parsed
-
     if unit not in ("flag", "text") and lowest < minimum:
         shown = quantities.written_duration(int(minimum)) if unit.startswith("duration") else minimum
-
         raise ValueError(f"found {describe(value)}, less than the minimum of {shown}")
-
     if unit == "count" and parsed > COUNT_MAX:
         raise ValueError(f"found {parsed}, more than the limit of {COUNT_MAX}")
-
     return parsed
 
 
 # Blocks -----------------------------------------------------------------------------------------
 
 
-def _choice(kind: str, written: Any, context: Context) -> Component:
-
+def _component(kind: str, written: Any, context: Context) -> Component:
     if not isinstance(written, Mapping):
         raise ValueError(f"found {describe(written)}, expected a name, or a mapping such as {{name: ...}}")
-
     with collect_errors() as at, at("name"):
         name = written.get("name")
-
         if not isinstance(name, str):
             raise ValueError(f"found {describe(name)}, expected the name of a {kind}")
-
         spec = specification(kind, name, context.trust)
-
     declared = [field.name for field in fields(spec.parameters)]
-
     option_keys = [key for key in known_keys(spec) if key not in declared]
-
     block_options = {key: written[key] for key in option_keys if key in written}
-
     with collect_errors() as at:
         with at("unsafe"):
             unsafe = _plain(bool, "true or false")(written.get("unsafe", False))
-
         preset_values: dict[str, Any] = {}
-
         with at("preset"):
             preset_values = _preset(spec, block_options["preset"]) if "preset" in block_options else {}
-
         with at():
             parameter_values = {key: value for key, value in written.items() if key not in block_options}
-
             parameters = read_fields(
                 spec.parameters, parameter_values, _parameter, preset_values, option_keys
             )
-
     _check_intervals(parameters, context.duration_ns)
-
     # A component with its own `unsafe` parameter would skip its check, but the broken rules are needed here.
-
     checked = replace(parameters, unsafe=False) if getattr(parameters, "unsafe", False) else parameters
-
     broken = tuple(spec.check(checked))
-
     if broken and not unsafe:
         advice = "; `unsafe: true` in this block allows it"
-
         raise validation_error(((), sentence.rstrip(".") + advice) for sentence in broken)
-
     return Component(kind, name, parameters, unsafe, broken, block_options.get("preset", ""))
 
 
@@ -221,126 +170,90 @@ def _check_intervals(parameters: Any, duration_ns: int | None) -> None:
     with collect_errors() as at:
         for field in fields(parameters):
             value = getattr(parameters, field.name)
-
             interval_ns = value[0] if field.metadata["unit"] == "duration_range" else value
-
             is_time = field.metadata["unit"] in ("duration", "duration_range", "rate")
-
-            if is_time and interval_ns > 0 and duration_ns and duration_ns // interval_ns > TIMES_MAX:
+            if is_time and interval_ns > 0 and duration_ns and duration_ns // interval_ns > INTERVALS_MAX:
                 with at(field.name):
                     run, interval = (
                         quantities.written_duration(duration_ns),
                         quantities.written_duration(interval_ns),
                     )
-
-                    raise ValueError(f"found {interval}, more than {TIMES_MAX} times in the run of {run}")
+                    raise ValueError(f"found {interval}, more than {INTERVALS_MAX} times in the run of {run}")
 
 
 def _preset(spec: Any, name: Any) -> dict[str, Any]:
     """Return the parameters that a preset sets."""
     presets = {preset.name: preset for preset in spec.presets}
-
     if not isinstance(name, str):
         raise ValueError(f"found {describe(name)}, expected one of {', '.join(presets)}")
-
     if name not in presets:
         raise ValueError(f"unknown preset '{name}'{nearest(name, presets)}")
-
     return dict(presets[name].values())
 
 
 def _protocol(written: Any, context: Context) -> Component:
-
-    choice = _choice("protocol", written, context)
-
+    component = _component("protocol", written, context)
     roles: dict[str, tuple[str, ...]] = {}
-
-    for role in choice.spec.roles:
-        count = role.count(choice.parameters)
-
+    for role in component.spec.roles:
+        count = role.count(component.parameters)
         if not 1 <= count <= NODES_MAX:
             raise ValueError(f"found {count} {role.name}s, expected 1 to {NODES_MAX}")
-
         roles[f"{role.name}s"] = tuple(f"{role.prefix}{i}" for i in range(1, count + 1))
-
     # If a protocol declares only one of the two roles, the same nodes play both.
-
     contenders = roles.get("contenders") or roles["servers"]
-
     servers = roles.get("servers") or contenders
-
     network = context.document.values.get("network")
-
-    has_regions = isinstance(network, Mapping) and "regions" in network  # until `network:` is validated
-
+    has_regions = isinstance(network, Mapping) and "regions" in network  # `network:` is validated later
     context.names = Names(
         {"contenders": contenders, "servers": servers, "clients": (), "resources": ()},
         None if has_regions else (),
     )
-
-    context.protocol = choice.spec
-
-    return choice
+    context.protocol = component.spec
+    return component
 
 
 def _workload(written: Any, context: Context) -> Component:
-
     names, context.names = context.names, None  # the clients are unknown if the block is invalid
-
-    choice = _choice("workload", written, context)
-
+    component = _component("workload", written, context)
     if names is not None:
-        clients = tuple(choice.spec.clients(choice.parameters))
-
-        resources = tuple(choice.spec.resources(choice.parameters, context.protocol))
-
+        clients = tuple(component.spec.clients(component.parameters))
+        resources = tuple(component.spec.resources(component.parameters, context.protocol))
         if len(clients) + len(resources) > NODES_MAX:
             raise ValueError(
                 f"found {len(clients) + len(resources)} clients and stores, expected at most {NODES_MAX}"
             )
-
         context.names = names._replace(roles={**names.roles, "clients": clients, "resources": resources})
-
-    return choice
+    return component
 
 
 def _schema(kind: str) -> dict[str, Any]:
     """Return the JSON Schema of a block: an alternative per installed name, and one for any other name."""
     names = sorted(_REGISTRIES[kind].names())
-
     other = {
         "type": "object",
         "properties": {"name": {"type": "string", "not": {"enum": names}}},
         "required": ["name"],
     }
-
     short = {"type": "string", "anyOf": [{"enum": names}, {"pattern": ":"}]}
-
     return {"anyOf": [*(_component_schema(specification(kind, name), name) for name in names), other, short]}
 
 
 def _component_schema(spec: Any, name: str) -> dict[str, Any]:
-
     properties: dict[str, Any] = {
         declared.name: {**_UNITS[declared.metadata["unit"]][1], "description": declared.metadata["doc"]}
         for declared in fields(spec.parameters)
     }
-
     properties["unsafe"] = {
         "type": "boolean",
         "description": "Allow parameters that fail the protocol's or workload's checks.",
     }
-
     if "preset" in known_keys(spec):
         text = "Start from the defaults of this product; other keys in the block override them."
-
         properties["preset"] = {"enum": [declared.name for declared in spec.presets], "description": text}
-
     return mapping(
         {"name": {"const": name}, **properties}, ["name", *required_fields(spec.parameters)], spec.summary
     )
 
 
 Protocol = Annotated[Component, Syntax(_protocol, lambda: _schema("protocol"))]
-
 Workload = Annotated[Component, Syntax(_workload, lambda: _schema("workload"))]

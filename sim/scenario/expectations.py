@@ -14,20 +14,15 @@ from sim.schema.quantities import Syntax, describe
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, Condition, MetricInfo
 
 _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>)\s*(.*?)\s*")
-
 _LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*((?:==|!=|<=|>=|<|>).*)")
-
 _VIOLATION = re.escape(VIOLATION_PREFIX) + "[a-z][a-z0-9_]*"
 
 
 def _count(value: Any) -> float:
-
     if isinstance(value, str) and re.fullmatch("0|[1-9][0-9]{0,17}", value):
         value = int(value)
-
     if type(value) is not int or abs(value) > 10**18:
         raise ValueError(f"found {describe(value)}")
-
     return float(value)
 
 
@@ -41,17 +36,13 @@ _UNITS: dict[str, tuple[Callable[[Any], float], str]] = {
     ),
     "bytes": (lambda value: float(quantities.size(value)), "a size such as < 1MB"),
 }
-
 """For each unit of a metric: the parser of its values, and an example for error messages."""
 
 
 def _value(written: Any, unit: str) -> float:
-
     read, example = _UNITS[unit]
-
     try:
         return read(written)
-
     except ValueError as error:
         raise ValueError(f"{str(error).partition(', expected')[0]}, expected {example}") from None
 
@@ -60,30 +51,20 @@ def _comparisons(written: Any, unit: str) -> list[tuple[str, float, str]]:
     """Return the operator, value and text of each comparison given for a metric. A range gives two."""
     if isinstance(written, str):
         match = _OPERATOR.fullmatch(written)
-
         if match:
             return [(match[1], _value(match[2], unit), written.strip())]
-
         low, dots, high = written.partition("..")
-
         written = (low.strip(), high.strip()) if dots else written
-
     if not isinstance(written, tuple):
         return [("==", _value(written, unit), str(written))]
-
     with_operator = [isinstance(item, str) and _OPERATOR.fullmatch(item) is not None for item in written]
-
     if written and all(with_operator):
         return [comparison for item in written for comparison in _comparisons(item, unit)]
-
     if len(written) != 2 or any(with_operator):
         raise ValueError(f"found {describe(written)}, expected a range such as [1, 3]")
-
     (low, high), (minimum, maximum) = written, (_value(end, unit) for end in written)
-
     if minimum > maximum:
         raise ValueError(f"found {low} above {high}, expected lowest..highest")
-
     return [(">=", minimum, f">= {low}"), ("<=", maximum, f"<= {high}")]
 
 
@@ -93,23 +74,17 @@ def _conditions(
     """Yield the conditions on one metric. `detail.violations.` may be followed by any invariant's name."""
     if metric in metrics:
         unit: str = metrics[metric].unit
-
     elif re.fullmatch(_VIOLATION, metric):
         unit = "count"
-
     else:
         prefixed = metric if metric.startswith(DETAIL) else DETAIL + metric
-
         candidates = sorted(name for name in metrics if name == prefixed or name.startswith(f"{prefixed}."))
-
         hint = (
             f"; choose from {', '.join(candidates)}"
             if 0 < len(candidates) <= 12
             else nearest(metric, metrics)
         )
-
         raise ValueError(f"unknown metric '{metric}'{rename_hint('metric', metric) or hint}")
-
     for operator, value, text in _comparisons(written, unit):
         yield Condition(metric, operator, value, text, line)
 
@@ -121,82 +96,63 @@ def conditions(text: Any, metrics: Mapping[str, MetricInfo], line: int = 0) -> t
         ValueError: The line is not a condition, or its metric or value is invalid.
     """
     match = _LINE.fullmatch(text) if isinstance(text, str) else None
-
     if match is None:
         raise ValueError(f"found {describe(text)}, expected `metric operator value`")
-
     return tuple(_conditions(match[1], match[2].strip(), line, metrics))
 
 
 def _preconditions(written: Any, context: Context) -> tuple[Condition, ...]:
-
     if not isinstance(written, tuple):
         raise ValueError(f"found {describe(written)}, expected a list such as [leader_changes >= 1]")
-
     parsed: list[Condition] = []
-
     with collect_errors() as at:
         for index, text in enumerate(written):
             with at(index):
                 parsed += conditions(text, context.metrics, context.document.line(("preconditions", index)))
-
     return tuple(parsed)
 
 
 SAFETY = "safety"
-
 """`expect: safety` requires only the protocol's own guarantees."""
 
 _SAFETY = {"stale_writes": ">= 0", "lost_writes": ">= 0", "detail.violations.stale_write": ">= 0"}
-
 """Allows any number of stale and lost writes, because no protocol can protect a store without fencing."""
 
 
 def _expect(written: Any, context: Context) -> tuple[Condition, ...]:
-
     if written == SAFETY:
         written = _SAFETY
-
     if not isinstance(written, Mapping):
         raise ValueError(
             f"found {describe(written)}, expected a mapping such as {{leader_changes: 1}}, or {SAFETY}"
         )
-
     parsed: list[Condition] = []
-
     with collect_errors() as at:
         for metric, condition in written.items():
             with at(metric):
                 parsed += _conditions(
                     metric, condition, context.document.line(("expect", metric)), context.metrics
                 )
-
     return tuple(parsed)
 
 
 def expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
     """Return the JSON Schema of `expect:`."""
     scalar = {"type": ["string", "integer"]}
-
     condition = {"anyOf": [scalar, {"type": "array", "items": scalar, "minItems": 1}]}
-
     properties = {
         name: {**condition, "description": f"{metric.doc} ({metric.unit}); {_UNITS[metric.unit][1]}"}
         for name, metric in metrics.items()
     }
-
     by_metric = {
         "type": "object",
         "properties": properties,
         "patternProperties": {f"^{_VIOLATION}$": condition},
         "additionalProperties": False,
     }
-
     return {"anyOf": [{"const": SAFETY}, by_metric]}
 
 
 _PRECONDITIONS_SCHEMA = {"type": "array", "items": {"type": "string", "pattern": _LINE.pattern}}
-
 Expect = Annotated[tuple[Condition, ...], Syntax(_expect, dict)]  # `json_schema` adds `expect_schema`
-
 Preconditions = Annotated[tuple[Condition, ...], Syntax(_preconditions, lambda: _PRECONDITIONS_SCHEMA)]

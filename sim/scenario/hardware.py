@@ -31,23 +31,17 @@ def _drift(written: Any, context: Context) -> dict[str, Distribution]:
     """Return the distribution of each node's clock drift. A single distribution applies to all nodes."""
 
     def read(value: Any) -> Distribution:
-
         return distributions.read(value, quantities.rate_error, context)
 
     if isinstance(written, Mapping) and written and not any(key in distributions.NAMES for key in written):
         return per_node(written, context, read)
-
     return dict.fromkeys(context.names.nodes if context.names else (), read(written))
 
 
 def _drift_schema() -> dict[str, Any]:
-
     single = {SHARED: ["rateErrors", distributions.schema(quantities.rate_error)]}
-
     names = {"not": {"enum": list(distributions.NAMES)}}
-
     by_node = {"type": "object", "propertyNames": names, "additionalProperties": single, "minProperties": 1}
-
     return {"anyOf": [single, by_node]}
 
 
@@ -55,9 +49,7 @@ class RandomWalk(Model):
     """The rate error moves up or down by one step at regular intervals, within a limit."""
 
     step_ppb: RateBound = Field(alias="step", description="size of one step")
-
     every_ns: PositiveDuration = Field(alias="every", description="interval between steps")
-
     limit_ppb: RateBound = Field(alias="limit", description="limit of the walk in either direction")
 
 
@@ -65,7 +57,6 @@ class Piece(Model):
     """A rate error that applies from a given time."""
 
     at_ns: Duration = Field(alias="at", description="time from which the rate applies")
-
     rate_ppb: RateError = Field(alias="rate", description="the new rate error")
 
 
@@ -73,27 +64,21 @@ class DriftModel(Model):
     """How the rate error changes over time. Give exactly one of the keys."""
 
     random_walk: RandomWalk | None = Field(None, description="a random step up or down at regular intervals")
-
     piecewise: tuple[Piece, ...] = Field(
         (), description="times, each with the rate error that applies from then"
     )
 
     @model_validator(mode="after")
     def _exactly_one(self) -> Self:
-
         if (self.random_walk is None) == (not self.piecewise):
             raise ValueError("expected either random_walk or piecewise")
-
         times = [piece.at_ns for piece in self.piecewise]
-
         if times != sorted(times):
             raise validation_error([(("piecewise",), "found times out of order, expected them ascending")])
-
         return self
 
 
 def _model(model: DriftModel | str, context: Context) -> DriftModel:
-
     return model if isinstance(model, DriftModel) else DriftModel.model_construct()
 
 
@@ -101,16 +86,13 @@ class Ntp(Model):
     """Periodic correction of the wall clocks, as by NTP."""
 
     every_ns: PositiveDuration = Field(alias="every", description="polling interval, such as 64s")
-
     mode: Literal["slew", "step"] = Field("slew", description="correct gradually (slew) or at once (step)")
-
     slew_rate_ppb: RateBound = Field(
         "500ppm",
         validate_default=True,
         alias="slew_rate",
         description="change of the clock rate while slewing",
     )
-
     error: OffsetDistribution = Field(
         "0s", validate_default=True, description="measurement error (half the asymmetry of the network path)"
     )
@@ -122,17 +104,14 @@ class Clocks(Model):
     drift: Annotated[Mapping[str, Distribution], Syntax(_drift, _drift_schema)] = Field(
         "0ppm", validate_default=True, description="rate error of all nodes, or {n1: 100ppm, clients: ...}"
     )
-
     offset: OffsetDistribution = Field(
         "0s", validate_default=True, description="initial offset of each wall clock from true time"
     )
-
     drift_model: Annotated[DriftModel, Read(either(Literal["constant"], DriftModel), _model)] = Field(
         "constant",
         validate_default=True,
         description="how the rate error changes over time (default: constant)",
     )
-
     ntp: Ntp | None = Field(None, description="correction of the wall clocks (default: none)")
 
 
@@ -140,7 +119,6 @@ class Stalls(Model):
     """Periods in which the disk completes no operation."""
 
     every: DurationDistribution = Field(description="time from the end of one stall to the start of the next")
-
     length: DurationDistribution = Field(description="duration of a stall")
 
 
@@ -148,15 +126,12 @@ class Disk(Model):
     """The nodes' disks."""
 
     write: DurationDistribution = Field("0s", validate_default=True, description="time to write a record")
-
     fsync: DurationDistribution = Field(
         "0s", validate_default=True, description="time to make written records durable"
     )
-
     torn_writes: Fraction = Field(
-        "0%", validate_default=True, description="fraction of crashes that some unsynced records survive"
+        "0%", validate_default=True, description="fraction of crashes in which some unsynced records survive"
     )
-
     stalls: Stalls | None = Field(None, description="periods in which the disk completes no operation")
 
 
@@ -166,7 +141,6 @@ class Nodes(Model):
     service_time: DurationDistribution = Field(
         "0s", validate_default=True, description="time to handle one message"
     )
-
     start: DurationDistribution = Field(
         "0s", validate_default=True, description="time at which each process of the protocol starts"
     )

@@ -30,18 +30,13 @@ from sim.workloads import registry as workloads
 def read_document(path: str | FilePath, trust: Trust) -> Document:
     """Read and parse a scenario file, or raise ScenarioError."""
     name = str(path)
-
     if not name.isprintable():  # the name appears in every error message
         raise ScenarioError([Problem(ascii(name), 1, 1, "", "cannot be read: its name is not printable")])
-
     try:
         data = read_file(trust.file(FilePath(path).name), documents.SIZE_MAX)
-
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else str(error)
-
         raise ScenarioError([Problem(name, 1, 1, "", f"cannot be read: {reason}")]) from None
-
     return documents.parse(documents.decode(data, name), name)
 
 
@@ -57,49 +52,33 @@ def build(
     `metrics` are the metrics that `expect:` and `preconditions:` may name.
     """
     upgraded = upgrade(document)
-
     if "name" not in document.values:
         document.values = {"name": _default_name(document.name), **document.values}
-
     _expand_shorthand(document)
-
     dropped = () if protocol is None else _switch_protocol(document, protocol, trust)
-
     for argument in overrides:
         try:
             _override(document, argument)
-
         except ScenarioError as error:
             document.problems += error.problems
-
     _expand_shorthand(document)
-
     try:
         scenario = Scenario.model_validate(document.values, context=Context(document, trust, metrics))
-
     except ValidationError as error:
         raise ScenarioError(_problems(error, document)) from None
-
     if document.problems:
         raise ScenarioError(document.problems)
-
     scenario._dropped = dropped
-
     scenario._source = document.name
-
     scenario._needs_trust = trust.used
-
     scenario._upgraded = upgraded
-
     scenario._written = document.values
-
     return scenario
 
 
 def _default_name(source: str) -> str:
     """Return a valid scenario name for a file: `Leader_Crash.yaml` gives `leader-crash`."""
     stem = "" if source.startswith("<") else FilePath(source).stem
-
     return re.sub("[^a-z0-9]+", "-", stem.lower()).lstrip("-")[:NAME_MAX].rstrip("-") or DEFAULT_NAME
 
 
@@ -111,57 +90,39 @@ def _expand_shorthand(document: Document) -> None:
 
 
 # Errors that begin with one of these point at the key instead of its value.
-
 _ABOUT_THE_KEY = ("unknown key", "unknown metric", "unknown distribution", "found nothing after this key")
 
 
 def _problems(error: ValidationError, document: Document) -> list[Problem]:
     """Return the parser's problems, and the validation errors for values that it did not already reject."""
     problems = dict.fromkeys(document.problems)
-
     for detail in error.errors(include_url=False, include_input=False):
         path, existing = _in_document(detail["loc"], document.values)
-
         if existing not in document.refused:
             place, text = document.place(path), detail["msg"]
-
             at_key = path != existing or text.startswith(_ABOUT_THE_KEY)
-
             # `nodes` is a top-level block too, but a number there is meant as the size of the cluster.
-
             is_node_count = path == ("nodes",) and type(document.values["nodes"]) is int
-
             is_misplaced = is_node_count or (len(path) == 1 and text.startswith("unknown key"))
-
             if is_misplaced and (nested := _nested_key(str(path[0]), document.values)):
                 text = f"{text.partition(';')[0]}; did you mean '{nested}'?"
-
             line, column = place[:2] if at_key else place[2:4]
-
             dotted = ".".join(map(str, path))
-
             problems[Problem(place.source or document.name, line, column, dotted, text)] = None
-
     return list(problems)
 
 
 def _nested_key(key: str, values: Mapping[str, Any]) -> str:
     """Return the path that a misplaced top-level key probably means, such as `network.loss`; "" if none."""
     blocks: dict[str, Collection[str]] = {}
-
     registries: dict[str, Any] = {"protocol": protocols, "workload": workloads}
-
     for block, registry in registries.items():
         name = values[block].get("name") if isinstance(values.get(block), Mapping) else None
-
         if name in registry.names():
             blocks[block] = [field.name for field in fields(registry.get(name).parameters)]
-
     for block, model in (("network", Network), ("clocks", Clocks), ("disk", Disk)):
         blocks[block] = keys_of(model)
-
     paths = (f"{block}.{name}" for name in (key, *synonyms(key)) for block in blocks if name in blocks[block])
-
     return next(paths, "")
 
 
@@ -171,20 +132,14 @@ def _in_document(location: Sequence[str | int], value: Any) -> tuple[Path, Path]
     pydantic adds the tags of union members to `location`. They are in angle brackets, and are skipped.
     """
     existing: Path = ()
-
     for step in location:
         if isinstance(step, str) and step.startswith("<"):
             continue
-
         parts = dict(enumerate(value)) if isinstance(value, tuple) else value
-
         if not isinstance(parts, Mapping) or step not in parts:
             return (*existing, step), existing
-
         value = parts[step]
-
         existing = (*existing, step)
-
     return existing, existing
 
 
@@ -194,27 +149,17 @@ def _in_document(location: Sequence[str | int], value: Any) -> tuple[Path, Path]
 def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, ...]:
     """Replace the protocol by `name`. Drop the parameters that it does not have, and return their names."""
     argument = f"--protocol {name}"
-
     try:
         known = known_keys(specification("protocol", name, trust))
-
     except ValueError as error:
         raise ScenarioError([*document.problems, Problem(argument, 1, 12, "", str(error))]) from None
-
     block = document.values.get("protocol")
-
     written = block if isinstance(block, Mapping) else {}
-
     kept = {key: value for key, value in written.items() if key in known}
-
     document.values["protocol"] = {**kept, "name": name}
-
     document.places[("protocol", "name")] = Place(1, 1, 1, 12, argument)
-
     document.places.setdefault(("protocol",), Place(1, 1, 1, 1, argument))
-
     document.refused -= {("protocol",), ("protocol", "name")}
-
     return tuple(key for key in written if key not in known)
 
 
@@ -228,53 +173,35 @@ def _override(document: Document, argument: str) -> None:
         ScenarioError: The argument has no `=`, the value is not YAML, or the path cannot exist.
     """
     dotted, equals, written = argument.partition("=")
-
     shown, column = f"--set {argument}", len("--set ") + len(dotted) + 2
-
     path = _path(dotted.strip())
-
     if not equals or "" in path:
         raise ScenarioError([Problem(shown, 1, 1, "", "expected path=value, such as seed=7")])
-
     value = Document(shown, {}, {path: Place(1, 1, 1, 1)})
-
     # A condition such as `>= 1` is not YAML.
-
     is_condition = re.match(r"\s*([<>]|[!=]=)", written)
-
     parsed = written.strip() if is_condition else parse_value(written, value, path)
-
     if value.problems:
         raise ScenarioError(value.problems)
-
     try:
         document.values = _replaced(document.values, path, parsed)
-
     except ValidationError as error:
         (detail,) = error.errors()
-
         raise ScenarioError(
             [Problem(shown, 1, 7, ".".join(map(str, detail["loc"])), detail["msg"])]
         ) from None
-
     document.refused = {at for at in document.refused if at[: len(path)] != path}
-
     document.places = {at: place for at, place in document.places.items() if at[: len(path)] != path}
-
     for length in range(1, len(path)):
         document.places.setdefault(path[:length], Place(1, 7, 1, column, shown))
-
     for at, place in value.places.items():
         document.places[at] = Place(1, 7, 1, column + place.value_column - 1, shown)
 
 
 def _path(dotted: str) -> Path:
-
     first, _, rest = dotted.partition(".")
-
     if first == "expect" and rest:  # the keys of `expect` are metric names, which contain dots
         return first, rest
-
     return tuple(int(step) if re.fullmatch("[0-9]{1,9}", step) else step for step in dotted.split("."))
 
 
@@ -282,28 +209,20 @@ def _replaced(container: Any, path: Path, value: Any) -> Any:
     """Return a copy of `container` that has `value` at `path`."""
     if not path:
         return value
-
     step, parts = path[0], container or {}
-
     if isinstance(container, tuple):
         parts = dict(enumerate(container))
-
         if step not in parts:
             indices = f"0 to {len(parts) - 1}" if parts else "none: it is empty"
-
             raise ValueError(f"found the index {step}, expected one of the list's ({indices})")
-
     elif not isinstance(parts, Mapping):
         raise ValueError(
             f"found {describe(container)} there, which is not a mapping or list; set the whole value"
         )
-
     else:
         step = str(step)
-
     with collect_errors() as at, at(step):
         parts = {**parts, step: _replaced(parts.get(step), path[1:], value)}
-
     return tuple(parts.values()) if isinstance(container, tuple) else parts
 
 
@@ -323,7 +242,6 @@ def library() -> list[FilePath]:
 def names() -> dict[str, FilePath]:
     """Return the shipped scenario files by their names, such as `basics/leader-crash`."""
     root = folder()
-
     return {path.relative_to(root).with_suffix("").as_posix(): path for path in library()}
 
 
@@ -346,58 +264,39 @@ def find(paths: Sequence[str | FilePath]) -> list[FilePath]:
         ['leader-crash.yaml']
     """
     files: dict[FilePath, None] = {}
-
     problems: list[Problem] = []
-
     for path in paths:
         try:
             files |= dict.fromkeys(_find(FilePath(path)))
-
         except ValueError as error:
             problems.append(Problem(str(path), 1, 1, "", str(error)))
-
     if problems:
         raise ScenarioError(problems)
-
     return list(files)
 
 
 def _find(path: FilePath) -> list[FilePath]:
-
     if path.is_dir():
         files = _yaml_files(path)
-
         if not files:
             raise ValueError("is a directory without scenarios (*.yaml)")
-
         return files
-
     if path.exists():
         return [path]
-
     shipped, wanted = names(), path.as_posix()
-
     matches = [name for name in shipped if f"/{name}".endswith(f"/{wanted}")]
-
     if len(matches) > 1:
         raise ValueError(f"is ambiguous; choose from {', '.join(matches)}")
-
     files = [shipped[name] for name in matches or shipped if matches or name.startswith(f"{wanted}/")]
-
     if not files:
         siblings = [file.as_posix() for file in path.parent.glob("*.y*ml")] if path.parent.is_dir() else []
-
         near = nearest(wanted, [*siblings, *shipped, *(name.rpartition("/")[2] for name in shipped)])
-
         hint = near or "; `leadersim show scenarios` lists them"
-
         raise ValueError(f"is neither a file nor a shipped scenario{hint}")
-
     return files
 
 
 def _yaml_files(root: FilePath) -> list[FilePath]:
     """Return the YAML files below `root`, sorted, without hidden files and folders."""
     files = [path for path in root.rglob("*") if path.suffix in (".yaml", ".yml") and path.is_file()]
-
     return sorted(path for path in files if not any(part[0] == "." for part in path.relative_to(root).parts))

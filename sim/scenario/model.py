@@ -19,13 +19,11 @@ from sim.scenario.upgrade import VERSION
 from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
 from sim.schema.links import Network
 from sim.schema.quantities import written_duration
-from sim.schema.selectors import AnyTargets
+from sim.schema.selectors import TriggerTargets
 from sim.trace.expectation import MetricInfo
 
 DEFAULT_NAME = "scenario"
-
 NAME_MAX = 100
-
 INITIAL_ENTRIES_MAX = 10_000_000
 
 
@@ -35,28 +33,23 @@ class Liveness(Model):
     within_ns: PositiveDuration = Field(
         alias="within", description="deadline for a leader to serve, counted from heal_at + settle"
     )
-
     heal_at_ns: Duration = Field(
         alias="heal_at", description="time at which all faults end and all stopped processes restart"
     )
-
     settle_ns: Duration = Field(
         0,
         alias="settle",
-        description="delay from heal_at until within, without and cut_off apply (default 0s)",
+        description="delay from heal_at until `within`, `without` and `cut_off` apply (default 0s)",
     )
-
     steady_ns: PositiveDuration | None = Field(
         None,
         alias="steady",
         description="after the deadline, how long the same leader must lead without interruption",
     )
-
-    without: AnyTargets | None = Field(
+    without: TriggerTargets | None = Field(
         None, description="nodes that are down during the check, such as minority"
     )
-
-    cut_off: AnyTargets | None = Field(
+    cut_off: TriggerTargets | None = Field(
         None, description="nodes that are isolated during the check, such as leader"
     )
 
@@ -67,7 +60,6 @@ class Initial(Model):
     log_lengths: tuple[Annotated[int, Field(ge=0, le=100_000)], ...] = Field(
         description="number of log entries on each server, in order; all are uncommitted and of term 1"
     )
-
     shuffle: bool = Field(False, description="assign the logs to the servers at random")
 
 
@@ -79,13 +71,10 @@ class MustTolerate(Model):
     """
 
     clock_rate_ppb: RateBound | None = Field(None, alias="clock_rate", description="maximum clock rate error")
-
     clock_error_ns: Duration | None = Field(
         None, alias="clock_error", description="maximum offset of a wall clock from true time"
     )
-
     pause_ns: Duration | None = Field(None, alias="pause", description="maximum process pause")
-
     delay_ns: Duration | None = Field(None, alias="delay", description="maximum message delay")
 
 
@@ -138,116 +127,83 @@ class Scenario(Model):
         description="version of the file format",
         json_schema_extra={"const": VERSION},
     )
-
     name: str = Field(
         DEFAULT_NAME,
         pattern=r"^[a-z0-9]+(-[a-z0-9]+)*$",
         max_length=NAME_MAX,
         description="words in lower case, joined by hyphens (default: the name of the file)",
     )
-
     description: str = Field("", description="what happens in the scenario, and what it demonstrates")
-
     duration_ns: PositiveDuration = Field(alias="duration", description="simulated duration of the run")
-
     seed: Annotated[int, Field(ge=0, lt=1 << 64)] = Field(
         1, description="seed of all random choices in the run"
     )
-
     protocol: Protocol = Field(description="the election protocol: a name and its parameters")
-
     workload: Workload | None = Field(
         None, description="the work that the leader does: a name and its parameters"
     )
-
     network: Network = Field({}, validate_default=True, description="latency, loss and other link properties")
-
     clocks: Clocks = Field({}, validate_default=True, description="clock drift, offset and NTP correction")
-
     disk: Disk = Field({}, validate_default=True, description="disk latency, stalls and torn writes")
-
     initial: Initial | None = Field(None, description="logs on disk at the start (default: empty)")
-
     nodes: Nodes = Field(
         {}, validate_default=True, description="message processing time and start time of processes"
     )
-
     liveness: Liveness | None = Field(
         None, description="heal all faults, then require a leader to serve by a deadline"
     )
-
     faults: tuple[FaultField, ...] = Field(
         (), description="faults to inject; each has one timing and one action"
     )
-
     stop_when: Trigger | None = Field(None, description="event that ends the run early")
-
     client_timeout_ns: PositiveDuration = Field(
         "1s",
         validate_default=True,
         alias="client_timeout",
         description="how long a write may wait before the cluster counts as unavailable",
     )
-
     tie_break: Literal["fifo", "seeded"] = Field(
         "fifo", description="order of simultaneous events: as scheduled (fifo) or random (seeded)"
     )
-
     must_tolerate: MustTolerate = Field(
         {}, validate_default=True, description="limits within which the protocol must be safe"
     )
-
     preconditions: Preconditions = Field(
-        (), validate_default=True, description="conditions without which the run is inconclusive"
+        (), validate_default=True, description="conditions that must hold, or the run is inconclusive"
     )
-
     expect: Expect = Field(
-        {}, validate_default=True, description="conditions without which the run fails, by metric"
+        {}, validate_default=True, description="conditions by metric that must hold, or the run fails"
     )
-
     _dropped: tuple[str, ...] = PrivateAttr(())
-
     _source: str = PrivateAttr("")
-
     _needs_trust: bool = PrivateAttr(False)
-
     _upgraded: bool = PrivateAttr(False)
-
     _written: dict[str, Any] = PrivateAttr({})
 
     @field_validator("schema_version")
     @classmethod
     def _known_version(cls, value: int) -> int:
-
         if value > VERSION:
             raise ValueError(
                 f"found version {value}, newer than {VERSION}: this file needs a newer leadersim"
             )
-
         if value < VERSION:
             raise ValueError(f"found version {value}, expected {VERSION}")
-
         return value
 
     @field_validator("duration_ns")
     @classmethod
     def _record_duration(cls, value: int, info: ValidationInfo[Context]) -> int:
-
         info.context.duration_ns = value
-
         return value
 
     @field_validator("liveness")
     @classmethod
     def _inside_the_run(cls, value: Liveness | None, info: ValidationInfo[Context]) -> Liveness | None:
-
         duration = info.context.duration_ns
-
         if value is None or duration is None:
             return value
-
         end = value.heal_at_ns + value.settle_ns + value.within_ns + (value.steady_ns or 0)
-
         if end > duration:
             parts = (
                 "heal_at"
@@ -255,69 +211,50 @@ class Scenario(Model):
                 + " + within"
                 + " + steady" * bool(value.steady_ns)
             )
-
             message = f"found {parts} = {written_duration(end)}"
-
             raise ValueError(f"{message}, expected it inside the run of {written_duration(duration)}")
-
         info.context.heal_at_ns = value.heal_at_ns
-
         return value
 
     @field_validator("initial")
     @classmethod
     def _one_log_per_server(cls, value: Initial | None, info: ValidationInfo[Context]) -> Initial | None:
-
         if value is not None and (total := sum(value.log_lengths)) > INITIAL_ENTRIES_MAX:
             raise ValueError(
                 f"found {total:,} entries in all, more than the limit of {INITIAL_ENTRIES_MAX:,}"
             )
-
         names, protocol = info.context.names, info.data.get("protocol")
-
         if value is None or names is None or protocol is None:
             return value
-
         servers = names.roles["servers"]
-
         if not all(hasattr(role.storage(), "preload") for role in protocol.spec.roles):
             raise ValueError(f"the servers of {protocol.name} have no log to preload")
-
         if len(value.log_lengths) != len(servers):
             raise ValueError(
                 f"found {len(value.log_lengths)} log lengths, expected {len(servers)}: one per server"
             )
-
         return value
 
     @field_validator("faults")
     @classmethod
     def _no_contradictions(cls, value: tuple[Fault, ...], info: ValidationInfo[Context]) -> tuple[Fault, ...]:
-
         check_occurrences(value, info.context)
-
         conflicts.check(value, info.context)
-
         if (protocol := info.data.get("protocol")) is not None:
             validation.check_admin_commands(value, protocol, info.context)
-
             class_names = {
                 (index, *keys): name
                 for index, fault in enumerate(value)
                 for keys, name in fault.classes.items()
             }
-
             validation.check_class_names(class_names, protocol.spec)
-
         return value
 
     @field_validator("stop_when")
     @classmethod
     def _known_class(cls, value: Trigger | None, info: ValidationInfo[Context]) -> Trigger | None:
-
         if value is not None and (protocol := info.data.get("protocol")) is not None:
             validation.check_class_names(value.classes, protocol.spec)
-
         return value
 
     @property
@@ -356,13 +293,9 @@ def json_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
     such as node names and overlapping faults. It includes the parameters of all installed protocols.
     """
     shared: dict[str, Any] = {}
-
     schema = _simplified(Scenario.model_json_schema(schema_generator=_WithoutNull), shared)
-
     schema["properties"]["expect"] |= expect_schema(metrics)
-
     schema["$defs"] |= dict(sorted(shared.items()))
-
     return {"$schema": "https://json-schema.org/draft/2020-12/schema", **schema}
 
 
@@ -370,7 +303,6 @@ class _WithoutNull(GenerateJsonSchema):
     """A schema generator for which an optional key may be omitted but may not be null."""
 
     def nullable_schema(self, schema: core_schema.NullableSchema) -> dict[str, Any]:
-
         return self.generate_inner(schema["schema"])
 
 
@@ -381,21 +313,15 @@ def _simplified(schema: Any, shared: dict[str, Any]) -> Any:
     """
     if isinstance(schema, list):
         return [_simplified(item, shared) for item in schema]
-
     if not isinstance(schema, dict):
         return schema
-
     plain = {
         key: _simplified(value, shared)
         for key, value in schema.items()
         if not (key == "title" and isinstance(value, str)) and not (key == "default" and value is None)
     }
-
     if SHARED not in plain:
         return plain
-
     name, content = plain.pop(SHARED)
-
     shared[name] = content
-
     return {"$ref": f"#/$defs/{name}", **plain}

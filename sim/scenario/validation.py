@@ -23,7 +23,6 @@ from sim.trace.records import kind_of
 from sim.workloads import registry as workloads
 
 _known: dict[str, bool] = {}
-
 """The classes found by the last scan, and whether each is a dataclass. Only dataclasses are suggested."""
 
 
@@ -35,45 +34,34 @@ def check_class_names(named: dict[Any, str], protocol: ProtocolSpec) -> None:
     """
     if protocol.runner is not None:  # its classes are loaded in another process
         return
-
     errors = [(place, name) for place, name in named.items() if not _exists(name)]
-
     if errors:
         likely = sorted(name for name, is_data in _known.items() if is_data)
-
         raise validation_error(
             [(at, f"unknown {at[-1]} '{name}'{nearest(name, likely)}") for at, name in errors]
         )
 
 
 def _exists(name: str) -> bool:
-
     if name not in _known:
         _scan_classes()
-
     if name not in _known:
         for registry in (protocols, workloads):
             for component in registry.BUILT_IN:
                 registry.get(component)
-
         _scan_classes()
-
     return name in _known
 
 
 def _scan_classes() -> None:
-
     for cls in _subclasses(object):
         _known[kind_of(cls)] = _known.get(kind_of(cls)) or is_dataclass(cls)
 
 
 def _subclasses(cls: Any) -> Iterator[type]:
-
     child: type
-
     for child in type.__subclasses__(cls):
         yield child
-
         yield from _subclasses(child)
 
 
@@ -90,14 +78,11 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: Component, context
         ValidationError: With the path of each such command.
     """
     commands = {index: fault for index, fault in enumerate(faults) if fault.command is not None}
-
     if not commands or context.names is None:
         return
-
     from protocols.testing import Bench
 
     processes = Bench(protocol.spec, protocol.parameters).processes
-
     errors = [
         (
             (index, fault.name),
@@ -110,7 +95,6 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: Component, context
             if node in processes
         )
     ]
-
     if errors:
         raise validation_error(errors)
 
@@ -118,13 +102,10 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: Component, context
 def _possible_targets(selector: Selector, context: Context) -> tuple[str, ...]:
     """Return the nodes that a selector may resolve to, or () if their role is not known before the run."""
     assert context.names is not None
-
     if isinstance(selector, Several):
         return tuple(node for part in selector.parts for node in _possible_targets(part, context))
-
     if isinstance(selector, Word):
         for role, words in _ROLES.items():
             if selector.word in words:
                 return context.names.roles[role]
-
     return static_nodes(selector, context.names, context.place) or ()

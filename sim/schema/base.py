@@ -35,21 +35,12 @@ from sim.schema.yaml_document import Document, Path
 from sim.trace.expectation import MetricInfo
 
 Duration = Annotated[int, quantities.duration]
-
 PositiveDuration = Annotated[int, quantities.positive_duration]
-
 SignedDuration = Annotated[int, quantities.signed_duration]
-
 Fraction = Annotated[float, quantities.fraction]
-
-EventRate = Annotated[quantities.Rate, quantities.rate]
-
 Bandwidth = Annotated[int, quantities.bandwidth]
-
 RateError = Annotated[int, quantities.rate_error]
-
 RateBound = Annotated[int, quantities.positive_rate_error]
-
 Factor = Annotated[float, quantities.factor]
 
 
@@ -57,7 +48,6 @@ class Names(NamedTuple):
     """The names of a scenario's nodes by role, and the regions that contain nodes."""
 
     roles: Mapping[str, tuple[str, ...]]  # "contenders", "servers", "clients", "resources"
-
     regions: tuple[str, ...] | None = ()  # None while `network.regions` is not validated
 
     @property
@@ -74,21 +64,13 @@ class Context:
     """
 
     document: Document
-
     trust: Trust
-
     metrics: Mapping[str, MetricInfo]
-
     names: Names | None = None
-
     protocol: Any = None  # the protocol's ProtocolSpec
-
     duration_ns: int | None = None
-
     heal_at_ns: int | None = None
-
     place: dict[str, str] = field(default_factory=dict)  # node -> region
-
     columns: dict[tuple[Any, ...], tuple[int, ...]] = field(default_factory=dict)  # read from CSV files
 
 
@@ -128,15 +110,12 @@ class collect_errors:
     """
 
     def __init__(self) -> None:
-
         self._errors: list[ErrorAt] = []
 
     def __enter__(self) -> Callable[..., _At]:
-
         return lambda *path: _At(self._errors, path)
 
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
-
         if error is None and self._errors:
             raise validation_error(self._errors)
 
@@ -147,30 +126,22 @@ class _At:
     __slots__ = ("_errors", "_path")
 
     def __init__(self, errors: list[ErrorAt], path: Path) -> None:
-
         self._errors = errors
-
         self._path = path
 
     def __enter__(self) -> None:
-
         pass
 
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> bool | None:
-
         if isinstance(error, ValidationError):
             inner = error.errors(include_url=False)
-
             self._errors.extend(((*self._path, *detail["loc"]), detail["msg"]) for detail in inner)
-
         elif isinstance(error, ValueError):
             self._errors.append((self._path, str(error)))
-
         return isinstance(error, ValueError)
 
 
-# A name of the format -> what people write for it who know other tools. Earlier entries take precedence.
-
+# Each key or word of the scenario format, and what other tools call it. Earlier entries take precedence.
 _SYNONYMS = {
     "crash": ("kill", "sigkill", "die", "fail"),
     "stop": ("shutdown", "terminate", "sigterm"),
@@ -195,7 +166,7 @@ _SYNONYMS = {
 
 
 def synonyms(word: str) -> list[str]:
-    """Return the names of the format that `word` is a common guess for, the likeliest first."""
+    """Return the keys and words of the scenario format that `word` is a synonym of, the likeliest first."""
     return [name for name, guesses in _SYNONYMS.items() if word in guesses]
 
 
@@ -208,14 +179,10 @@ def nearest(name: str, known: Iterable[str]) -> str:
     ("; did you mean 'crash'?", "; did you mean 'pause'?")
     """
     names = list(known)
-
     matches = [synonym for synonym in synonyms(name) if synonym in names]
-
     matches = matches or difflib.get_close_matches(name, names, n=1, cutoff=0.6)
-
     if matches:
         return f"; did you mean '{matches[0]}'?"
-
     return f"; choose from {', '.join(names)}" if 0 < len(names) <= 24 else ""
 
 
@@ -232,24 +199,16 @@ class Model(BaseModel):
     @model_validator(mode="wrap")
     @classmethod
     def _reword_errors(cls, data: Any, handler: ModelWrapValidatorHandler[Self]) -> Self:
-
         # A key without a value is always an error, but pydantic would accept it for an optional field.
-
         empty = [key for key, value in data.items() if value is None] if isinstance(data, Mapping) else []
-
         message = "found nothing after this key; give it a value or leave it out"
-
         errors: list[ErrorAt] = [((key,), message) for key in empty]
-
         try:
             valid = handler(data)
-
         except ValidationError as error:
             errors += [entry for entry in _reworded(cls, error) if not entry[0] or entry[0][0] not in empty]
-
         if errors:
             raise validation_error(errors)
-
         return valid
 
 
@@ -258,59 +217,42 @@ def keys_of(model: type[Model]) -> dict[str, FieldInfo]:
     return {info.alias or name: info for name, info in model.model_fields.items()}
 
 
-def _reworded(shape: type[Model], error: ValidationError) -> list[ErrorAt]:
-
+def _reworded(model: type[Model], error: ValidationError) -> list[ErrorAt]:
     details = error.errors(include_url=False)
-
     # pydantic does not count invalid items, so it would also report their list as too short.
-
     parents = {detail["loc"][:length] for detail in details for length in range(len(detail["loc"]))}
-
     return [
-        (detail["loc"], _message(shape, detail))
+        (detail["loc"], _message(model, detail))
         for detail in details
         if detail["type"] != "too_short" or detail["loc"] not in parents
     ]
 
 
-def _message(shape: type[Model], detail: Mapping[str, Any]) -> str:
-
+def _message(model: type[Model], detail: Mapping[str, Any]) -> str:
     kind, location = detail["type"], detail["loc"]
-
-    fields_by_key = keys_of(shape)
-
+    fields_by_key = keys_of(model)
     if kind == _WORDED:
         return str(detail["msg"])
-
     if kind == "value_error":
         return str(detail["ctx"]["error"])
-
     if kind == "missing":
         return "this key is missing"
-
     if kind == "extra_forbidden":
         key = str(location[-1])
-
         was_renamed = current_name("key", key) in fields_by_key
-
         return f"unknown key '{key}'{rename_hint('key', key) if was_renamed else nearest(key, fields_by_key)}"
-
     if kind == "too_short":
         expected = f"at least {detail['ctx']['min_length']}"
-
     elif kind == "string_pattern_mismatch":
         expected = fields_by_key[location[0]].description or "another form"
-
     else:
         expected = _EXPECTED.get(kind) or detail["msg"].removeprefix("Input should be ").replace(
             "True", "true"
         )
-
     return f"found {describe(detail['input'])}, expected {expected}"
 
 
 # The expected value in words, by pydantic's error type.
-
 _EXPECTED = {
     "int_type": "an integer",
     "float_type": "a number",
@@ -326,20 +268,17 @@ _EXPECTED = {
 
 
 class Read:
-    """Annotation metadata: validate a value as `shape`, then replace it by `convert(value, context)`."""
+    """Annotation metadata: validate a value as `annotation`, then replace it by `convert(value, context)`."""
 
-    def __init__(self, shape: Any, convert: Callable[[Any, Context], Any]) -> None:
-
-        self._shape = shape
-
+    def __init__(self, annotation: Any, convert: Callable[[Any, Context], Any]) -> None:
+        self._annotation = annotation
         self._convert = convert
 
     def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
-        """Return the schema of `shape`, followed by the conversion."""
+        """Return the schema of `annotation`, followed by the conversion."""
         convert = self._convert
-
         return core_schema.with_info_after_validator_function(
-            lambda value, info: convert(value, info.context), handler.generate_schema(self._shape)
+            lambda value, info: convert(value, info.context), handler.generate_schema(self._annotation)
         )
 
 
@@ -368,22 +307,17 @@ def read_fields(
         others: More keys to consider when suggesting a correction for an unknown one.
     """
     declared = {declaration.name: declaration for declaration in fields(cls)}
-
     values = dict(given)
-
     with collect_errors() as at:
         for key, value in written.items():
             with at(key):
                 if key not in declared:
                     raise ValueError(f"unknown key '{key}'{nearest(key, [*declared, *others])}")
-
                 values[key] = read(declared[key], value)
-
         for name in required_fields(cls):
             with at(name):
                 if name not in {*written, *given}:
                     raise ValueError("this key is missing")
-
     return cls(**values)
 
 

@@ -19,7 +19,6 @@ from sim.schema.quantities import DURATION_MAX_NS, DURATIONS
 FILE_MAX = 1 << 24
 LINES_MAX = 1_000_000
 _MISSING = ("", "-", "na", "n/a", "nan", "null", "none", "*", "inf")
-
 Rows = list[tuple[int, list[str]]]  # line number from 1, cells
 
 
@@ -87,31 +86,21 @@ def column(path: Path, units: Mapping[str, int], name: str | None, unit: str | N
     otherwise the only one whose header ends in a unit (`latency_ms`). A file without a header needs `unit`.
     """
     table = rows(path)
-
     header = [] if _numeric(table[0][1][0]) else [cell.lower() for cell in table.pop(0)[1]]
-
     sizes = {symbol.lower(): size for symbol, size in units.items()}
-
     index = _column(path, table, header, sizes, name, unit)
-
     suffix = unit or (header[index].rpartition("_")[2] if header else "")
-
     if suffix.lower() not in sizes:
         known = ", ".join(symbol for symbol in units if symbol.isascii())
-
         raise ValueError(f"{path}: the values have no unit; set `unit:` to one of {known}")
-
     cells = ((line, row[index]) for line, row in table if index < len(row))
-
     values = [
         _scaled(path, line, text, sizes[suffix.lower()])
         for line, text in cells
         if text.lower() not in _MISSING
     ]
-
     if not values:
         raise ValueError(f"{path} has no values")
-
     return tuple(sorted(values))
 
 
@@ -160,34 +149,22 @@ def round_trips(path: Path) -> RoundTrips:
     and are doubled.
     """
     table = rows(path)
-
     header = [cell.lower() for cell in table[0][1]]
-
     long_form = len(header) >= 3 and header[0] in _SOURCES and header[1] in _TARGETS
-
     names, cell = _long(path, table[1:]) if long_form else _square(path, table)
-
     heading = header[2] if long_form else header[0] if len(header) > len(names) else ""
-
     unit = re.split(r"[^a-z]+", heading.strip(" )]"))[-1]
-
     one_way = re.search("latency|one.?way|owd|delay", heading) and "rtt" not in heading
-
     scale = DURATIONS.get(unit, DURATIONS["ms"]) * (2 if one_way else 1)
 
     def between(source: str, target: str) -> int | None:
-
         # Fall back to the opposite direction if this one is missing.
-
         for line, text in (cell((source, target)), cell((target, source))):
             if text.lower() not in _MISSING:
                 time_ns = _scaled(path, line, text, scale)
-
                 if time_ns >= 0:
                     return time_ns
-
                 raise ValueError(f"{path}, line {line}: found {text}, expected a time that is not negative")
-
         return None
 
     return RoundTrips(names, between)
@@ -206,22 +183,15 @@ def _long(path: Path, body: Rows) -> tuple[tuple[str, ...], _Cell]:
 
 
 def _square(path: Path, table: Rows) -> tuple[tuple[str, ...], _Cell]:
-
     top = table[0][1]
-
     by_name = {row[0]: (line, row[1:]) for line, row in table[1:]}
-
     names = tuple(by_name)
-
     if not names or tuple(top[-len(names) :]) != names or len(top) > len(names) + 1:
         raise ValueError(f"{path}: expected from,to,rtt_ms, or a square with the same names on top and left")
-
     position = {name: index for index, name in enumerate(names)}
 
     def cell(pair: tuple[str, str]) -> tuple[int, str]:
-
         line, row = by_name[pair[0]]
-
         return line, row[position[pair[1]]] if position[pair[1]] < len(row) else ""
 
     return names, cell

@@ -65,28 +65,20 @@ def _uniform(content: Any, unit: Quantity[int]) -> Distribution:
 
 
 def _by_fields(kind: type[Distribution], content: Any, unit: Quantity[int]) -> Distribution:
-
     if not isinstance(content, Mapping):
         keys = ", ".join(field.name for field in fields(kind))
-
         raise ValueError(f"found {describe(content)}, expected a mapping with {keys}")
 
     def read_field(field: Any, value: Any) -> int | float:
-
         if field.type == "int":
             return unit(value)
-
         if isinstance(value, bool) or not isinstance(value, int | float):
             raise ValueError(f"found {describe(value)}, expected a plain number")
-
         return float(value)
 
-    # A normal distribution is cut off at the quantity's minimum, which is negative for an offset.
-
-    given = {"minimum": unit.least} if kind is Normal else {}
-
+    # A normal distribution is truncated at the quantity's minimum, which is negative for an offset.
+    given = {"minimum": unit.minimum} if kind is Normal else {}
     distribution: Distribution = read_fields(kind, content, read_field, given)
-
     return distribution
 
 
@@ -111,16 +103,15 @@ def _empirical(content: Any, unit: Quantity[int], context: Context) -> Distribut
             raise ValueError(f"found more measured values than the limit of {VALUES_MAX:,} in one scenario")
         context.columns[key] = column(path, unit.units, options.get("column"), options.get("unit"))
     values = context.columns[key]
-    if values[0] < unit.least or values[-1] > unit.most:
-        limits = f"outside the limits {unit.least} to {unit.most}"
+    if values[0] < unit.minimum or values[-1] > unit.maximum:
+        limits = f"outside the limits {unit.minimum} to {unit.maximum}"
         raise ValueError(f"found values from {values[0]} to {values[-1]}, {limits}")
     return Empirical(values)
 
 
-def _lasting(value: Any, context: Context) -> int | Distribution:
+def _fault_duration(value: Any, context: Context) -> int | Distribution:
     """Parse the duration of a fault: a constant, or a distribution to sample for each occurrence."""
     distribution = read(value, quantities.positive_duration, context)
-
     return distribution.value if isinstance(distribution, Constant) else distribution
 
 
@@ -128,9 +119,9 @@ def _of(unit: Quantity[int], name: str) -> Syntax:
     return Syntax(lambda value, context: read(value, unit, context), lambda: schema(unit), name)
 
 
-DurationDistribution = Annotated[Distribution, _of(quantities.duration, "lengths")]
+DurationDistribution = Annotated[Distribution, _of(quantities.duration, "durations")]
 FaultDuration = Annotated[
-    int | Distribution, Syntax(_lasting, lambda: schema(quantities.positive_duration), "lasting")
+    int | Distribution, Syntax(_fault_duration, lambda: schema(quantities.positive_duration), "faultDuration")
 ]
 OffsetDistribution = Annotated[Distribution, _of(quantities.signed_duration, "offsets")]
 
@@ -138,26 +129,15 @@ OffsetDistribution = Annotated[Distribution, _of(quantities.signed_duration, "of
 def schema(unit: Quantity[int]) -> dict[str, Any]:
     """Return the JSON Schema of a distribution whose values are quantities of the kind `unit`."""
     value = {"type": "string", "pattern": unit.pattern}
-
     number = {"type": "number", "exclusiveMinimum": 0}
-
     text = {"type": "string", "minLength": 1}
-
     pair = {"type": "array", "items": value, "minItems": 2, "maxItems": 2}
-
     file = mapping({"file": text, "column": text, "unit": text}, ["file"])
-
     measured = "Measured values: a CSV file, relative to the scenario, with the unit in the header."
-
     kinds = {"uniform": {**pair, "description": Uniform.__doc__}}
-
     for name, kind in BY_FIELDS.items():
         keys = {field.name: value if field.type == "int" else number for field in fields(kind)}
-
         kinds[name] = mapping(keys, required_fields(kind), kind.__doc__)
-
     kinds["empirical"] = {"anyOf": [text, file], "description": measured}
-
     constant = {**value, "description": f"a constant: {unit.expected}"}
-
     return {"oneOf": [constant, *(mapping({name: kind}, [name]) for name, kind in kinds.items())]}

@@ -94,15 +94,11 @@ class LinkChanges(Model):
     def changes(self) -> dict[str, Any]:
         """Return the `LinkSpec` fields that this block sets, by name."""
         values = {name: getattr(self, name) for name in LinkChanges.model_fields}
-
         values = {name: value for name, value in values.items() if value is not None}
-
         if self.reorder is not None:
             values |= {"reorder": self.reorder.share, "reorder_by": self.reorder.by}
-
         if self.latency is not None:  # an explicit latency replaces the regions' latency and jitter
             values["extra_latency"] = None
-
         return values
 
 

@@ -42,7 +42,6 @@ RATES = {  # events per 70 years, which makes every entry an integer; a month is
     "/day": 70 * 365, "/week": 10 * 365, "/month": 70 * 12, "/year": 70,
 }  # fmt: skip
 RATE_ERRORS = {"ppb": 1, "ppm": 1000, "%": 10**7}
-
 SHARED = "x-shared"
 """A temporary key in the JSON Schema. Its value, [name, schema], is later moved to `$defs`."""
 
@@ -95,7 +94,6 @@ def mapping(
 ) -> dict[str, Any]:
     """Return the JSON Schema of a mapping that allows only the given keys."""
     closed = {"required": list(required), "additionalProperties": False}
-
     return {
         "type": "object",
         "properties": properties,
@@ -112,9 +110,9 @@ class Quantity(Syntax, Generic[T]):
         units: The size of each unit, as a multiple of the smallest one.
         make: Builds the result from the numerator and denominator of the value.
         expected: A description with an example, for error messages.
-        least: The minimum value.
-        most: The maximum value.
-        beyond: The end of the error message for a value outside these limits.
+        minimum: The minimum value.
+        maximum: The maximum value.
+        out_of_range: The end of the error message for a value outside these limits.
         per: The size of the unit of the value and its limits, as a multiple of the smallest one.
     """
 
@@ -124,16 +122,16 @@ class Quantity(Syntax, Generic[T]):
         units: Mapping[str, int],
         make: Callable[[int, int], T],
         expected: str,
-        least: int,
-        most: int,
-        beyond: str,
+        minimum: int,
+        maximum: int,
+        out_of_range: str,
         per: int = 1,
     ) -> None:
         super().__init__(lambda value, context: self(value), self.schema, name)
         self.units, self.expected, self._make, self._per = units, expected, make, per
-        self.least, self.most, self._beyond = least, most, beyond
+        self.minimum, self.maximum, self._out_of_range = minimum, maximum, out_of_range
         # The JSON Schema uses this pattern, so that editors reject the same syntax as the loader.
-        self.pattern = f"^{'[+-]?' if self.least < 0 else ''}{NUMBER}(?:{'|'.join(map(re.escape, units))})$"
+        self.pattern = f"^{'[+-]?' if self.minimum < 0 else ''}{NUMBER}(?:{'|'.join(map(re.escape, units))})$"
 
     def schema(self) -> dict[str, Any]:
         """Return the JSON Schema of the quantity."""
@@ -141,20 +139,20 @@ class Quantity(Syntax, Generic[T]):
 
     def __call__(self, value: object) -> T:
         """Parse a value from a scenario file."""
-        numerator, denominator = self._fraction(value)
+        numerator, denominator = self._as_ratio(value)
         if self._make is _WHOLE and numerator % denominator:
             unit = next(unit for unit, size in self.units.items() if size == self._per)
             raise ValueError(f"found {describe(value)}, which is not a whole number of {unit}")
-        if not self.least * denominator <= numerator <= self.most * denominator:
-            raise ValueError(f"found {describe(value)}, {self._beyond}")
+        if not self.minimum * denominator <= numerator <= self.maximum * denominator:
+            raise ValueError(f"found {describe(value)}, {self._out_of_range}")
         return self._make(numerator, denominator)
 
-    def _fraction(self, value: object) -> tuple[int, int]:
+    def _as_ratio(self, value: object) -> tuple[int, int]:
         match = _QUANTITY.fullmatch(value) if isinstance(value, str) else None
         if match is None or match[3] not in self.units:
             raise ValueError(f"found {describe(value)}{self._hint(value)}")
         sign, number, unit = match.groups()
-        if sign and self.least >= 0:
+        if sign and self.minimum >= 0:
             raise ValueError(f"found {describe(value)}, expected {self.expected}, without a sign")
         whole, _, decimals = number.partition(".")
         return int(sign + whole + decimals) * self.units[unit], 10 ** len(decimals) * self._per
@@ -176,18 +174,24 @@ class Rate(NamedTuple):
 
 
 def _rate(events: int, decades: int) -> Rate:
-    length_ns = DURATION_MAX_NS * decades
-    return Rate(events * SECOND / length_ns, (2 * length_ns + events) // (2 * events))
+    span_ns = DURATION_MAX_NS * decades
+    return Rate(events * SECOND / span_ns, (2 * span_ns + events) // (2 * events))
 
 
 _LONGEST, _LARGEST = DURATION_MAX_NS, 1 << 40
 _TIME, _DECADE = "a duration such as 150ms or 5s", "more than the limit of 10 years (87600h)"
 duration = Quantity("duration", DURATIONS, _WHOLE, _TIME, 0, _LONGEST, _DECADE)
 positive_duration = Quantity(
-    "length", DURATIONS, _WHOLE, _TIME, 1, _LONGEST, "expected a duration above zero, up to 10 years"
+    "positiveDuration",
+    DURATIONS,
+    _WHOLE,
+    _TIME,
+    1,
+    _LONGEST,
+    "expected a duration above zero, up to 10 years",
 )
 signed_duration = Quantity(
-    "signed", DURATIONS, _WHOLE, "a duration such as -5s or 150ms", -_LONGEST, _LONGEST, _DECADE
+    "signedDuration", DURATIONS, _WHOLE, "a duration such as -5s or 150ms", -_LONGEST, _LONGEST, _DECADE
 )
 size = Quantity("size", SIZES, _WHOLE, "a size such as 64KiB", 0, _LARGEST, "more than the limit of 1024GiB")
 bandwidth = Quantity(
@@ -206,7 +210,7 @@ rate = Quantity(
     "expected a rate above zero, from once in 10 years to 1000000/s", per=7,
 )  # fmt: skip
 fraction = Quantity(
-    "share", {"%": 1}, _FLOAT, "a percentage such as 5%", 0, 1, "more than the limit of 100%", per=100
+    "fraction", {"%": 1}, _FLOAT, "a percentage such as 5%", 0, 1, "more than the limit of 100%", per=100
 )
 factor = Quantity(
     "factor", {"x": 1}, _FLOAT, "a factor such as 10x", 1, 10**6, "expected a factor from 1x to 1000000x"
@@ -229,14 +233,14 @@ class ObservedCount(NamedTuple):
 
 
 _PERIODS = {"hour": 3600, "day": 86_400, "week": 7 * 86_400, "month": 365 * 7200, "year": 365 * 86_400}
-_SEEN = rf"([0-9]{{1,9}}) in ({NUMBER}) ({'|'.join(_PERIODS)})s?"
-COUNTED = "a count such as 4 in 18 months"
+_COUNT = rf"([0-9]{{1,9}}) in ({NUMBER}) ({'|'.join(_PERIODS)})s?"
+_COUNT_EXPECTED = "a count such as 4 in 18 months"
 
 
-def _seen(value: Any, _: Any) -> ObservedCount:
-    match = re.fullmatch(_SEEN, value) if isinstance(value, str) else None
+def _observed_count(value: Any, _: Any) -> ObservedCount:
+    match = re.fullmatch(_COUNT, value) if isinstance(value, str) else None
     if match is None:
-        raise ValueError(f"found {describe(value)}, expected {COUNTED}")
+        raise ValueError(f"found {describe(value)}, expected {_COUNT_EXPECTED}")
     events, number, period = match.groups()
     within_ns = int(float(number) * _PERIODS[period] * SECOND)
     if not int(events):
@@ -250,7 +254,11 @@ def _seen(value: Any, _: Any) -> ObservedCount:
 
 ObservedCountField = Annotated[
     ObservedCount,
-    Syntax(_seen, lambda: {"type": "string", "pattern": f"^{_SEEN}$", "description": COUNTED}, "seen"),
+    Syntax(
+        _observed_count,
+        lambda: {"type": "string", "pattern": f"^{_COUNT}$", "description": _COUNT_EXPECTED},
+        "observedCount",
+    ),
 ]
 
 

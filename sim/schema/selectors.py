@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from sim.rng.streams import Stream
 
 Nodes = tuple[str, ...]
-
 ROLES = ("contenders", "servers", "clients", "resources")
 
 
@@ -128,32 +127,34 @@ class SelectorContext:
 
 WORDS: dict[str, Callable[[SelectorContext], Nodes]] = {
     # The node that believes it is the leader; of several, the one with the highest term.
-    "leader": lambda m: m.leader,
+    "leader": lambda context: context.leader,
     # The leader of the coordination service's own servers. In Raft it is the same as `leader`.
-    "service leader": lambda m: tuple(filter(None, (m.world.service_leader(),))),
-    "followers": lambda m: m.followers,
-    "a follower": lambda m: m.one_of(m.followers),
+    "service leader": lambda context: tuple(filter(None, (context.world.service_leader(),))),
+    "followers": lambda context: context.followers,
+    "a follower": lambda context: context.one_of(context.followers),
     # A follower that nothing else in this fault names.
-    "another follower": lambda m: m.one_of(tuple(n for n in m.followers if n not in m.named)),
+    "another follower": lambda context: context.one_of(
+        tuple(n for n in context.followers if n not in context.named)
+    ),
     # The contenders and servers that nothing else in this fault names.
-    "others": lambda m: tuple(node for node in m.members if node not in m.named),
-    "all": lambda m: m.members,
-    "a contender": lambda m: m.one_of(m.world.contenders),
-    "a server": lambda m: m.one_of(m.world.servers),
-    "a client": lambda m: m.one_of(m.world.group.clients),
+    "others": lambda context: tuple(node for node in context.members if node not in context.named),
+    "all": lambda context: context.members,
+    "a contender": lambda context: context.one_of(context.world.contenders),
+    "a server": lambda context: context.one_of(context.world.servers),
+    "a client": lambda context: context.one_of(context.world.group.clients),
     # Only with `rate` or `seen`, which then apply to each of these nodes.
-    "each contender": lambda m: m.one_of(m.world.contenders),
-    "each server": lambda m: m.one_of(m.world.servers),
-    "majority": lambda m: m.majority(),
-    "majority with the leader": lambda m: m.majority(leader=True),
-    "majority without the leader": lambda m: m.majority(leader=False),
-    "minority": lambda m: m.minority(),
-    "minority with the leader": lambda m: m.minority(leader=True),
-    "minority without the leader": lambda m: m.minority(leader=False),
+    "each contender": lambda context: context.one_of(context.world.contenders),
+    "each server": lambda context: context.one_of(context.world.servers),
+    "majority": lambda context: context.majority(),
+    "majority with the leader": lambda context: context.majority(leader=True),
+    "majority without the leader": lambda context: context.majority(leader=False),
+    "minority": lambda context: context.minority(),
+    "minority with the leader": lambda context: context.minority(leader=True),
+    "minority without the leader": lambda context: context.minority(leader=False),
     # The node of the event that triggered the fault; with `when:` only.
-    "that node": lambda m: (m.event_node,) if m.event_node else (),
+    "that node": lambda context: (context.event_node,) if context.event_node else (),
 }
-_REST = ("others", "another follower")
+_RESOLVED_LAST = ("others", "another follower")
 EACH = {"each contender": "contenders", "each server": "servers"}
 """The words that make a fault's rate apply per node, and the role of those nodes."""
 
@@ -177,13 +178,10 @@ def resolve_all(selectors: tuple[Selector, ...], context: SelectorContext) -> tu
     first = {
         i: resolve(selector, context)
         for i, selector in enumerate(selectors)
-        if not words_of(selector) & {*_REST}
+        if not words_of(selector) & {*_RESOLVED_LAST}
     }
-
     named = tuple(dict.fromkeys(node for nodes in first.values() for node in nodes))
-
     later = replace(context, named=named)
-
     return tuple(first[i] if i in first else resolve(selector, later) for i, selector in enumerate(selectors))
 
 
@@ -272,22 +270,16 @@ def per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any],
     A node's name takes precedence over a role or region, and these over `all`. Otherwise the later key wins.
     """
     chosen: dict[str, tuple[int, T]] = {}
-
     with collect_errors() as at:
         for key, part in written.items():
             with at(key):
                 value, selector = read(part), parse(key, context.names, ("all",))
-
                 precedence = 1 if isinstance(selector, Word) else 3 if isinstance(selector, Node) else 2
-
                 nodes = static_nodes(selector, context.names, context.place) if context.names else None
-
                 for node in nodes or ():
                     if node not in chosen or chosen[node][0] <= precedence:
                         chosen[node] = (precedence, value)
-
     order = context.names.nodes if context.names else ()
-
     return {node: chosen[node][1] for node in order if node in chosen}
 
 
@@ -304,8 +296,10 @@ class SelectorSyntax(Syntax):
 
 
 Targets = Annotated[Selector, SelectorSyntax()]
-AnyTargets = Annotated[Selector, SelectorSyntax(word for word in WORDS if word not in ("that node", *EACH))]
-"""A selector outside a fault's action, where there is no triggering event and no rate."""
+TriggerTargets = Annotated[
+    Selector, SelectorSyntax(word for word in WORDS if word not in ("that node", *EACH))
+]
+"""A selector in a trigger or in `liveness:`. It cannot use `that node`, `each contender` or `each server`."""
 FixedTargets = Annotated[Selector, SelectorSyntax(("all",))]
 """A selector that does not depend on the run: node names, roles, regions or `all`."""
 
@@ -316,9 +310,7 @@ def _schema(words: tuple[str, ...]) -> dict[str, Any]:
         {"enum": [*words, *ROLES]},
         {"type": "string", "pattern": f"^(?:{_NODE.pattern}|region .+)$"},
     ]
-
     several = {"type": "array", "minItems": 1, "items": {"anyOf": single}}
-
     return {
         "anyOf": [*single, several],
         "description": "a word such as leader, a node name, a role, or a list of these",

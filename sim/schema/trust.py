@@ -11,12 +11,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 Trusted = bool | Collection[str]
-
 """Whether a scenario is trusted, or the modules (as `mine:SPEC`) and files that it may use."""
 
 
 _BETWEEN_WORDS = re.compile(r"""[\s=,'"\[\]{}]+""")
-
 _TARGET = re.compile(r"([\w.-]+):\w+")
 
 
@@ -50,20 +48,16 @@ class Trust:
     """
 
     folder: Path | None
-
     trusted: Trusted
-
     used: bool = False
 
     @property
     def _listed(self) -> Collection[str]:
-
         return () if isinstance(self.trusted, bool) else self.trusted
 
     def check_module(self, target: str) -> None:
         """Raise ValueError unless the module of `module:Attribute` may be imported."""
         name = target.partition(":")[0].strip()
-
         if name not in modules(self._listed):
             self._require_trust(
                 f"'{target}' is code in a module, and a scenario runs code only if you trust it"
@@ -72,28 +66,21 @@ class Trust:
     def file(self, name: str) -> Path:
         """Return the path of a file that the scenario names; raise ValueError if it may not be read."""
         path = (self.folder or Path()) / name
-
         if name not in self._listed and not self._is_inside(path):
             self._require_trust(
-                f"'{name}' is not in the folder of the scenario, which reads others only if you trust it"
+                f"'{name}' is not in the folder of the scenario, which may read it only if you trust it"
             )
-
         return path
 
     def _is_inside(self, path: Path) -> bool:
-
         if self.folder is None:
             return False
-
         try:
             return path.resolve().is_relative_to(self.folder.resolve())
-
         except (OSError, RuntimeError, ValueError):  # a symlink loop or an invalid name
             return False
 
     def _require_trust(self, refusal: str) -> None:
-
         if self.trusted is not True:
             raise ValueError(f"{refusal}: --trust")
-
         self.used = True

@@ -23,9 +23,7 @@ from sim.errors import Problem, ScenarioError
 SIZE_MAX = 1 << 20
 DEPTH_MAX = 20
 DIGITS_MAX = 30
-
 Path = tuple[str | int, ...]
-
 _Loader: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 # Control characters, and the bidirectional controls that can make text display in a misleading order.
 _UNPRINTABLE = re.compile(
@@ -99,28 +97,20 @@ def parse_value(text: str, document: Document, path: Path = ()) -> Any:
     Positions and problems are recorded in `document`, under `path`.
     """
     dotted = ".".join(map(str, path))
-
     if len(text) > SIZE_MAX:
         message = f"found {len(text)} characters, more than the limit of {SIZE_MAX}"
-
         raise _unreadable(document.name, "", message, dotted)
-
     match = _UNPRINTABLE.search(text, 1 if text.startswith("\ufeff") else 0)
-
     if match:
         raise _unreadable(document.name, text[: match.start()], _character(match), dotted)
-
     try:
         return _Builder(document, yaml.parse(text, Loader=_Loader)).build(path)
-
     except yaml.MarkedYAMLError as error:
         problem = _syntax_problem(error, text, document.name, dotted)
-
         raise ScenarioError([*document.problems, problem]) from None
 
 
 def _character(match: re.Match[str]) -> str:
-
     return f"found the character U+{ord(match[0]):04X}, expected printable text"
 
 
@@ -146,18 +136,13 @@ def _frozen(value: Any, path: Path, document: Document) -> Any:
     """Return a deep copy with string keys and with tuples for lists, and report unprintable text."""
     if len(path) > DEPTH_MAX:
         raise ScenarioError([Problem(document.name, 1, 1, ".".join(map(str, path)), _TOO_DEEP)])
-
     if isinstance(value, Mapping):
         return {str(key): _frozen(item, (*path, str(key)), document) for key, item in value.items()}
-
     if isinstance(value, list | tuple):
         return tuple(_frozen(item, (*path, index), document) for index, item in enumerate(value))
-
     if isinstance(value, str) and (match := _UNPRINTABLE.search(value)):
         document.refused.add(path)
-
         document.problems.append(Problem(document.name, 1, 1, ".".join(map(str, path)), _character(match)))
-
     return value
 
 
@@ -248,28 +233,19 @@ class _Builder:
         return values
 
     def _node(self, event: Any, path: Path, key: Any) -> Any:
-
         key_mark, value_mark = key.start_mark, event.start_mark
-
         self._document.places[path] = Place(
             key_mark.line + 1, key_mark.column + 1, value_mark.line + 1, value_mark.column + 1
         )
-
         if isinstance(event, yaml.AliasEvent):
             self._document.refused.add(path)
-
             return self._refuse(event, path, f"found the alias *{event.anchor}; write the value out")
-
         self._check_properties(event, path)
-
         if isinstance(event, yaml.ScalarEvent):
             return self._scalar(event, path)
-
         if len(path) >= DEPTH_MAX:
             self._refuse(event, path, _TOO_DEEP)
-
             raise ScenarioError(self._document.problems)
-
         return self._mapping(path) if isinstance(event, yaml.MappingStartEvent) else self._sequence(path)
 
     def _check_properties(self, event: Any, path: Path) -> None:

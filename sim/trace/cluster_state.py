@@ -32,19 +32,8 @@ class State:
     """
 
     __slots__ = (
-        "_peers",
-        "_servers",
-        "_voters",
-        "contenders",
-        "cut",
-        "independent",
-        "leader_terms",
-        "live",
-        "resources",
-        "running",
-        "served",
-        "servers",
-        "service_leaders",
+        "_peers", "_servers", "_voters", "contenders", "cut", "independent", "leader_terms", "live",
+        "resources", "running", "served", "servers", "service_leaders",
     )  # fmt: skip
 
     def __init__(
@@ -90,19 +79,19 @@ class State:
         if node not in running:
             return False
         if not self.cut:
-            return self._decides(running) and self._may_lead(node)
+            return self._is_majority(running) and self._may_lead(node)
         reached = [s for s in self.servers if s in running and self._connected(node, s)]
         if node in self._servers or self.independent:
-            return self._decides({*reached}) and self._may_lead(node)
+            return self._is_majority({*reached}) and self._may_lead(node)
         return any(map(self.has_quorum, reached))
 
     def any_quorum(self) -> bool:
         """Return whether some contender reaches a majority, and so could lead."""
         if not self.cut and self.contenders is self.servers:
-            return self._decides(self.running)
+            return self._is_majority(self.running)
         return any(map(self.has_quorum, self.contenders))
 
-    def _decides(self, nodes: set[str]) -> bool:
+    def _is_majority(self, nodes: set[str]) -> bool:
         return all(len(nodes & voters) > len(voters) // 2 for voters in self._voters)
 
     def _may_lead(self, node: str) -> bool:
@@ -145,9 +134,9 @@ class State:
         if node not in self._servers and not self.independent:
             return "partition" if any(map(self.has_quorum, self.servers)) else "quorum"
         reached = {server for server in self.servers if self._connected(node, server)}
-        return "quorum" if self._decides(reached) else "partition"
+        return "quorum" if self._is_majority(reached) else "partition"
 
-    def is_touched(self, node: str) -> bool:
+    def has_cut_link(self, node: str) -> bool:
         """Return whether any link between `node` and a server or contender is cut."""
         return bool(self.cut) and not all(self._connected(node, peer) for peer in self._peers)
 

@@ -127,9 +127,9 @@ def _json_rows(path: Path, leave_out: Collection[str]) -> Iterator[tuple[int, An
 
 def _parsed(path: Path, batch: list[tuple[int, bytes]]) -> Iterator[tuple[int, Any]]:
     """Parse a batch of lines at once. On an error, parse them one by one to report the line."""
-    together = b"[" + b",".join(line for _, line in batch) + b"]"
+    array = b"[" + b",".join(line for _, line in batch) + b"]"
     try:
-        rows = [] if b"\\u00" in together else json.loads(together)
+        rows = [] if b"\\u00" in array else json.loads(array)
     except (ValueError, RecursionError):
         rows = []
     if len(rows) != len(batch):

@@ -58,7 +58,7 @@ class Followed:
 
     at_ns: int
     node: str
-    term: int  # the term under which it had led
+    term: int  # the term in which it had led
     reason: str
 
 
@@ -73,7 +73,7 @@ class ServiceLed:
 
 @record
 class ServiceFollowed:
-    """That server stopped leading its service. This is also written when it crashes."""
+    """A server stopped leading its service. This is also written when it crashes."""
 
     at_ns: int
     node: str
@@ -83,7 +83,7 @@ class ServiceFollowed:
 
 @record
 class Campaigned:
-    """The node started to campaign in that term."""
+    """The node started to campaign in `term`."""
 
     at_ns: int
     node: str
@@ -92,7 +92,7 @@ class Campaigned:
 
 @record
 class LeaderKnown:
-    """The node heard of that leader for the first time in that term."""
+    """The node learned for the first time that `leader` leads in `term`."""
 
     at_ns: int
     node: str
@@ -115,7 +115,7 @@ class Served:
 
 @record
 class Answered:
-    """The first success that any client saw from that term."""
+    """A client received the first successful answer from the leader of `term`."""
 
     at_ns: int
     client: str
@@ -149,7 +149,7 @@ class Stalled:
 
 @record
 class Crashed:
-    """The process ended and lost all that was not durable. With `host_up`, peers receive `Refused`."""
+    """The process ended and lost its non-durable state. With `host_up`, peers receive `Refused`."""
 
     at_ns: int
     node: str
@@ -234,7 +234,7 @@ class FaultStarted:
 
 @record
 class FaultEnded:
-    """That fault's effect was undone."""
+    """A fault ended, and its effect was undone."""
 
     at_ns: int
     fault: int
@@ -244,7 +244,7 @@ class FaultEnded:
 
 @record
 class ClockChanged:
-    """A clock was stepped (`step_ns`, wall only) or its rate error changed (`rate_ppm`)."""
+    """A node's wall clock was stepped by `step_ns`, or its rate error changed to `rate_ppm`."""
 
     at_ns: int
     node: str
@@ -254,7 +254,7 @@ class ClockChanged:
 
 @record
 class BoundMeasured:
-    """The worst value in the run of a bound from the protocol's assumptions or `must_tolerate`.
+    """The worst value in the run of a quantity that the protocol's assumptions or `must_tolerate` limit.
 
     clock_rate is in parts per billion; clock_error, pause and delay are in nanoseconds. `assumed` and
     `must_tolerate` are None if not stated. `worst_of` is the node or link ("n1>n2"), or "" if the value is 0.
@@ -290,7 +290,7 @@ class Operation:
     `completed_at_ns` is -1 if the command was pending at the end of the run.
     """
 
-    at_ns: int  # invoked
+    at_ns: int  # when it was invoked
     completed_at_ns: int
     client: str
     serial: int
@@ -298,7 +298,7 @@ class Operation:
     outcome: Literal["ok", "fail", "info"]
     value: Any
     attempts: int
-    node: str  # that answered; "" if none
+    node: str  # the node that answered; "" if none
     term: int
 
 

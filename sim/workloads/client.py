@@ -313,17 +313,17 @@ class Client(Caller):
         # Otherwise its cleanup would run whenever Python collects it.
         self._world.finalizers.append(process.cancel)
 
-    def sleep(self, length_ns: int) -> Event:
+    def sleep(self, duration_ns: int) -> Event:
         """Wait on the client's own clock. Only one sleep can be pending at a time.
 
         Args:
-            length_ns: The duration in nanoseconds.
+            duration_ns: The duration in nanoseconds.
 
         Returns:
             An event to yield.
         """
         self._awake = self._kernel.event()
-        self._alarm.set(length_ns)
+        self._alarm.set(duration_ns)
         return self._awake
 
     def _wake(self) -> None:

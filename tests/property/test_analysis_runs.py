@@ -13,7 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from analysis.measures.availability import outages, timeline
-from analysis.measures.election_phases import calls, elections
+from analysis.measures.election_phases import elections, search_elections
 from analysis.measures.split_brain import leaderships, overlaps
 from sim.trace.client_stats import OperationTally
 from sim.trace.records import (
@@ -209,9 +209,9 @@ def test_outside_of_elections_a_sound_leader_has_served(records: list[Record]) -
     """
     windows = [
         (call.fault_at_ns, records[-1].at_ns if call.served_at_ns is None else call.served_at_ns)
-        for call in calls(records).elections
+        for call in search_elections(records).elections
     ]
-    if calls(records).averted == 0:
+    if search_elections(records).averted == 0:
         for moment in moments(records):
             truth = Truth(records, moment)
             sound = any(truth.quorate(name) and truth.belief(name) is not None for name in NODES)

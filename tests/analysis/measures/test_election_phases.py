@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from analysis.measures.election_phases import Election, calls, elections
+from analysis.measures.election_phases import Election, elections, search_elections
 from sim.trace.records import (
     Answered,
     Campaigned,
@@ -111,7 +111,7 @@ def test_a_pause_that_ends_in_time_is_averted() -> None:
     events = [*SERVICE, Paused(40, "a"), Resumed(49, "a")]
 
     assert rows(*events[len(SERVICE) :]) == []
-    assert calls(recorded(*events)).averted == 1
+    assert search_elections(recorded(*events)).averted == 1
 
 
 def test_a_leader_that_wakes_up_to_step_down_has_not_recovered() -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from analysis.measures.election_phases import calls, elections
+from analysis.measures.election_phases import elections, search_elections
 from sim.trace.records import (
     Campaigned,
     FaultEnded,
@@ -130,7 +130,7 @@ def test_service_of_an_older_term_is_not_that_of_the_new_leader() -> None:
 def test_an_election_that_follows_a_short_recovery_is_not_averted_by_the_end() -> None:
     """The old leader recovered at 45, b led at 47 and never served."""
     events = [Paused(40, "a"), Resumed(45, "a"), Led(47, "b", 2)]
-    found = calls(recorded(*SERVICE, *events))
+    found = search_elections(recorded(*SERVICE, *events))
 
     assert (len(found.elections), found.averted) == (2, 0)
 

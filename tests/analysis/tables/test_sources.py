@@ -93,7 +93,7 @@ def test_trace_alone_does_not_say_what_was_expected(folder: Path, tmp_path: Path
     copy.write_bytes((folder / "leader-crash-raft-1" / copy.name).read_bytes())
     found = read_run(copy).verdict
 
-    assert (found.status, found.reasons) == ("inconclusive", ("nothing says what was expected of this run",))
+    assert (found.status, found.reasons) == ("inconclusive", ("the expectations of this run are unknown",))
 
 
 def test_table_passes_through(results: list[Result]) -> None:

@@ -211,7 +211,7 @@ def test_a_disk_that_stops_lying_keeps_what_it_claimed() -> None:
     bench.disk.lying = True
     bench.disk.assess()
     bench.save(0, 1, 2)
-    bench.at(MS, bench.disk.tell_truth)
+    bench.at(MS, bench.disk.stop_lying)
     bench.save(2 * MS, 3)
     bench.run()
 

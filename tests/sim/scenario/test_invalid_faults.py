@@ -50,9 +50,9 @@ from tests.sim.scenario.test_faults import SMALL, faults, wrong
         ("at: 1s, crash: n1, pause: n2", "faults.0: found crash and pause, expected exactly one action"),
         (
             "at: 1s, until: 5s, crash: n1",
-            "faults.0.until: found 'until' with 'at'; it goes with every or rate",
+            "faults.0.until: found 'until' with 'at'; it requires every or rate",
         ),
-        ("every: 1s, times: 2, crash: n1", "faults.0.times: found 'times' with 'every'; it goes with when"),
+        ("every: 1s, times: 2, crash: n1", "faults.0.times: found 'times' with 'every'; it requires when"),
         ("at: 1s, crash: n1, for: 5s", "faults.0.for: found a duration for crash, expected restart_after"),
         ("at: 1s, pause: n1", "x.yaml:10:5: faults.0.for: this key is missing"),
         ("at: 1s, pause: n1, for: 0s", "faults.0.for: found '0s', expected a duration above zero"),
@@ -98,7 +98,7 @@ from tests.sim.scenario.test_faults import SMALL, faults, wrong
             "at: 1s, partition: [[n1], [n2]], mode: 1:30",
             "faults.0.mode: found '1:30', expected 'drop' or 'hold'",
         ),
-        ("at: 1s, degrade: {to: n1}, for: 1s", "faults.0.degrade: nothing gets worse"),
+        ("at: 1s, degrade: {to: n1}, for: 1s", "faults.0.degrade: found no link property"),
         (
             "at: 1s, disk: {of: n1, stall: true, full: true}",
             "faults.0.disk: found stall and full, expected exactly one",
@@ -111,7 +111,7 @@ from tests.sim.scenario.test_faults import SMALL, faults, wrong
         ("at: 1s, clock: {of: n1, step: 1s}, for: 5s", "faults.0.for: a step happens at once"),
         (
             "at: 1s, restart: n1",
-            "x.yaml:10:23: faults.0.restart: found a restart at 1s of what has not crashed",
+            "x.yaml:10:23: faults.0.restart: found a restart at 1s of a process that has not crashed",
         ),
     ],
 )
@@ -151,7 +151,7 @@ def test_contradictions_are_refused_with_both_lines(entries: tuple[str, str], or
     later, earlier = (11, 10) if order == 1 else (10, 11)
     assert line.startswith(f"x.yaml:{later}:")
     assert "at 7s while the" in line
-    assert f"of line {earlier} is still on" in line
+    assert f"of line {earlier} is still active" in line
 
 
 @pytest.mark.parametrize(

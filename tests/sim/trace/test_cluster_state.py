@@ -130,6 +130,6 @@ def test_a_node_is_touched_by_cuts_from_servers_and_contenders() -> None:
     world = State(("a", "b"), ("x",))
     world.cut = {("x", "b"), ("a", "k")}
 
-    assert [world.is_touched(node) for node in "abx"] == [False, True, True]
+    assert [world.has_cut_link(node) for node in "abx"] == [False, True, True]
     world.cut = {("b", "x")}
-    assert [world.is_touched(node) for node in "abx"] == [False, True, True]
+    assert [world.has_cut_link(node) for node in "abx"] == [False, True, True]
