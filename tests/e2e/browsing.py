@@ -1,4 +1,4 @@
-"""A page in a browser, with what it complains of."""
+"""A page in a browser, with the errors that it logs."""
 
 from __future__ import annotations
 

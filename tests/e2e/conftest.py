@@ -14,7 +14,7 @@ import pytest
 
 CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
 FLAGS = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-background-networking", "--no-first-run"]
-REMEDY = "these tests need playwright and chromium: make browser"
+INSTALL_HINT = "these tests need playwright and chromium: make browser"
 
 
 @pytest.fixture(scope="session")
@@ -33,4 +33,4 @@ def browser() -> Iterator[Any]:
 
 
 def _missing() -> NoReturn:
-    (pytest.fail if os.environ.get("CI") else pytest.skip)(REMEDY)
+    (pytest.fail if os.environ.get("CI") else pytest.skip)(INSTALL_HINT)

@@ -1,4 +1,4 @@
-"""The page of `leadersim play` as mere files: the engine runs in the browser, and finds the same."""
+"""The static playground runs the engine in the browser and gets the same results as `leadersim play`."""
 
 from __future__ import annotations
 

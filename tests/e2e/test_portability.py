@@ -1,4 +1,4 @@
-"""Everything but hosted services works without what only POSIX has.
+"""Everything except hosted services works without POSIX-only modules.
 
 On Linux and macOS that is simulated, in the command and in its workers. On Windows it is so anyway.
 """

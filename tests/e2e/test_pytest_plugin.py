@@ -1,4 +1,4 @@
-"""The pytest plugin, in a pytest of its own: as installed, but named by -p."""
+"""The pytest plugin, loaded with -p in a separate pytest run."""
 
 from __future__ import annotations
 

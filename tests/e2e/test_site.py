@@ -1,4 +1,4 @@
-"""The documentation is built without a warning, and works from disk without asking any other machine."""
+"""The documentation builds without warnings, and works from disk without network requests."""
 
 from __future__ import annotations
 

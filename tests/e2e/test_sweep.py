@@ -300,7 +300,7 @@ def test_seed_that_crashes_is_named_and_stops_nothing(
     assert told in rows[134]["error"]
 
 
-def test_json_is_one_object_with_every_cell(toy: Path) -> None:
+def test_json_is_one_object_with_every_configuration(toy: Path) -> None:
     """For machines: verdicts, losses by fault with intervals, means."""
     found = json.loads(
         leadersim("run", toy, "--seeds", "20", "--vary", "protocol.nodes=3,5", "--json").stdout

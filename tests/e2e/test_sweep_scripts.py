@@ -1,4 +1,4 @@
-"""Sweeps from scripts: what their workers import of them."""
+"""Sweeps started from scripts, and which parts of the script their workers import."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The sweeps of the analysis against plain predicates, asked between all instants of random runs.
+"""The analysis agrees with simple predicates, evaluated between all events of random runs.
 
 The predicates are written from the definitions and look at the whole history for every question: who
 runs, believes, has served and is connected, by the latest record that says so. The runs need not
@@ -220,7 +220,7 @@ def test_outside_of_elections_a_sound_leader_has_served(records: list[Record]) -
 
 @settings(max_examples=200, deadline=None)
 @given(records=runs())
-def test_lengths_of_elections_are_in_order_and_add_up(records: list[Record]) -> None:
+def test_durations_of_elections_are_in_order_and_add_up(records: list[Record]) -> None:
     """No length is negative or longer than the run; the phases that are known make up belief and service."""
     found = elections(records)
 

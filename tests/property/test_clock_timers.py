@@ -85,7 +85,7 @@ def test_a_timer_fires_when_its_local_time_is_over(
         kernel.call_at(time_ns, lambda _, action=action, value=value: act(action, value))  # type: ignore[misc]
     kernel.run()
 
-    # At the end nothing is left unfired, unless the clock stands still.
+    # At the end nothing is left unfired, unless the clock is frozen.
     assert oracle.due is None or oracle.rate == 0
 
 

@@ -1,4 +1,4 @@
-"""However faults overlap, when all of them are over the world is as it was before the first."""
+"""Once overlapping faults have all ended, the world is as it was before the first."""
 
 from __future__ import annotations
 

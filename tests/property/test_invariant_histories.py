@@ -1,4 +1,4 @@
-"""No property fires on any history of a correct replicated log; each does when one thing is wrong.
+"""No invariant fails on a correct replicated log, and each detects the bug that it is meant for.
 
 The toy is Raft without messages: what a server learns it learns at once, but only when the random
 schedule says so, so that servers lag, crash, restart and follow different leaders meanwhile.

@@ -1,4 +1,4 @@
-"""The search agrees with a plain one on histories that came about, and on such with one false result.
+"""The search agrees with a naive one on executed histories, with and without one corrupted result.
 
 Random results are soon impossible, whatever the order; these histories are wrong in one place at most.
 """

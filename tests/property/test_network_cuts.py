@@ -1,4 +1,4 @@
-"""Links under any history of cuts and degradations, against a second, simple account of them."""
+"""Links under random cuts and degradations agree with a simple reference model."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ def _run(spec: LinkSpec, seed: int, nodes: int, level: str = "digest") -> World:
 
 
 @given(SPECS, st.integers(0, 2**64 - 1))
-def test_any_link_keeps_its_promises(spec: LinkSpec, seed: int) -> None:
+def test_any_link_keeps_its_guarantees(spec: LinkSpec, seed: int) -> None:
     """No message is made up, comes early, comes thrice, or overtakes on a FIFO link; none is lost unless
     the link loses; and neither other nodes nor the trace level change anything."""
     world = _run(spec, seed, nodes=2)

@@ -1,4 +1,4 @@
-"""The fence by compare-and-set against random histories, in which no lock excludes anybody.
+"""Fencing by compare-and-set, on random histories without any mutual exclusion.
 
 Contenders ask for the owner, begin to acquire, believe, act, and forget everything in a crash; messages
 come at any time, twice, and in any order; the resource crashes, and its disk is slow. Whatever happens,
@@ -197,7 +197,7 @@ MUTANTS: dict[str, tuple[type, str, Any, list[Step]]] = {
 
 @pytest.mark.parametrize("name", MUTANTS)
 def test_mutant_is_caught(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """In a history that the honest ones bear."""
+    """In a history that the correct resources tolerate."""
     owner, method, mutation, steps = MUTANTS[name]
     assert played(steps)[1] == []
 

@@ -1,4 +1,4 @@
-"""The fence by order against random histories: leaders of all terms, crashes, slow disks.
+"""Fencing by ordered tokens, on random histories with leaders of all terms, crashes and slow disks.
 
 An oracle says what an honest fence does where disks are instant; where they are slow, and the resource
 crashes, what must never happen is that an accepted term is lower than one accepted before.

@@ -1,4 +1,4 @@
-"""Whatever is in a file, the loader gives a Scenario or a list of mistakes with places, and nothing else."""
+"""For any file content, the loader returns a Scenario or reports errors with their locations."""
 
 from __future__ import annotations
 

@@ -75,7 +75,9 @@ def test_two_leaders_are_measured_by_their_longest_overlap() -> None:
     started = RunStarted(0, "x", "raft", 1, 1000 * MS, NODES, NODES, (), (), MS)
     led = Led(10 * MS, "n1", 1), Led(100 * MS, "n2", 2)
 
-    assert measures.two_leaders_ms(result(started, *led, Followed(130 * MS, "n1", 1, "quorum_lost"))) == 30.0
+    assert (
+        measures.leader_overlap_ms(result(started, *led, Followed(130 * MS, "n1", 1, "quorum_lost"))) == 30.0
+    )
 
 
 # While links are cut ---------------------------------------------------------------------------------

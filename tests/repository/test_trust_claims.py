@@ -76,7 +76,7 @@ def test_settings_that_were_used_for_fitting_are_not_counted_as_new() -> None:
 
 def test_measured_medians_are_those_of_the_data() -> None:
     """Each row of the two tables has the number of trials and the median of one measured run."""
-    runs = [third(group, kept_back=True) for group in read(OWN)] + read(UNSEEN)
+    runs = [third(group, held_out=True) for group in read(OWN)] + read(UNSEEN)
     medians = [(len(run.trials), median_low(failovers_ms(run))) for run in runs]
     known = {(str(count), f"{ms:.{1 if ms < 10 else 0}f} ms") for count, ms in medians}
     shown = {(row[1], row[2]) for row in table(TRUST, "| what was done |")}

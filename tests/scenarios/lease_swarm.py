@@ -1,6 +1,6 @@
-"""A swarm for leases: everything is drawn from the seed, and no assumption of any protocol is kept.
+"""Random lease scenarios, drawn from the seed, that ignore the assumptions of every protocol.
 
-Clocks run at any rate and jump, processes stand still for several leases, disks lose what was not
+Clocks run at any rate and jump, processes are paused for several leases, disks lose what was not
 written, servers forget, links lose, hold and delay messages. What must hold all the same is the fence: it
 asks nothing of clocks and pauses, only tokens that are used once, and a resource that does not forget.
 """
@@ -25,9 +25,9 @@ def us(microseconds: float) -> str:
     return f"{max(1, int(microseconds))}us"
 
 
-def percent(share: float) -> str:
-    """Return a share as scenarios write it."""
-    return f"{100 * share:.2f}%"
+def percent(fraction: float) -> str:
+    """Return a fraction as scenarios write it."""
+    return f"{100 * fraction:.2f}%"
 
 
 def lease_swarm(seed: int, protocols: tuple[str, ...], fenced: bool = True) -> Entry:
@@ -146,11 +146,11 @@ _SETTINGS: dict[str, Any] = {
 
 def _workload(draws: Stream, fenced: bool) -> Entry:
     gap = log_uniform(draws, 30_000, 300_000)
-    share = draws.random()
+    fraction = draws.random()
     return {
         "name": "external-store",
         "rate": f"{max(1, int(1_000_000 / gap))}/s",
-        "work": us(share * 0.9 * gap),
+        "work": us(fraction * 0.9 * gap),
         "fenced": fenced,
     }
 

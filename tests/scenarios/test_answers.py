@@ -118,9 +118,11 @@ def test_kubernetes_frozen_for_20_s() -> None:
     assert same(
         [run.failovers.iloc[0]["duration_s"] for run in runs], np.minimum(calculated, 20), besides=0.2
     )
-    damaged = [float(run.metrics["split_brain_time"] or 0) for run in runs if run.metrics["stale_writes"]]
-    assert len(damaged) == pytest.approx(early * RUNS, abs=3 * (RUNS * early * (1 - early)) ** 0.5)
-    assert np.median(damaged) == pytest.approx(10, abs=0.5)
+    split_brain_times = [
+        float(run.metrics["split_brain_time"] or 0) for run in runs if run.metrics["stale_writes"]
+    ]
+    assert len(split_brain_times) == pytest.approx(early * RUNS, abs=3 * (RUNS * early * (1 - early)) ** 0.5)
+    assert np.median(split_brain_times) == pytest.approx(10, abs=0.5)
 
 
 def test_best_of_three_leases() -> None:
@@ -155,7 +157,7 @@ def test_same_crash(protocol: str) -> None:
     assert same([each["duration_s"] for each in found], calculated[protocol], besides=0.02)
 
 
-def test_two_leaders_are_told_of_where_nobody_writes() -> None:
+def test_overlapping_leaders_are_reported_without_writes() -> None:
     """Two put their names into etcd at the same time, and lead to the end of the run."""
     found = leadersim.run("etcd-naive-blind-put-start", seed=1)
     _, second, *_ = sorted(record.at_ns for record in found.records if type(record) is Led)

@@ -1,4 +1,4 @@
-"""Losses of the leader as a person would count them, in six runs of each scenario.
+"""Failovers are counted as a person would count them, in six runs of each scenario.
 
 Each expected range has its argument: what the protocol waits for, and for how long.
 """
@@ -39,7 +39,7 @@ def kubernetes(**fault: Any) -> Callable[[int], dict[str, Any]]:
 
 SCENARIOS: dict[str, Callable[[int], dict[str, Any]]] = {
     "kubernetes, holder dies": kubernetes(crash="leader"),
-    "kubernetes, holder cut off": kubernetes(partition=[["leader"], ["servers"]]),
+    "kubernetes, holder partitioned": kubernetes(partition=[["leader"], ["servers"]]),
     "kubernetes, holder frozen": kubernetes(pause="leader", **{"for": "20s"}),
 }
 
@@ -70,7 +70,7 @@ FAILOVERS = [
     # Others wait for 15 s since they last saw a renewal. They look every 2 to 4.4 s, as the holder renews.
     ("kubernetes, holder dies", 1, (13.0, 18.0), 20.0),
     # The same, but the holder goes on for 10 s after its last renewal, which is up to 2 s old.
-    ("kubernetes, holder cut off", 1, (2.9, 8.0), 10.0),
+    ("kubernetes, holder partitioned", 1, (2.9, 8.0), 10.0),
     # As if it had died: a frozen holder does not work. It wakes up after 20 s, when there is another one.
     ("kubernetes, holder frozen", 1, (13.0, 18.0), 20.0),
 ]
@@ -106,7 +106,9 @@ def test_a_frozen_holder_is_a_second_leader_only_when_it_wakes_up() -> None:
         assert result.metrics["split_brain_incidents"] == 1
 
 
-@pytest.mark.parametrize("name", ["kubernetes, holder dies", "kubernetes, holder cut off", "leader-crash"])
-def test_there_are_no_two_leaders_without_a_pause(name: str) -> None:
+@pytest.mark.parametrize(
+    "name", ["kubernetes, holder dies", "kubernetes, holder partitioned", "leader-crash"]
+)
+def test_there_is_no_split_brain_without_a_pause(name: str) -> None:
     """A lease holder stops in time; an old leader of Raft commits nothing."""
     assert {result.metrics["split_brain_time"] for result in results(name)} == {0}

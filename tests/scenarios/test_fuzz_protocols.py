@@ -21,7 +21,7 @@ def test_nothing_is_found(protocol: str) -> None:
 
 @pytest.mark.parametrize("protocol", ["etcd-naive-key-per-node", "etcd-naive-blind-put"])
 def test_tutorials_are_broken_at_once(protocol: str) -> None:
-    """E01, E02: two lead at once."""
+    """E01, E02: split brain."""
     found = leadersim.fuzz(protocol, cases=20)
 
     assert found.counterexample is not None

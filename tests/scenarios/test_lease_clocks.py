@@ -1,6 +1,6 @@
-"""Clocks of holder, server and standby that are off by 0.1% to 25%: the overlap is what arithmetic says.
+"""With holder, server or standby clocks off by 0.1% to 25%, the overlap matches the calculated one.
 
-The holder of a lease of 5 s is cut off from the lock server; its successor asks every 10 ms.
+The holder of a lease of 5 s is partitioned from the lock server; its successor asks every 10 ms.
 """
 
 from __future__ import annotations

@@ -83,7 +83,7 @@ def test_kubernetes_takes_over_as_long_as_derived(standbys: int, expected: float
 
 @cache
 def fast_standbys(ratio: float) -> Topology:
-    """Return a leader (n1) that is cut off, and standbys whose clocks run `ratio` times as fast."""
+    """Return a leader (n1) that is partitioned, and standbys whose clocks run `ratio` times as fast."""
     drift = f"{(ratio - 1) * 100:.4f}%"
     others = [f"n{number}" for number in range(2, 10)]
     return world_of(
@@ -99,7 +99,7 @@ def fast_standbys(ratio: float) -> Topology:
 
 
 def overlap(ratio: float, seed: int) -> float:
-    """Return for how long two lead, at most, in the run of that seed."""
+    """Return the longest overlap of leaders in the run with that seed."""
     cluster = build(fast_standbys(ratio), seed, "off")
     cluster.run()
     return longest_overlap_s(cluster)
@@ -107,7 +107,7 @@ def overlap(ratio: float, seed: int) -> float:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("ratio", "dual"), [(1.23, False), (1.30, True)])
-def test_kubernetes_bears_a_ratio_of_clock_rates_below_five_quarters(ratio: float, dual: bool) -> None:
+def test_kubernetes_tolerates_a_ratio_of_clock_rates_below_five_quarters(ratio: float, dual: bool) -> None:
     """client-go acts until 2 + 10 s after its last success, others wait 15 s: not 1.5, as it says."""
     assert any(overlap(ratio, seed) > 0 for seed in range(1, 61)) == dual
 
@@ -124,7 +124,7 @@ def test_kubernetes_overlaps_if_and_only_if_the_ratio_is_above_five_quarters() -
 
 @cache
 def release_after_cut() -> Topology:
-    """Return a leader that is cut off, and gives the Lease up when it fails to renew; perfect clocks."""
+    """Return a leader that is partitioned, and gives the Lease up when it fails to renew; perfect clocks."""
     return world_of(
         "kubernetes",
         settings={"preset": "kubernetes-defaults", "nodes": 9, "release_on_cancel": True},
@@ -209,7 +209,7 @@ def test_a_row_on_postgres_takes_over_as_fast_as_measured() -> None:
 
 # "A new leader within 30 seconds" ---------------------------------------------------------------------
 
-PROMISES: dict[str, tuple[dict[str, Any], float]] = {
+FAILOVER_CLAIMS: dict[str, tuple[dict[str, Any], float]] = {
     "30 s": ({}, 31),
     "30 s, renewed every second": ({"renew_fraction": 0.033}, 31),
     "29 s": ({"ttl": "29s"}, 30),
@@ -220,18 +220,18 @@ ROUND_TRIP = 0.002
 
 
 @cache
-def promise(name: str) -> Topology:
+def claim_topology(name: str) -> Topology:
     """Return a crash of the holder, under those settings of the lock server."""
-    settings, network = PROMISES[name][0], {"latency": "1ms"}
+    settings, network = FAILOVER_CLAIMS[name][0], {"latency": "1ms"}
     return world_of("lock-server", settings=settings, network=network, faults=CRASH, duration="300s")
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", PROMISES)
+@pytest.mark.parametrize("name", FAILOVER_CLAIMS)
 def test_a_new_leader_within_thirty_seconds(name: str) -> None:
-    """A lease of 30 s does not keep that promise: one that was renewed just now is waited for in full."""
-    took = [crash_after(partial(promise, name), 40, 60, number) for number in range(1, 101)]
-    worst = PROMISES[name][1]
+    """A lease of 30 s does not meet that claim: one that was renewed just now is waited for in full."""
+    took = [crash_after(partial(claim_topology, name), 40, 60, number) for number in range(1, 101)]
+    worst = FAILOVER_CLAIMS[name][1]
 
     assert max(took) <= worst + ROUND_TRIP
     assert (max(took) > 30 + ROUND_TRIP) == (worst > 30)

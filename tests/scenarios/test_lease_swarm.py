@@ -1,4 +1,4 @@
-"""Whatever happens to a lease, a fence lets no deposed leader through."""
+"""Under any fault, fencing rejects the writes of a deposed lease holder."""
 
 from __future__ import annotations
 
@@ -66,17 +66,17 @@ TROUBLE: dict[str, Callable[[Trial], bool]] = {
     "an effect was taken": lambda each: each.accepted > 0,
     "an effect was turned away": lambda each: each.rejected > 0,
 }
-"""What a campaign must have been through: one that never got into trouble has shown nothing."""
+"""The situations that a sweep must reach. Without them it would pass trivially."""
 
 
 def trouble(trials: list[Trial]) -> dict[str, float]:
-    """Return in which share of the runs there was what."""
+    """Return the fraction of runs that reached each situation."""
     return {what: sum(map(seen, trials)) / len(trials) for what, seen in TROUBLE.items()}
 
 
 @pytest.mark.slow
 def test_a_fence_lets_nothing_stale_through() -> None:
-    """No stale write happens, with any protocol; that leaders change, and that two lead, does."""
+    """No protocol lets a stale write through, although leaders change and overlap."""
     trials = [trial(ALL, True, seed) for seed in FEW]
 
     assert through(trials) == {}

@@ -1,4 +1,4 @@
-"""What clients of a leader that is cut off read, by how reads are answered."""
+"""What the clients of a partitioned leader read, for each read mode."""
 
 from __future__ import annotations
 

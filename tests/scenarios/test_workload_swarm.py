@@ -1,4 +1,4 @@
-"""Behind a fence no fault lets two leaders do harm: any workload, on any protocol.
+"""With fencing, split brain causes no anomalies in any workload or protocol.
 
 What a missing leader costs (late jobs, refused requests) is not counted here, nor what the network may
 do to one leader alone.
@@ -31,7 +31,7 @@ PROTOCOLS = (
     "etcd-election",
 )
 
-HARMS = {
+SPLIT_BRAIN_ANOMALIES = {
     "config-updates": ("duplicate_numbers", "older_after_newer"),
     "database-primary": ("stale_writes", "updates_overwritten", "updates_lost"),
     "distributed-lock": ("two_in_critical_section", "updates_lost"),
@@ -39,7 +39,7 @@ HARMS = {
     "job-scheduler": ("jobs_run_twice",),
     "rate-limiter": ("admitted_over_limit",),
 }
-"""What two leaders do to an unfenced resource."""
+"""The anomalies that split brain causes in an unfenced resource."""
 
 
 def faults(draw: Stream) -> list[dict[str, Any]]:
@@ -76,36 +76,36 @@ def swarm(seed: int, fenced: bool) -> dict[str, Any]:
     }
 
 
-def harms(seed: int, fenced: bool) -> tuple[int, Result]:
-    """Return what two leaders did in the run of that seed."""
+def count_anomalies(seed: int, fenced: bool) -> tuple[int, Result]:
+    """Return the number of anomalies in the run with that seed, and its result."""
     scenario = swarm(seed, fenced)
     result = run(scenario, seed=seed)
-    names = HARMS[scenario["workload"]["name"]]
+    names = SPLIT_BRAIN_ANOMALIES[scenario["workload"]["name"]]
     return sum(int(result.metrics[anomaly_metric(name)] or 0) for name in names), result
 
 
-def harmed(seeds: range) -> list[int]:
-    """Return the seeds in which a fenced resource was harmed, or let a stale term through."""
+def seeds_with_anomalies(seeds: range) -> list[int]:
+    """Return the seeds in which a fenced resource had an anomaly, or accepted a stale term."""
     found = []
     for seed in seeds:
-        harm, result = harms(seed, True)
+        anomalies, result = count_anomalies(seed, True)
         stale = result.metrics["detail.violations.fencing"] or result.metrics["stale_writes"]
-        if harm or stale:
+        if anomalies or stale:
             found.append(seed)
     return found
 
 
 @pytest.mark.slow
-def test_fenced_resources_are_not_harmed() -> None:
+def test_fenced_resources_are_not_seeds_with_anomalies() -> None:
     """Of 20 seeds none; without the fence several are, or the swarm would show nothing."""
-    assert harmed(range(1, 21)) == []
-    assert sum(harms(seed, False)[0] > 0 for seed in range(1, 21)) >= 3
+    assert seeds_with_anomalies(range(1, 21)) == []
+    assert sum(count_anomalies(seed, False)[0] > 0 for seed in range(1, 21)) >= 3
 
 
 @pytest.mark.soak
-def test_fenced_resources_are_not_harmed_in_two_thousand_seeds() -> None:
+def test_fenced_resources_have_no_anomalies_in_two_thousand_seeds() -> None:
     """The same, for longer."""
-    assert harmed(range(1, 2001)) == []
+    assert seeds_with_anomalies(range(1, 2001)) == []
 
 
 def test_swarm_draws_every_protocol_and_workload() -> None:
@@ -114,4 +114,4 @@ def test_swarm_draws_every_protocol_and_workload() -> None:
     jobs = Counter((swarm(seed, True)["workload"]["name"]) for seed in range(200))
 
     assert set(drawn) == set(PROTOCOLS) <= set(registry.names())
-    assert set(jobs) == set(WORK) == set(HARMS)
+    assert set(jobs) == set(WORK) == set(SPLIT_BRAIN_ANOMALIES)

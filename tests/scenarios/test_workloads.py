@@ -1,4 +1,4 @@
-"""Each workload on each protocol: it runs, it measures its damage, and a paused leader does it."""
+"""Every workload runs on every protocol and counts its anomalies, which a paused leader causes."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ WORK: dict[str, dict[str, Any]] = {
 }
 """Each leader is at work most of the time, so that a pause falls between its check and its effect."""
 
-HARMS = {
+SPLIT_BRAIN_ANOMALY = {
     "config-updates": "duplicate_numbers",
     "database-primary": "stale_writes",
     "distributed-lock": "two_in_critical_section",
@@ -40,7 +40,7 @@ HARMS = {
     "job-scheduler": "jobs_run_twice",
     "rate-limiter": "admitted_over_limit",
 }
-"""What two leaders do to each resource."""
+"""The anomaly that split brain causes in each workload."""
 
 
 def scenario(protocol: str, job: str, fenced: bool, *faults: dict[str, Any], **parts: Any) -> dict[str, Any]:
@@ -70,12 +70,12 @@ def test_every_workload_runs_on_every_protocol(protocol: str, fenced: bool) -> N
     for workload in WORK:
         result = run(scenario(protocol, workload, fenced, duration="6s"), seed=3)
         spec = workloads.get(workload)
-        harms = [anomaly_metric(name) for name in spec.anomalies if ANOMALIES[name].unit == "count"]
+        anomalies = [anomaly_metric(name) for name in spec.anomalies if ANOMALIES[name].unit == "count"]
 
         assert (result.metrics["detail.writes.accepted"] or 0) > 5, (protocol, workload)
         assert not result.metrics["detail.writes.refused"], (protocol, workload)
-        assert all(result.metrics[name] is not None for name in harms), (protocol, workload)
-        assert result.metrics[anomaly_metric(HARMS[workload])] == 0, (protocol, workload)
+        assert all(result.metrics[name] is not None for name in anomalies), (protocol, workload)
+        assert result.metrics[anomaly_metric(SPLIT_BRAIN_ANOMALY[workload])] == 0, (protocol, workload)
         assert (result.metrics["availability"] or 0) > 0, (protocol, workload)
 
 
@@ -84,16 +84,16 @@ PAUSES = {"every": "6s", "first": "5.05s", "until": "28s", "pause": "leader", "f
 
 @pytest.mark.parametrize("workload", WORK)
 @pytest.mark.parametrize("protocol", ["raft", "lock-server", "redlock", "dynamodb"])
-def test_paused_leader_does_harm_unless_it_is_fenced(protocol: str, workload: str) -> None:
+def test_paused_leader_causes_anomalies_unless_it_is_fenced(protocol: str, workload: str) -> None:
     """Four pauses of two leases each; the fence turns nobody away who leads, so that as much is done."""
 
     def done(fenced: bool) -> tuple[Any, Any]:
         described = scenario(protocol, workload, fenced, PAUSES, duration="30s")
         metrics = run(described, seed=5).metrics
-        return metrics[anomaly_metric(HARMS[workload])], metrics["detail.writes.accepted"]
+        return metrics[anomaly_metric(SPLIT_BRAIN_ANOMALY[workload])], metrics["detail.writes.accepted"]
 
-    (harms, accepted), (fenced_harms, fenced_accepted) = done(False), done(True)
-    assert (harms >= 1, fenced_harms) == (True, 0)
+    (anomalies, accepted), (fenced_anomalies, fenced_accepted) = done(False), done(True)
+    assert (anomalies >= 1, fenced_anomalies) == (True, 0)
     assert fenced_accepted > 0.8 * accepted
 
 
@@ -106,7 +106,7 @@ RESIGNING = (
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", RESIGNING)
 def test_holder_that_resigns_hands_the_lock_over(protocol: str) -> None:
-    """Contenders take turns, nobody is harmed, and how long the lock is free between two is measured."""
+    """Contenders take turns, there are no anomalies, and the handover time is measured."""
     lock = {"name": "distributed-lock", "hold": ["0s", "100ms"]}
     described = scenario(protocol, "distributed-lock", False, workload=lock, duration="10s")
     if protocol == "raft":
@@ -118,7 +118,7 @@ def test_holder_that_resigns_hands_the_lock_over(protocol: str) -> None:
     assert 0 < (result.metrics["detail.anomalies.hand_over.mean"] or 0) < 5
 
 
-def test_all_harms_are_documented_and_belong_to_a_workload() -> None:
+def test_all_anomalies_are_documented_and_belong_to_a_workload() -> None:
     """What is in the catalogue is measured by somebody, and the other way round."""
     measured = {name for workload in workloads.names() for name in workloads.get(workload).anomalies}
 

@@ -1,4 +1,4 @@
-"""What a herd costs: a change of leader wakes all, and news keep a leader connected that nobody hears."""
+"""The herd recipe: a leader change wakes all clients, and notifications keep a mute leader connected."""
 
 from __future__ import annotations
 
@@ -44,10 +44,10 @@ def change(recipe: str, contenders: int) -> tuple[int, int]:
     return told["after"], sum(isinstance(record, Led) for record in result.records)
 
 
-def two_leaders(recipe: str, seed: int) -> Any:
+def split_brain(recipe: str, seed: int) -> Any:
     """Return how long two led when a leader's pings are lost, then somebody joins, then all is cut.
 
-    No promise may be broken.
+    No guarantee may be violated.
     """
     scenario: dict[str, Any] = {
         "schema": 2,
@@ -68,9 +68,9 @@ def two_leaders(recipe: str, seed: int) -> Any:
 
 
 def test_news_keep_a_leader_connected_that_no_server_hears() -> None:
-    """So only the herd, whose leader watches the list, does not promise that one leads."""
-    assert any(two_leaders("herd", seed) for seed in range(1, 5))
-    assert not any(two_leaders("sequential", seed) for seed in range(1, 5))
+    """So only the herd, whose leader watches the list, does not guarantee a single leader."""
+    assert any(split_brain("herd", seed) for seed in range(1, 5))
+    assert not any(split_brain("sequential", seed) for seed in range(1, 5))
 
 
 @pytest.mark.slow

@@ -21,7 +21,7 @@ class ClassicBench(Bench):
         return self.processes[name]
 
     def stand(self, name: str) -> None:
-        """Let a member campaign, as the administrator's order does."""
+        """Let a member campaign, as the admin command does."""
         self.member(name).campaign()
         self._perform(name)
 

@@ -1,4 +1,4 @@
-"""What the tests of faults share: small worlds that are run up to a time and looked at."""
+"""Helpers for the tests of faults: small worlds that run to a given time and are then inspected."""
 
 from __future__ import annotations
 

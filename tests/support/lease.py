@@ -1,4 +1,4 @@
-"""Short runs of lease protocols: how long two lead at once, what was violated, how long a take-over takes."""
+"""Short runs of lease protocols that measure overlaps, violations and takeover times."""
 
 from __future__ import annotations
 

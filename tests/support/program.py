@@ -1,4 +1,4 @@
-"""The program, run in the process of the test: what a shell would see, without half a second to start it."""
+"""Run the command line in the test's process, which saves the half second that it takes to start."""
 
 from __future__ import annotations
 

@@ -29,7 +29,7 @@ def configuration(bench: RaftBench, node: str = "n1") -> Configuration:
 
 
 def change(bench: RaftBench, **parts: tuple[str, ...]) -> None:
-    """Order a change of the leader n1, and let it happen."""
+    """Ask the leader n1 for a membership change, and let it complete."""
     bench.tell("n1", "n1", ChangeMembers(**parts))
     bench.settle()
 

@@ -1,4 +1,4 @@
-"""A state machine that adds, and a service that pushes each new sum: what tests of the seam share."""
+"""A state machine that adds, and a service that pushes each new sum, for tests of services on Raft."""
 
 from __future__ import annotations
 

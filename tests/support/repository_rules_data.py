@@ -1,4 +1,4 @@
-"""House rules about data: the order of sets decides nothing, and a message is never changed."""
+"""Repository rules about data: nothing depends on the order of a set, and messages are immutable."""
 
 from __future__ import annotations
 

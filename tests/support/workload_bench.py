@@ -1,4 +1,4 @@
-"""What the tests of workloads share: a resource that only the test acts on.
+"""Helpers for the tests of workloads: a resource that only the test acts on.
 
 All contenders are down, so that the test says what the resource sees, and under which terms.
 """
@@ -17,7 +17,7 @@ from tests.support.faults import at, of, world
 class Bench:
     """A world whose contenders are dead: `effect` and `inquire` speak in their names.
 
-    `judged` are (term, accepted) of the effects in order, `answered` when each answer left, in ms.
+    `judged` are (term, accepted) of the writes in order, `answered` when each answer left, in ms.
     """
 
     def __init__(
@@ -67,7 +67,7 @@ class Bench:
         at(self.cluster, time_ms + 0.5)
         return number
 
-    def damage(self, time_ms: float = 10_000) -> dict[str, int]:
+    def anomalies(self, time_ms: float = 10_000) -> dict[str, int]:
         """Return all that was counted (lengths in nanoseconds), at the end of a run of that length."""
         at(self.cluster, time_ms).finish()
         found = {total.metric: total.value for total in of(self.cluster, AnomalyTotal)}

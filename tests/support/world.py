@@ -1,4 +1,4 @@
-"""A tiny world for tests of the engine: nodes that do nothing by themselves and remember everything.
+"""A tiny world for tests of the engine, with passive nodes that record everything.
 
 A test makes a `Probe` act through its host, at a time of its choosing, and reads in `World.heard` and
 `World.fired` what came of it, in true time.

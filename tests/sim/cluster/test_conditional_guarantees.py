@@ -1,4 +1,4 @@
-"""The edges of promises, which fuzzing has met: what goes wrong beyond them is no violation."""
+"""The limits of guarantees, as found by fuzzing. A failure beyond them is not a violation."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from sim.trace.records import Followed, Led, Violated
 from tests.support.faults import at, of, world
 
 
-def promises_a_leader(name: str, **settings: Any) -> bool:
+def guarantees_a_leader(name: str, **settings: Any) -> bool:
     spec = registry.get(name)
     return "convergence" not in spec.conditions(replace(spec.parameters(), **settings))
 
@@ -36,18 +36,18 @@ def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
     assert of(cluster, Violated) == []
 
 
-@pytest.mark.parametrize("cut_off", [False, True])
-def test_kubernetes_promises_one_leader_until_one_releases_while_it_leads(cut_off: bool) -> None:
-    """After 20 s a leader is cancelled, stops, and releases. Cut off at 1 s, it fails to renew first."""
+@pytest.mark.parametrize("isolated", [False, True])
+def test_kubernetes_guarantees_one_leader_until_one_releases_while_it_leads(isolated: bool) -> None:
+    """After 20 s a leader is cancelled, stops, and releases. Isolated at 1 s, it fails to renew first."""
     protocol = {"name": "kubernetes", "nodes": 2, "release_on_cancel": True, "hold_for": "20s"}
-    faults = [{"at": "1s", "isolate": "leader", "for": "20s"}] if cut_off else []
+    faults = [{"at": "1s", "isolate": "leader", "for": "20s"}] if isolated else []
     cluster = at(world(faults, protocol=protocol, duration="40s"), 35_000)
 
-    assert of(cluster, Followed)[0].reason == ("renewal failed" if cut_off else "cancelled")
-    assert cluster.fault_model.is_guaranteed("exclusive_leadership") != cut_off
+    assert of(cluster, Followed)[0].reason == ("renewal failed" if isolated else "cancelled")
+    assert cluster.fault_model.is_guaranteed("exclusive_leadership") != isolated
 
 
-def test_a_promise_without_a_condition_cannot_be_taken_back() -> None:
+def test_a_guarantee_without_a_condition_cannot_be_taken_back() -> None:
     cluster = world()
     for listener in cluster.trace.listeners["condition_broken"]:
         listener("n1", "log_matching")
@@ -60,14 +60,14 @@ def test_a_promise_without_a_condition_cannot_be_taken_back() -> None:
 )
 def test_repeated_votes_must_leave_a_silence(name: str, size: str) -> None:
     """In 600 ms the votes of two others leave a gap of 300 ms. Those of four may leave 150 ms, not 200."""
-    assert promises_a_leader(name, notification_max=600 * MS, **{size: 3})
-    assert not promises_a_leader(name, notification_max=600 * MS, **{size: 5})
+    assert guarantees_a_leader(name, notification_max=600 * MS, **{size: 3})
+    assert not guarantees_a_leader(name, notification_max=600 * MS, **{size: 5})
 
 
 def test_batches_must_leave_time_to_renew_a_session_of_etcd() -> None:
     """Of 3 s a client waits up to 1.5 s until it renews; two batches must fit into the rest."""
-    assert promises_a_leader("etcd-election", ttl=3 * SECOND, batch_delay=700 * MS)
-    assert not promises_a_leader("etcd-election", ttl=3 * SECOND, batch_delay=800 * MS)
+    assert guarantees_a_leader("etcd-election", ttl=3 * SECOND, batch_delay=700 * MS)
+    assert not guarantees_a_leader("etcd-election", ttl=3 * SECOND, batch_delay=800 * MS)
 
 
 @pytest.mark.parametrize(("batch_delay", "is_lost"), [("700ms", False), ("2100ms", True)])
@@ -84,14 +84,14 @@ def test_long_batches_end_a_session_of_etcd(batch_delay: str, is_lost: bool) -> 
     assert of(cluster, Violated) == []
 
 
-def test_redlock_promises_no_holder_without_its_quorum() -> None:
+def test_redlock_guarantees_no_holder_without_its_quorum() -> None:
     liveness = {"heal_at": "1s", "within": "8s", "without": "s1"}
     protocol = {"name": "redlock", "servers": 3, "quorum": 3, "ttl": "1s"}
     cluster = at(world(protocol=protocol, liveness=liveness), 9900)
 
     assert cluster.leader() is None
     assert of(cluster, Violated) == []
-    assert promises_a_leader("redlock", servers=3, quorum=2)
+    assert guarantees_a_leader("redlock", servers=3, quorum=2)
 
 
 def test_a_standby_that_asks_often_does_not_put_its_commits_off() -> None:

@@ -1,4 +1,4 @@
-"""What clocks do by themselves: drift, wandering rates, and NTP."""
+"""Clock behaviour without faults: drift, wandering rates, and NTP."""
 
 from __future__ import annotations
 

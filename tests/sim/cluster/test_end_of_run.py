@@ -1,4 +1,4 @@
-"""A run does not end in the middle of a loss of the leader, unless it was told where to end."""
+"""A run does not end in the middle of a failover, unless its end is given explicitly."""
 
 from __future__ import annotations
 

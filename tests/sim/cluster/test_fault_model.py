@@ -1,6 +1,6 @@
-"""Inside or beyond the assumptions: what was exceeded, by how much, and what is no excuse.
+"""Which assumptions a run exceeded, by how much, and which violations that does not excuse.
 
-The bounds are those of a lock server whose clients bear clocks that are 1% off, and pauses of 200 ms.
+The bounds are those of a lock server whose clients tolerate clocks that are 1% off, and pauses of 200 ms.
 """
 
 from __future__ import annotations
@@ -266,8 +266,10 @@ def test_more_nodes_down_than_the_protocol_tolerates() -> None:
 
 
 @pytest.mark.parametrize(("pause", "violated"), [("100ms", {"exclusive_leadership"}), ("300ms", set())])
-def test_promise_under_a_condition_is_not_judged_once_that_is_broken(pause: str, violated: set[str]) -> None:
-    """Raft promises no exclusive belief; this variant does, while nobody stands still for long."""
+def test_guarantee_under_a_condition_is_not_judged_once_that_is_broken(
+    pause: str, violated: set[str]
+) -> None:
+    """Raft does not guarantee exclusive leadership; this variant does, as long as pauses are short."""
     raft = registry.get("raft")
     bold = replace(raft, conditions=lambda _: {"exclusive_leadership": Assumptions(pause_ns=200 * MS)})
     faults = [{"at": "3s", "pause": "a follower", "for": pause}, {"at": "5s", "isolate": "leader"}]

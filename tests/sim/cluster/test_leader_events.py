@@ -1,4 +1,4 @@
-"""From the events of a protocol to the trace events that the analysis needs."""
+"""A protocol's events are translated into the trace events that the analysis needs."""
 
 from __future__ import annotations
 

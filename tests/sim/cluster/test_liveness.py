@@ -51,7 +51,7 @@ def test_converge_revives_what_died_of_a_full_disk() -> None:
     [("leader", 1, True), ("minority with the leader", 2, True), ("majority with the leader", 3, False)],
 )
 def test_who_is_not_healed_stays_dead(dead: str, count: int, leads: bool) -> None:
-    """A majority is enough to lead; nothing is promised without one."""
+    """A majority is enough to lead; nothing is guaranteed without one."""
     liveness = {"heal_at": "3s", "within": "3s", "without": dead}
     cluster = at(world(protocol={"name": "raft", "nodes": 5}, liveness=liveness), 9900)
 
@@ -191,7 +191,7 @@ def violations(faults: list[dict[str, Any]], protocol: dict[str, Any], **ending:
     return [record.property for record in of(cluster, Violated)]
 
 
-def test_a_leader_that_is_cut_off_must_step_down_where_promised(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_leader_that_is_isolated_must_step_down_where_guaranteed(monkeypatch: pytest.MonkeyPatch) -> None:
     """That is what CheckQuorum is for. Without it the old leader may go on beside the new one."""
     checking = {"name": "raft", "check_quorum": True}
     assert violations([], {"name": "raft"}, cut_off="leader") == []
@@ -236,7 +236,7 @@ def test_a_leader_that_comes_back_in_its_term_has_converged() -> None:
     assert converged("8s", flicker, protocol={"name": "zookeeper-election"}) == []
 
 
-def test_a_ring_promises_no_leader_where_elections_overtake_each_other() -> None:
+def test_a_ring_guarantees_no_leader_where_elections_overtake_each_other() -> None:
     """To skip two dead members takes 100 ms, and the next election begins after 60."""
     ring = {"name": "ring", "heartbeat_interval": "20ms", "failure_timeout": "60ms"}
 
@@ -257,21 +257,21 @@ def test_a_zookeeper_that_promised_a_newer_epoch_may_stay_behind(promised: int, 
     assert converged("8s", keep_out, protocol={"name": "zookeeper-ensemble"}, workload=clients) == violated
 
 
-def test_zookeeper_promises_no_leader_where_followers_connect_only_once() -> None:
+def test_zookeeper_guarantees_no_leader_where_followers_connect_only_once() -> None:
     """A leader listens after 50 ms. Followers come at once, and give up before they would try again."""
     slow = {"tick_time": "50ms", "connect_retry": "1s", "cold_step": ["50ms", "50ms"]}
 
     assert violations([], {"name": "zookeeper-ensemble", **slow}) == []
 
 
-def test_a_lock_promises_no_holder_where_its_servers_promise_no_leader() -> None:
+def test_a_lock_guarantees_no_holder_where_its_servers_guarantee_no_leader() -> None:
     """Connections are idle at once, and lose the requests for votes."""
     idle = {"name": "replicated-lock", "idle_timeout": "1us"}
 
     assert violations([{"at": "1s", "crash": "servers"}], idle) == []
 
 
-def test_one_follower_stays_dead_and_another_is_cut_off() -> None:
+def test_one_follower_stays_dead_and_another_is_isolated() -> None:
     liveness = {"heal_at": "3s", "within": "3s", "without": "a follower", "cut_off": "another follower"}
     cluster = at(world(liveness=liveness), 3001)
     leader = cluster.leader() or ""

@@ -1,4 +1,4 @@
-"""Members that change: the trace event, who has a quorum then, and commitment by their majorities."""
+"""Membership changes: the trace event, the quorums, and commitment by the new majorities."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Contenders that ask servers who leads: two roles, two leaderships, and what counts as service."""
+"""Contenders that elect through servers: two roles, two leaderships, and what counts as service."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Who is in the world of a scenario, and what each link is like."""
+"""The nodes of a scenario, and the properties of each link."""
 
 from __future__ import annotations
 

@@ -189,7 +189,7 @@ def test_stalls_come_and_go_by_themselves() -> None:
     assert kept == [(2 * MS, 1), (30 * MS, 1), (36 * MS, 1)]
 
 
-# Lies, damage and space --------------------------------------------------------------------------
+# Lies, corruption and space ----------------------------------------------------------------------
 
 
 def test_a_lying_disk_claims_and_a_crash_reveals() -> None:
@@ -264,15 +264,15 @@ def test_a_full_disk_kills_the_process_when_its_step_is_over(fsync: int) -> None
     ] == lives
 
 
-def test_a_damaged_disk_refuses_the_start() -> None:
-    """A checksum finds the damage; the running process does not notice."""
+def test_a_corrupt_disk_refuses_the_start() -> None:
+    """A checksum finds the corruption; the running process does not notice."""
     world = World(2)
     node = world.node("n1")
 
-    def damage() -> None:
+    def corrupt() -> None:
         node.disk.corrupt = True
 
-    world.at(MS, damage)
+    world.at(MS, corrupt)
     world.at(2 * MS, node.crash)
     world.at(3 * MS, node.start)
     world.run()

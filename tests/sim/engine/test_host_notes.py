@@ -1,4 +1,4 @@
-"""What a process tells: in one call, or by a function made for a kind that comes often."""
+"""A process emits trace events with one call, or with a function prepared for a frequent kind."""
 
 from __future__ import annotations
 

@@ -87,7 +87,7 @@ def test_run_until_an_event_that_never_happens_says_so() -> None:
         kernel.run(until=kernel.event())
 
 
-def test_a_run_in_which_time_stands_still_ends(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_run_in_which_time_does_not_advance_ends(monkeypatch: pytest.MonkeyPatch) -> None:
     """As a process does that sends itself the same message for ever. Many events at one instant are fine."""
     monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", 100)
     kernel, seen = Kernel(), list[int]()

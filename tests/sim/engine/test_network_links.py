@@ -107,43 +107,43 @@ def test_the_trace_level_moves_no_draw(spec: LinkSpec) -> None:
 # Loss --------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("share", [0.001, 0.05, 0.5, 0.9])
+@pytest.mark.parametrize("fraction", [0.001, 0.05, 0.5, 0.9])
 @pytest.mark.parametrize("extra", [{}, {"duplicate": 0.5}])
-def test_the_share_of_messages_lost(share: float, extra: dict[str, float]) -> None:
+def test_the_fraction_of_messages_lost(fraction: float, extra: dict[str, float]) -> None:
     """Within 5 standard deviations of the binomial distribution, on both lanes."""
-    lost = COUNT - len(_latencies(replace(LinkSpec(loss=Loss(share)), **extra)))  # type: ignore[arg-type]
+    lost = COUNT - len(_latencies(replace(LinkSpec(loss=Loss(fraction)), **extra)))  # type: ignore[arg-type]
 
-    assert abs(lost - share * COUNT) < 5 * (share * (1 - share) * COUNT) ** 0.5
+    assert abs(lost - fraction * COUNT) < 5 * (fraction * (1 - fraction) * COUNT) ** 0.5
 
 
 @pytest.mark.parametrize("burst", [1.0, 5.0])
-@pytest.mark.parametrize(("share", "arrived"), [(0.0, 500), (1.0, 0)])
-def test_certain_and_impossible_loss(share: float, burst: float, arrived: int) -> None:
+@pytest.mark.parametrize(("fraction", "arrived"), [(0.0, 500), (1.0, 0)])
+def test_certain_and_impossible_loss(fraction: float, burst: float, arrived: int) -> None:
     """All, or nothing: a burst that never ends, and one that never begins."""
-    assert arrived == len(_latencies(LinkSpec(loss=Loss(share, burst)), 500))
+    assert arrived == len(_latencies(LinkSpec(loss=Loss(fraction, burst)), 500))
 
 
-@pytest.mark.parametrize(("share", "burst"), [(0.1, 4.0), (0.3, 10.0), (0.05, 1.5)])
-def test_losses_come_in_bursts_of_the_mean_length_that_was_asked_for(share: float, burst: float) -> None:
+@pytest.mark.parametrize(("fraction", "burst"), [(0.1, 4.0), (0.3, 10.0), (0.05, 1.5)])
+def test_losses_come_in_bursts_of_the_mean_length_that_was_asked_for(fraction: float, burst: float) -> None:
     """Gilbert's chain: bursts are geometric with mean b, so that n of them have the mean b within
-    5 * b / sqrt(n); the share has the variance of the binomial times about 2b."""
+    5 * b / sqrt(n); the fraction has the variance of the binomial times about 2b."""
     count = 20_000
-    arrived = _latencies(LinkSpec(loss=Loss(share, burst)), count)
+    arrived = _latencies(LinkSpec(loss=Loss(fraction, burst)), count)
     lost = [number not in arrived for number in range(count)]
     lengths = _runs(lost)
 
     assert abs(sum(lengths) / len(lengths) - burst) < 5 * burst / len(lengths) ** 0.5
-    assert abs(sum(lost) - share * count) < 5 * (2 * burst * share * (1 - share) * count) ** 0.5
+    assert abs(sum(lost) - fraction * count) < 5 * (2 * burst * fraction * (1 - fraction) * count) ** 0.5
 
 
 def test_bursts_are_the_words_of_the_links_stream_one_after_the_other() -> None:
     """Gilbert's chain, moved by one word a message, whatever the blocks: 2**64 is probability 1."""
-    share, burst, count = 0.3, 4.0, 700
-    arrived = _latencies(LinkSpec(loss=Loss(share, burst)), count)
+    fraction, burst, count = 0.3, 4.0, 700
+    arrived = _latencies(LinkSpec(loss=Loss(fraction, burst)), count)
     stream, bad, expected = Seed(1).stream("link n1>n2 loss"), False, []
     for number in range(count):
-        fraction = stream.word() / 2**64
-        bad = fraction >= 1 / burst if bad else fraction < share / (1 - share) / burst
+        draw = stream.word() / 2**64
+        bad = draw >= 1 / burst if bad else draw < fraction / (1 - fraction) / burst
         if not bad:
             expected.append(number)
 
@@ -181,7 +181,7 @@ def test_lost_messages_count_as_sent() -> None:
 # Duplicates and reordering -------------------------------------------------------------------------
 
 
-def test_the_share_of_messages_that_arrive_twice() -> None:
+def test_the_fraction_of_messages_that_arrive_twice() -> None:
     """Within 5 sigma; a copy has a latency of its own; nothing arrives three times."""
     arrivals = _send_all(LinkSpec(latency=JITTER, duplicate=0.2)).arrivals("n2")
     copies = len(arrivals) - COUNT
@@ -216,7 +216,7 @@ def test_a_copy_takes_the_measured_base_and_jitter_as_well() -> None:
     assert all(2 * MS <= at < 3 * MS for at, _ in arrivals)
 
 
-def test_the_share_of_messages_that_are_held_back() -> None:
+def test_the_fraction_of_messages_that_are_held_back() -> None:
     """By the length that was asked for, the others not at all."""
     spec = LinkSpec(latency=Constant(MS), reorder=0.1, reorder_by=Constant(10 * MS))
     times = [at for at, _ in _send_all(spec).arrivals("n2")]

@@ -1,4 +1,4 @@
-"""The switchboard of events, the digest, and what each level keeps."""
+"""Event dispatch, the digest, and what each trace level keeps."""
 
 from __future__ import annotations
 
@@ -139,7 +139,7 @@ def test_a_codec_takes_the_integer_fields_of_a_message() -> None:
 # The switchboard -----------------------------------------------------------------------------------
 
 
-def test_listeners_are_told_in_order_of_subscription() -> None:
+def test_listeners_are_called_in_order_of_subscription() -> None:
     """Those to all nodes, also subscribed later, and those to one node."""
     trace = Trace(Kernel(), "digest")
     told: list[tuple[Any, ...]] = []
@@ -222,15 +222,15 @@ def test_the_seed_decides_the_digest() -> None:
 def test_a_single_message_more_changes_the_digest() -> None:
     """Also one that is cut or lost on the way, also if only a field differs."""
 
-    def digest(numbers: tuple[int, ...], share: float = 0.0, cut: bool = False) -> str:
-        world = World(link=LinkSpec(loss=Loss(share))).start()
+    def digest(numbers: tuple[int, ...], loss: float = 0.0, cut: bool = False) -> str:
+        world = World(link=LinkSpec(loss=Loss(loss))).start()
         if cut:
             world.cluster.network.cut("token", [("n1", "n2")], "drop")
         world.send("n1", "n2", *numbers)
         return world.run().digest()
 
     assert len({digest(numbers) for numbers in ((), (1,), (2,), (1, 1))}) == 4
-    assert digest((), share=1.0) != digest((1,), share=1.0)
+    assert digest((), loss=1.0) != digest((1,), loss=1.0)
     assert digest((), cut=True) != digest((1,), cut=True)
 
 

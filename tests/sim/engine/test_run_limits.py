@@ -1,4 +1,4 @@
-"""Work that no machine can serve: refused with its place where that is known, else in its first seconds."""
+"""Excessive workloads are refused at load time where possible, and otherwise early in the run."""
 
 from __future__ import annotations
 

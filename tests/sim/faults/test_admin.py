@@ -1,4 +1,4 @@
-"""What an administrator orders in a scenario: stop, transfer, members."""
+"""Admin commands in a scenario: stop, transfer and members."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def test_transfer_to_nobody_is_nothing() -> None:
 
 
 @pytest.mark.parametrize(
-    ("protocol", "order", "hint"),
+    ("protocol", "command", "hint"),
     [
         ({"name": "raft"}, {"transfer": "leader"}, " (Raft: leadership_transfer)"),
         ({"name": "raft"}, {"members": {"remove": "n3"}}, " (Raft: membership)"),
@@ -48,21 +48,21 @@ def test_transfer_to_nobody_is_nothing() -> None:
         ({"name": "etcd-election"}, {"campaign": ["s1", "n1"]}, ""),
     ],
 )
-def test_an_order_that_the_processes_do_not_know_is_a_mistake(
-    protocol: dict[str, Any], order: dict[str, Any], hint: str
+def test_a_command_that_the_processes_do_not_support_is_an_error(
+    protocol: dict[str, Any], command: dict[str, Any], hint: str
 ) -> None:
     """Found when the file is read, with its line; the message says what switches it on."""
-    text = f"{HEAD}protocol: {protocol}\nfaults:\n  - {order | {'at': '1s'}}\n"
+    text = f"{HEAD}protocol: {protocol}\nfaults:\n  - {command | {'at': '1s'}}\n"
     with pytest.raises(ScenarioError) as refused:
         loads(text.replace("'", ""), "x.yaml")
 
     (problem,) = refused.value.problems
-    (name,) = order
+    (name,) = command
     told = f"a {protocol['name']} process with these settings does not support this admin command{hint}"
     assert (problem.line, problem.path, problem.message) == (7, f"faults.0.{name}", told)
 
 
-def test_an_order_to_a_server_that_knows_it() -> None:
+def test_a_command_to_a_server_that_supports_it() -> None:
     """In etcd the contenders know none, and the servers are Raft's."""
     assert loads(HEAD + "protocol: {name: etcd-election}\nfaults: [{at: 1s, campaign: s1}]\n").faults
 
@@ -77,7 +77,7 @@ def test_stop_of_a_leader_is_a_transfer_and_then_the_end() -> None:
     assert at(cluster, 3001).nodes[gone.node].incarnation == 1
 
 
-def test_stop_of_what_knows_no_such_order_is_the_end_at_once() -> None:
+def test_stop_ends_a_process_at_once_if_it_has_no_such_command() -> None:
     """SIGTERM without a handler."""
     cluster = at(world([{"at": "1s", "stop": "n2"}]), 1001)
 
@@ -93,7 +93,7 @@ def test_stop_of_what_is_down_is_nothing() -> None:
 
 
 def test_what_does_not_end_in_time_is_killed() -> None:
-    """A paused process does not even hear the order; it is killed and started again."""
+    """A paused process does not receive the command; it is killed and started again."""
     faults = [
         {"at": "1s", "pause": "n2", "for": "5s"},
         {"every": "1500ms", "until": "2s", "stop": "n2", "restart_after": "1s"},

@@ -1,4 +1,4 @@
-"""Every shape of partition cuts the links that it says, and no others."""
+"""Every shape of partition cuts exactly the links that it specifies."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_node_in_no_group_keeps_all_links() -> None:
 
 
 def test_a_partition_with_thousands_of_sides() -> None:
-    """From a damaged file. To compare each side with each other one takes minutes."""
+    """From a corrupt file. To compare each side with each other one takes minutes."""
     cut = cuts.between_groups([["n1", "n2"]] * 20_000 + [["n3"]])
 
     assert set(FIVE) - neighbours(cut, "n1") == {"n3"}

@@ -196,7 +196,7 @@ def test_rate_moves_the_clock_and_ends(rate: str, advance_ms: int) -> None:
     assert at(cluster, 6000).nodes["n1"].clock.now() - before == 1000 * MS
 
 
-def test_frozen_clock_stands_still_and_goes_on() -> None:
+def test_frozen_clock_stops_and_resumes() -> None:
     cluster = world([{"at": "1s", "clock": {"of": "n1", "freeze": True}, "for": "3s"}])
     clock = at(cluster, 1001).nodes["n1"].clock
     before = clock.now()

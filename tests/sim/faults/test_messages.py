@@ -1,4 +1,4 @@
-"""Faults that are about one class of message: they treat it badly, or begin when it arrives."""
+"""Faults that degrade one class of message, or are triggered by its arrival."""
 
 from __future__ import annotations
 

@@ -55,8 +55,8 @@ def test_campaign_makes_a_candidate_at_once() -> None:
     assert [(record.node, record.term) for record in of(cluster, Led)] == [("n2", 1)]
 
 
-def test_campaign_of_what_cannot_is_nothing() -> None:
-    """A process that is down or stands still does nothing."""
+def test_campaign_of_an_unavailable_process_has_no_effect() -> None:
+    """A process that is down or paused does nothing."""
     faults: list[dict[str, Any]] = [
         {"at": "1ms", "crash": "n1"},
         {"at": "1ms", "pause": "n2", "for": "1s"},
@@ -66,7 +66,7 @@ def test_campaign_of_what_cannot_is_nothing() -> None:
     assert of(at(world(faults), 100), Campaigned) == []
 
 
-def test_campaign_needs_a_protocol_that_knows_the_order(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_campaign_needs_a_protocol_that_supports_the_command(monkeypatch: pytest.MonkeyPatch) -> None:
     """Refused in words when it is given; nobody guesses what else it could mean."""
     cluster = world([{"at": "10ms", "campaign": "n2"}])  # as if only the run could tell who is meant
     monkeypatch.delattr(Raft, "campaign")

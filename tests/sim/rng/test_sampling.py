@@ -122,7 +122,7 @@ def test_uniform_stays_within_its_half_open_interval() -> None:
     assert {4} == set(_draws(Uniform(4, 4), 100))
 
 
-def test_normal_is_cut_off_at_its_minimum() -> None:
+def test_normal_is_truncated_at_its_minimum() -> None:
     """What lies below becomes `minimum`: half of the draws, if that is the mean."""
     draws = _draws(Normal(100, 50, 100), 4000)
 
@@ -131,12 +131,12 @@ def test_normal_is_cut_off_at_its_minimum() -> None:
 
 
 def test_lognormal_has_the_median_and_the_p99_that_were_asked_for() -> None:
-    """The shares of draws below each, within 5 sigma of the binomial distribution."""
+    """The fractions of draws below each, within 5 sigma of the binomial distribution."""
     draws = np.array(_draws(Lognormal(MS, 8 * MS), 20_000))
 
-    for limit, share in ((MS, 0.5), (8 * MS, 0.99)):
-        sigma = (share * (1 - share) / len(draws)) ** 0.5
-        assert abs(float(np.mean(draws < limit)) - share) < 5 * sigma
+    for limit, fraction in ((MS, 0.5), (8 * MS, 0.99)):
+        sigma = (fraction * (1 - fraction) / len(draws)) ** 0.5
+        assert abs(float(np.mean(draws < limit)) - fraction) < 5 * sigma
     assert {MS} == set(_draws(Lognormal(MS, MS), 100))
 
 

@@ -36,8 +36,8 @@ LEADER, OTHERS, FOLLOWERS = Word("leader"), Word("others"), Word("followers")
 
 def faults(*entries: str) -> tuple[Fault, ...]:
     """Load the small scenario with these faults; the first one is in line 10."""
-    orders = ["protocol.leadership_transfer=true", "protocol.membership=single"]
-    return loads(SMALL + "".join(f"  - {{{entry}}}\n" for entry in entries), "x.yaml", orders).faults
+    overrides = ["protocol.leadership_transfer=true", "protocol.membership=single"]
+    return loads(SMALL + "".join(f"  - {{{entry}}}\n" for entry in entries), "x.yaml", overrides).faults
 
 
 def wrong(*entries: str) -> list[str]:

@@ -1,4 +1,4 @@
-"""A valid file becomes a Scenario; every mistake becomes one line with its place and a way out."""
+"""A valid file becomes a Scenario. Every error is one line with its location and a suggested fix."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ def test_a_name_is_enough_for_a_protocol() -> None:
 
 
 def test_a_scenario_can_be_sent_to_another_process() -> None:
-    """A campaign pickles scenarios; the copy is equal, and still knows where it came from."""
+    """A sweep pickles scenarios; the copy is equal, and still knows where it came from."""
     original = scenario("faults: [{rate: 6/min, crash: a follower}]\n")
 
     copy = pickle.loads(pickle.dumps(original))
@@ -210,7 +210,7 @@ def test_bursts_cannot_lose_everything() -> None:
 
 
 def test_expectations() -> None:
-    """Values are in the metric's unit: seconds, shares from 0 to 1, counts; a range is two conditions."""
+    """Values are in the metric's unit: seconds, fractions from 0 to 1, counts; a range is two conditions."""
     conditions = scenario(
         "preconditions: [leader_changes >= 2]\n"
         "expect:\n"

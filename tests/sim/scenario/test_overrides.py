@@ -35,7 +35,7 @@ class StubParameters:
 
     nodes: int = parameter(3, "count", "number of contenders", 2)
     ttl: int = parameter(30_000 * MS, "duration", "length of the lease", 1)
-    margin: float = parameter(0.05, "ratio", "share of it that is not used")
+    margin: float = parameter(0.05, "ratio", "fraction of it that is not used")
 
 
 def check(parameters: StubParameters) -> Iterable[str]:
@@ -160,7 +160,7 @@ def test_a_mistake_shows_the_argument(override: str, expected: str) -> None:
 
 
 def test_mistakes_of_file_and_command_line_come_together() -> None:
-    """Both are told at once, in a stable order."""
+    """Both are reported at once, in a stable order."""
     text = SMALL.replace("crash: n1", "crash: n8")
 
     with pytest.raises(ScenarioError) as refused:

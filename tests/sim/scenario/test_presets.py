@@ -1,4 +1,4 @@
-"""A preset sets a product's defaults, and what a scenario says beside it comes on top."""
+"""A preset sets a product's defaults, and the scenario's own settings override them."""
 
 from __future__ import annotations
 

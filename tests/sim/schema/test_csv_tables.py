@@ -1,4 +1,4 @@
-"""CSV files: measured lengths, and round-trip times between regions in two shapes."""
+"""CSV files of measured durations, and of round-trip times between regions in two layouts."""
 
 from __future__ import annotations
 

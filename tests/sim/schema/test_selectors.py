@@ -1,4 +1,4 @@
-"""Every word of a selector means whom it says, at the moment when the fault fires."""
+"""Each selector resolves to the right nodes at the time when the fault fires."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Scenarios of strangers: no code, no file outside their folder, no quotes from it."""
+"""Untrusted scenarios cannot run code, read files outside their folder, or leak file contents."""
 
 from __future__ import annotations
 

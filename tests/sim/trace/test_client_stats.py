@@ -1,4 +1,4 @@
-"""The tally of client operations, against slow and obvious definitions."""
+"""The statistics of client operations agree with slow and obvious definitions."""
 
 from __future__ import annotations
 

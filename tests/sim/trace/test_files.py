@@ -1,4 +1,4 @@
-"""Trace files: written whole, read back as they were, and refused with file and line if damaged."""
+"""Trace files: written whole, read back as they were, and refused with file and line if corrupt."""
 
 from __future__ import annotations
 
@@ -151,7 +151,7 @@ def test_parquet_has_columns_for_tools_that_read_tables(tmp_path: Path) -> None:
     assert [row["kind"] for row in rows] == [json.loads(row["record"])["kind"] for row in rows]
 
 
-# Damage ------------------------------------------------------------------------------------------
+# Corruption --------------------------------------------------------------------------------------
 
 
 def _error(path: Path) -> str:
@@ -180,7 +180,7 @@ def test_a_file_that_ends_within_a_line_names_it(written: Path, lost: int) -> No
     assert _error(written).startswith(f"{written}:{len(SAMPLE) + 1}: not a record: ")
 
 
-DAMAGE = {
+CORRUPTIONS = {
     "no JSON": (b"{at_ns: 1}", "not a record: "),
     "no UTF-8": (b'{"at_ns":1,"node":"\xff\xfe","kind":"paused"}', "not a record: "),
     "a bomb": (b"[" * 100_000, "not a record: "),
@@ -199,10 +199,10 @@ DAMAGE = {
 }
 
 
-@pytest.mark.parametrize("damage", DAMAGE)
-def test_a_damaged_line_is_named(written: Path, damage: str) -> None:
+@pytest.mark.parametrize("corruption", CORRUPTIONS)
+def test_a_corrupt_line_is_named(written: Path, corruption: str) -> None:
     """File and line, and what is wrong with it."""
-    line, message = DAMAGE[damage]
+    line, message = CORRUPTIONS[corruption]
     lines = _lines(written)
     lines[6] = line + b"\n"
     written.write_bytes(b"".join(lines))

@@ -41,7 +41,7 @@ def test_update_that_was_not_read_is_overwritten(fenced: bool) -> None:
     damaged = 0 if fenced else 1
 
     assert late.accepted is not fenced
-    assert bench.damage() == {
+    assert bench.anomalies() == {
         "stale_writes": damaged,
         "updates_overwritten": 2 * damaged,
         "updates_lost": 0,  # no client was told
@@ -61,7 +61,7 @@ def test_overwritten_update_is_lost_if_it_was_acknowledged(acknowledged_first: b
         client._on_acknowledged("c1", 2)  # type: ignore[union-attr]
     client._on_acknowledged("c1", 1)  # type: ignore[union-attr]
 
-    assert bench.damage()["updates_lost"] == 1
+    assert bench.anomalies()["updates_lost"] == 1
 
 
 def test_write_based_on_what_is_there_overwrites_nothing() -> None:
@@ -71,7 +71,7 @@ def test_write_based_on_what_is_there_overwrites_nothing() -> None:
     bench.effect(20, "n2", 2, 5, "b", 1, update(2))
     bench.effect(30, "n2", 2, 6, "b", 0, update(3))
 
-    assert set(bench.damage().values()) == {0}
+    assert set(bench.anomalies().values()) == {0}
 
 
 def test_duplicate_request_is_executed_once() -> None:
@@ -81,7 +81,7 @@ def test_duplicate_request_is_executed_once() -> None:
     assert bench.effect(20, "n1", 1, 5, "a", 0, update(1), number=7).result is None
 
     assert bench.inquire(30, "n2", 2, 5, update(1)).result == (1, "a", True)
-    assert set(bench.damage().values()) == {0}
+    assert set(bench.anomalies().values()) == {0}
 
 
 # Job scheduler -----------------------------------------------------------------------------------
@@ -101,7 +101,7 @@ def test_job_that_two_leaders_start_runs_twice(fenced: bool) -> None:
     bench.effect(2000, "n2", 2, 2)
     bench.effect(2050, "n1", 1, 2)
 
-    assert bench.damage(2100) == {
+    assert bench.anomalies(2100) == {
         "jobs_run_twice": 0 if fenced else 1,
         "jobs_missed": 0,
         "late_starts": 0,
@@ -115,7 +115,7 @@ def test_job_that_starts_late_or_never_is_counted() -> None:
     for time, job in ((1000, 1), (2150, 2), (3100, 3)):
         bench.effect(time, "n1", 1, job)
 
-    assert bench.damage(5050) == {
+    assert bench.anomalies(5050) == {
         "jobs_run_twice": 0,
         "jobs_missed": 1,
         "late_starts": 1,
@@ -129,7 +129,7 @@ def test_repeated_request_starts_a_job_once() -> None:
     bench.effect(1000, "n1", 1, 1)
     bench.effect(1050, "n1", 1, 1)
 
-    assert bench.damage(1090)["jobs_run_twice"] == 0
+    assert bench.anomalies(1090)["jobs_run_twice"] == 0
 
 
 # Distributed lock --------------------------------------------------------------------------------
@@ -146,7 +146,7 @@ def test_two_in_the_critical_section(fenced: bool) -> None:
     assert bench.effect(20, "n2", 2, "enter", 1).result == 0
     bench.effect(30, "n2", 2, "leave", 1, 0)
     late = bench.effect(40, "n1", 1, "leave", 1, 0)
-    found = bench.damage()
+    found = bench.anomalies()
 
     assert late.accepted is not fenced
     assert found["two_in_critical_section"] == (0 if fenced else 1)
@@ -162,7 +162,7 @@ def test_one_after_the_other_in_the_critical_section() -> None:
         bench.effect(time + 5, node, term, "enter", visit)
         bench.effect(time + 10, node, term, "leave", visit, read)
         assert bench.effect(time + 15, node, term, "leave", visit, read).result is None
-    found = bench.damage()
+    found = bench.anomalies()
 
     assert (found["two_in_critical_section"], found["updates_lost"]) == (0, 0)
 
@@ -176,7 +176,7 @@ def test_time_to_hand_over_is_from_the_loss_to_the_next_entry() -> None:
     trace.emit("followed", "n1", "crashed")  # at 20.5 ms
     bench.effect(520.5, "n2", 2, "enter", 1)
     trace.emit("followed", "n2", "crashed")  # at 521 ms
-    found = bench.damage(3000)
+    found = bench.anomalies(3000)
 
     assert found["hand_over.max"] == 500 * MS
     assert found["waiters_never_told"] == 1
@@ -194,7 +194,7 @@ def test_two_configurations_with_one_number(fenced: bool) -> None:
     bench.effect(30, "n2", 2, 2)
     bench.effect(40, "n1", 1, 2)
 
-    assert bench.damage()["duplicate_numbers"] == (0 if fenced else 1)
+    assert bench.anomalies()["duplicate_numbers"] == (0 if fenced else 1)
 
 
 @FENCED
@@ -204,7 +204,7 @@ def test_subscriber_takes_an_older_configuration_after_a_newer_one(fenced: bool)
     bench.effect(10, "n1", 1, 1, "n1", 1, to="c1")
     bench.effect(20, "n2", 2, 3, "n2", 2, to="c1")
     bench.effect(30, "n1", 1, 2, "n1", 1, to="c1")
-    found = bench.damage(2000)
+    found = bench.anomalies(2000)
 
     assert found["older_after_newer"] == (0 if fenced else 1)
     assert found["staleness.max"] == 1980 * MS  # from 20 ms to the end
@@ -219,7 +219,7 @@ def test_configuration_that_comes_again_is_the_same() -> None:
     bench.effect(12, "n1", 1, 1, "n1", 1, to="c1")
     bench.effect(20, "n2", 2, 1, "n1", 1, to="c1")
     bench.effect(30, "n2", 2, 2, "n2", 2, to="c1")
-    found = bench.damage(2000)
+    found = bench.anomalies(2000)
 
     assert (found["duplicate_numbers"], found["older_after_newer"]) == (0, 0)
 
@@ -244,7 +244,7 @@ def test_request_over_the_limit_is_counted(fenced: bool) -> None:
     bench.effect(40, "n1", 1, WINDOW)
     bench.effect(50, "n2", 2, WINDOW + 1)
 
-    assert bench.damage() == {"admitted_over_limit": 0 if fenced else 1, "refused_below_limit": 0}
+    assert bench.anomalies() == {"admitted_over_limit": 0 if fenced else 1, "refused_below_limit": 0}
 
 
 @pytest.mark.parametrize(
@@ -257,7 +257,7 @@ def test_refusals_count_up_to_the_unused_capacity(served: int, refused: int, wro
         bench.effect(10 + 2 * number, "n1", 1, WINDOW)
     bench.cluster.nodes["r1"].process.checker.refused[WINDOW] = refused  # type: ignore[union-attr]
 
-    assert bench.damage()["refused_below_limit"] == wrongly
+    assert bench.anomalies()["refused_below_limit"] == wrongly
 
 
 def test_repeated_request_is_served_once() -> None:
@@ -267,7 +267,7 @@ def test_repeated_request_is_served_once() -> None:
         bench.effect(time, "n1", 1, WINDOW, number=7)
 
     assert bench.inquire(40, "n2", 2, WINDOW).result == ((WINDOW, 1),)
-    assert bench.damage()["admitted_over_limit"] == 0
+    assert bench.anomalies()["admitted_over_limit"] == 0
 
 
 # A replicated log --------------------------------------------------------------------------------

@@ -28,7 +28,7 @@ def test_unfenced_store_accepts_a_stale_write() -> None:
     assert [record.property for record in of(bench.cluster, Violated)] == ["stale_write"]
     stale = of(bench.cluster, WriteJudged)
     assert [(record.term, record.highest, record.accepted) for record in stale] == [(1, 2, True)] * 2
-    assert bench.damage() == {"stale_writes": 2}
+    assert bench.anomalies() == {"stale_writes": 2}
 
 
 def test_write_is_stale_from_the_successors_first_read_on() -> None:
@@ -40,7 +40,7 @@ def test_write_is_stale_from_the_successors_first_read_on() -> None:
 
     assert [record.property for record in of(bench.cluster, Violated)] == ["stale_write"]
     assert [(record.term, record.highest) for record in of(bench.cluster, WriteJudged)] == [(1, 2)]
-    assert bench.damage() == {"stale_writes": 1}
+    assert bench.anomalies() == {"stale_writes": 1}
 
 
 def test_fenced_store_rejects_a_stale_write_and_says_so() -> None:
@@ -56,7 +56,7 @@ def test_fenced_store_rejects_a_stale_write_and_says_so() -> None:
     assert bench.judged == [(1, True), (2, True), (1, False), (2, True)]
     assert of(bench.cluster, Violated) == []
     assert bench.cluster.writes_accepted == 3
-    assert bench.damage() == {"stale_writes": 0}
+    assert bench.anomalies() == {"stale_writes": 0}
 
 
 def test_fence_waits_for_the_disk_before_a_write_takes_effect() -> None:

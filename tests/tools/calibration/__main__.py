@@ -1,4 +1,4 @@
-"""`make calibrate`: experiments of others, repeated, and compared with what they found."""
+"""`make calibrate`: repeat published experiments, and compare the results."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ def main(arguments: Sequence[str] | None = None) -> int:
         "--quick", action="store_true", help="few trials; their interval must reach what is accepted"
     )
     parser.add_argument(
-        "--part", choices=("fit", "kept-back"), help="only the trials that fits may use, or the other third"
+        "--part", choices=("fit", "held-out"), help="only the trials that fits may use, or the other third"
     )
     parser.add_argument("--jobs", type=int, help="processes at once; by default one per core")
     parser.add_argument("--out", type=Path, help="a folder for a picture of each experiment")
     asked = parser.parse_args(arguments)
     verdicts = set[str]()
     try:
-        chosen = _chosen(asked.names, asked.data, {None: None, "fit": False, "kept-back": True}[asked.part])
+        chosen = _chosen(asked.names, asked.data, {None: None, "fit": False, "held-out": True}[asked.part])
         for each in chosen:
             if not each.series:
                 print(f"\n{each.name}: {each.about}\n  no model: {each.reason}")
@@ -86,10 +86,10 @@ def _verdicts(found: Sequence[Found]) -> set[str]:
     return set[str]().union(*(variants[name] for name in fitting or variants))
 
 
-def _chosen(names: Sequence[str], data: Path | None, kept_back: bool | None) -> list[Experiment]:
+def _chosen(names: Sequence[str], data: Path | None, held_out: bool | None) -> list[Experiment]:
     groups = read(data or OWN)
-    if kept_back is not None:
-        groups = [third(group, kept_back) for group in groups]
+    if held_out is not None:
+        groups = [third(group, held_out) for group in groups]
     known = [experiment(group) for group in groups]
     if data is None:
         known = published() + known
@@ -119,7 +119,7 @@ def estimate(found: Estimate, unit: str) -> str:
 
 
 def number(value: float, unit: str) -> str:
-    """Return a number with its unit; shares are percentages, and what never came is infinite."""
+    """Return a number with its unit; fractions are percentages, and what never came is infinite."""
     if unit == "share":
         return f"{value:.2%}"
     return f"{value:,.1f} {unit}" if unit else f"{value:.3f}"

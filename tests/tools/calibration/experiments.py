@@ -1,4 +1,4 @@
-"""Experiments: runs of a scenario, what is measured of them, and what others found.
+"""An experiment is a set of runs of a scenario, a measure, and the published results.
 
 Published ones stand in published.yaml. `calibrate` runs experiments on all cores and judges each number.
 """

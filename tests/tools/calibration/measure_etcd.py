@@ -29,7 +29,7 @@ COLUMNS = (
 )  # fmt: skip
 FAULTS = {"kill -9 leader": signal.SIGKILL, "SIGSTOP leader": signal.SIGSTOP}
 STALL_S = 0.1
-"""A trial in which this process stood still for so long says nothing."""
+"""A trial in which this process was paused for this long is invalid."""
 LINE = re.compile(r'"ts":"([^"]+)Z?".*"msg":"\w+ (became leader|is starting a new election)')
 
 
@@ -71,7 +71,7 @@ class Cluster:
                     return at, number
             time.sleep(0.02)
             if time.monotonic() - last > STALL_S:
-                raise TimeoutError("this machine stood still")
+                raise TimeoutError("this machine was paused")
             last = time.monotonic()
         raise TimeoutError("nobody leads")
 

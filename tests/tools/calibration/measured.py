@@ -1,4 +1,4 @@
-"""Tables of fail-overs that were measured on real systems: a row a trial, in groups of one system and fault.
+"""Tables of failovers measured on real systems, with one row per trial, grouped by system and fault.
 
 failover.csv was measured on one Linux host, and so was unseen.csv, to which nothing was ever fitted. Other
 tables need the same columns. Times are milliseconds from the fault. Rows of one group with the same text in a
@@ -71,9 +71,9 @@ def _once(trials: Iterable[Trial]) -> Iterator[Trial]:
         seen.add(event)
 
 
-def third(group: Group, kept_back: bool) -> Group:
+def third(group: Group, held_out: bool) -> Group:
     """Return the third of the trials that no fit has seen, or the others."""
-    chosen = (trial for number, trial in enumerate(group.trials) if (number % 3 == 2) is kept_back)
+    chosen = (trial for number, trial in enumerate(group.trials) if (number % 3 == 2) is held_out)
     return replace(group, trials=tuple(chosen))
 
 

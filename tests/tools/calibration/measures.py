@@ -1,4 +1,4 @@
-"""What is measured of a run: functions from its result to a number, None if it never came to that.
+"""Measures: functions from a run's result to a number, or to None if the event never occurred.
 
 The last word of a name is the unit. A function of what follows faults returns a number for each of them.
 """
@@ -67,7 +67,7 @@ def _is_news(record: Record, term: int) -> bool:
     return type(record) is LeaderKnown and record.term > term and record.node != record.leader
 
 
-def two_leaders_ms(result: Result) -> float:
+def leader_overlap_ms(result: Result) -> float:
     """Return the longest time for which two nodes thought at once that they lead."""
     lengths = (each.to_ns - each.from_ns for each in incidents(result.records) if each.kind == "overlap")
     return max(lengths, default=0) / MS
@@ -77,7 +77,7 @@ def two_leaders_ms(result: Result) -> float:
 
 
 def outage_share(result: Result) -> float:
-    """Return the longest outage of the system within the partition, as a share of the partition."""
+    """Return the longest outage of the system within the partition, as a fraction of the partition."""
     begun_ns, ended_ns = _partition(result)
     system = (each for each in outages(result.records, result.tally) if each.view == "system")
     inside = (min(each.to_ns, ended_ns) - max(each.from_ns, begun_ns) for each in system)
@@ -167,7 +167,7 @@ def step_down_ms(result: Result) -> Numbers:
 
 
 def overlap_ms(result: Result) -> Numbers:
-    """Return for how long there were two leaders after each fault."""
+    """Return for how long two leaders overlapped after each fault."""
     pairs = ((trial.led_ms, trial.stepped_down_ms) for trial in trials(result))
     return tuple(None if led is None or down is None else max(0.0, down - led) for led, down in pairs)
 

@@ -1,4 +1,4 @@
-"""What stands for a real system: a scenario, set up as the measured trials were.
+"""Models of real systems: scenarios that are configured like the measured trials.
 
 The presets have the product's settings, and a group of trials says what was set otherwise. One number is
 fitted, without the third of the trials that `measured.third` keeps back: for how long PySyncObj's followers
@@ -269,7 +269,7 @@ def zookeeper_killed(group: Group, hit: Hit) -> Settings:
 
 
 def zookeeper_cut(group: Group, hit: Hit) -> Settings:
-    """Return the same where the leader is cut off, for twice as long as anybody waits."""
+    """Return the same where the leader is isolated, for twice as long as anybody waits."""
     known = configured(group, _ZOOKEEPER)
     way: dict[str, str] = {} if hit.direction == "both" else {"faults.0.direction": hit.direction}
     length = 2 * known["syncLimit"] * known["tick_ms"] + 30_000
@@ -390,7 +390,7 @@ def _servers(
 
 MODELS: tuple[Model, ...] = (
     _members("kill -9 leader", "etcd-kill", LEADER, CAMPAIGNS),
-    # Of 40 trials with the same three phases the share of several campaigns says little.
+    # Of 40 trials with the same three phases the fraction with several campaigns says little.
     _members("SIGSTOP leader", "etcd-pause", LEADER),
     _members("SIGTERM leader (graceful transfer)", "etcd-stop", LEADER),
     _members("leader cut off, both directions", "etcd-cut", STEP_DOWN, OVERLAP, WRITES, trials=500),

@@ -1,4 +1,4 @@
-"""Pictures of a calibration: what was simulated over what others found."""
+"""Plots of a calibration, with the simulated results over the published ones."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.tools.calibration.experiments import Found, Row
 
 
 def draw(found: Sequence[Found], folder: Path) -> None:
-    """Write `<experiment>.png`: times as cumulative distributions, shares and counts as numbers.
+    """Write `<experiment>.png`: times as cumulative distributions, fractions and counts as numbers.
 
     Raises:
         UserError: the folder cannot be written.
@@ -40,9 +40,14 @@ def _distributions(title: str, found: Sequence[Found]) -> Figure:
         if part.series.sample:
             _steps(panel, part.series.sample, f"measured, n={len(part.series.sample)}", "tab:orange")
         if part.series.curve:
-            shares = [share / 100 for share in part.series.curve]
+            fractions = [percent / 100 for percent in part.series.curve]
             panel.plot(
-                part.series.curve.values(), shares, "o", label="published", color="tab:orange", markersize=4
+                part.series.curve.values(),
+                fractions,
+                "o",
+                label="published",
+                color="tab:orange",
+                markersize=4,
             )
         panel.set_title(part.series.name, fontsize=9)
         panel.set_xlabel(part.series.unit)
@@ -57,8 +62,8 @@ def _distributions(title: str, found: Sequence[Found]) -> Figure:
 
 def _steps(panel: Any, values: Sequence[float], label: str, color: str) -> None:
     finite = sorted(value for value in values if not math.isinf(value))
-    shares = [(rank + 1) / len(values) for rank in range(len(finite))]
-    panel.step(finite, shares, where="post", label=label, color=color)
+    fractions = [(rank + 1) / len(values) for rank in range(len(finite))]
+    panel.step(finite, fractions, where="post", label=label, color=color)
 
 
 def _numbers(title: str, found: Sequence[Found]) -> Figure:

@@ -251,4 +251,4 @@ stale-lease-reads:
     # Ticks of 100 ms, timeouts of 1 s. Two timeouts for the leader, one for the others less the ticks that may have passed
     # since the last heartbeat: 2 x 1000 - 900 ms.
     two leaders at once:
-      {measure: two_leaders_ms, trials: 200, set: {protocol.reads: unsafe_lease}, expect: {max: 300 to 1100}}
+      {measure: leader_overlap_ms, trials: 200, set: {protocol.reads: unsafe_lease}, expect: {max: 300 to 1100}}

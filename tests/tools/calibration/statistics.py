@@ -1,4 +1,4 @@
-"""What calibration says of independent trials; one that never came to its end is infinite."""
+"""Statistics of independent trials. A trial that never finished counts as infinite."""
 
 from __future__ import annotations
 
@@ -29,13 +29,13 @@ def mean(values: Sequence[float]) -> Estimate:
     return Estimate(centre, centre - half, centre + half)
 
 
-def quantile(values: Sequence[float], share: float) -> Estimate:
+def quantile(values: Sequence[float], fraction: float) -> Estimate:
     """Return a quantile; a trial is a run of its own."""
-    return confidence.quantile([[value] for value in values], share)
+    return confidence.quantile([[value] for value in values], fraction)
 
 
 def distance(values: Sequence[float], curve: Sequence[tuple[float, float]]) -> Estimate:
-    """Return how far the sample's distribution is from a curve, at the curve's (share, quantile) points.
+    """Return how far the sample's distribution is from a curve, at the curve's (fraction, quantile) points.
 
     It is the statistic of Kolmogorov and Smirnov, as far as the curve is known. The interval is that of
     Dvoretzky, Kiefer and Wolfowitz with Massart's constant (Annals of Probability 18, 1990).
@@ -47,7 +47,7 @@ def distance(values: Sequence[float], curve: Sequence[tuple[float, float]]) -> E
 
 
 def change(values: Sequence[float], baseline: Sequence[float]) -> Estimate:
-    """Return by which share the mean is above (or, negative, below) that of a baseline.
+    """Return by which fraction the mean is above (or, negative, below) that of a baseline.
 
     The interval is of first order in the errors of the two means. It takes them to be independent, so it is
     too wide for samples that share their randomness.

@@ -1,4 +1,4 @@
-"""Every hour simulated, against `leadersim year`, which simulates only the incidents.
+"""Compare `leadersim year`, which simulates only the incidents, with a simulation of every hour.
 
     python -m tests.tools.calibration.yearly --hours 3000
 
@@ -37,7 +37,7 @@ _COMMON = {
     "network": {"latency": {"uniform": ["0.5ms", "2ms"]}},
     "workload": {"name": "external-store", "rate": "1/s", "work": "50ms"},
 }
-_CUT_OFF = {
+_ZONE_ISOLATION = {
     "rate": "3/h", "isolate": "a contender", "for": {"lognormal": {"median": "30s", "p99": "3min"}},
     "description": "zone cut off",
 }  # fmt: skip
@@ -54,7 +54,7 @@ SCENARIOS: dict[str, dict[str, Any]] = {
         "name": "kubernetes",
         "protocol": {"name": "kubernetes", "preset": "kubernetes-defaults", "nodes": 3},
         "clocks": {"drift": {"uniform": ["-200ppm", "200ppm"]}},
-        "faults": [_freezes("3/h", "5s", "40s"), _CUT_OFF],
+        "faults": [_freezes("3/h", "5s", "40s"), _ZONE_ISOLATION],
     },
     "lock-server": {
         **_COMMON,
@@ -63,7 +63,7 @@ SCENARIOS: dict[str, dict[str, Any]] = {
         "clocks": {"drift": {"uniform": ["-2000ppm", "2000ppm"]}},
         "faults": [
             _freezes("2/h", "1s", "40s"),
-            _CUT_OFF,
+            _ZONE_ISOLATION,
             {
                 "rate": "2/h", "crash": "a server", "restart_after": {"uniform": ["1s", "20s"]},
                 "description": "server restarts",

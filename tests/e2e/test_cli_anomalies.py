@@ -1,4 +1,4 @@
-"""`leadersim run` as a user calls it: what two leaders did, and whether the protocol is to blame."""
+"""`leadersim run` reports the anomalies of a split brain, and whether they are a bug in the protocol."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ import pytest
 from tests.support.program import leadersim
 
 
-def test_run_prints_the_damage_and_what_exceeded_the_envelope() -> None:
-    """A holder is paused for two leases: late writes are taken, and the pause is to blame."""
+def test_run_prints_the_anomalies_and_the_exceeded_assumption() -> None:
+    """A holder is paused for two leases: stale writes are accepted, and the pause is the cause."""
     done = leadersim("run", "scenarios/leases/pause-two-leases-unfenced.yaml", "-v")
     lines = done.stdout.splitlines()
 
@@ -21,8 +21,8 @@ def test_run_prints_the_damage_and_what_exceeded_the_envelope() -> None:
     assert "lock-server does not tolerate a pause; here it was 4s (n3)." in lines
 
 
-def test_json_has_damage_bounds_and_blame() -> None:
-    """The same for programs; behind a fence nothing is harmed, although two believed."""
+def test_json_has_anomalies_bounds_and_cause() -> None:
+    """The same as JSON. With fencing there are no anomalies, although two leaders overlap."""
     done = leadersim("run", "scenarios/leases/pause-two-leases-fenced.yaml", "--json")
     found = json.loads(done.stdout)
     pause = next(bound for bound in found["assumptions"] if bound["bound"] == "pause")
