@@ -18,12 +18,12 @@ CRASH_NS = 10_000_000_000
 
 def change(recipe: str, contenders: int) -> tuple[int, int]:
     """Return how many watches fire after the leader's crash, and how many leaders there were in all."""
-    told: Counter[str] = Counter()
-    tell = ClientService._tell
+    notifications: Counter[str] = Counter()
+    notify = ClientService._notify
 
     def count(service: ClientService, connection: Connection, event: str, path: str) -> None:
-        tell(service, connection, event, path)
-        told["after" if service.host.now() >= CRASH_NS else "before"] += 1
+        notify(service, connection, event, path)
+        notifications["after" if service.host.now() >= CRASH_NS else "before"] += 1
 
     scenario: dict[str, Any] = {
         "schema": 2,
@@ -39,9 +39,9 @@ def change(recipe: str, contenders: int) -> tuple[int, int]:
         "network": {"latency": {"uniform": ["200us", "1ms"]}},
         "faults": [{"at": "10s", "crash": "leader"}],
     }
-    with patch.object(ClientService, "_tell", count):
+    with patch.object(ClientService, "_notify", count):
         result = run(scenario, seed=1)
-    return told["after"], sum(isinstance(record, Led) for record in result.records)
+    return notifications["after"], sum(isinstance(record, Led) for record in result.records)
 
 
 def split_brain(recipe: str, seed: int) -> Any:
