@@ -24,7 +24,9 @@ def grouped(table: pd.DataFrame, by: Sequence[str]) -> Iterator[tuple[tuple[Any,
     """
     missing = next((name for name in by if name not in table.columns), None)
     if missing is not None:
-        raise UserError(f"no column {missing!r} to group by; there is {', '.join(map(str, table.columns))}")
+        raise UserError(
+            f"no column {missing!r} to group by; choose from {', '.join(map(str, table.columns))}"
+        )
     if not by:
         yield (), table
         return
@@ -330,7 +332,7 @@ def _side(rows: pd.DataFrame, by: str, value: str, shared: list[str]) -> pd.Data
     """Return the runs with one value of `by`, indexed by the columns on which runs are paired."""
     side = rows[rows[by].astype("string") == value].set_index(shared)
     if not side.index.is_unique:
-        alike = f"the same {', '.join(shared)}: nothing tells them apart"
+        alike = f"the same {', '.join(shared)}, so they cannot be paired"
         raise UserError(f"several runs have {by} {value}, and {alike}")
     return side
 

@@ -51,7 +51,7 @@ def test_what_cannot_be_compared_is_refused() -> None:
         tables.compare(table(), baseline="c", metrics=["m"])
     with pytest.raises(UserError, match="no column nothing in the table of runs"):
         tables.compare(table(), metrics=["nothing"])
-    with pytest.raises(UserError, match="nothing tells them apart"):
+    with pytest.raises(UserError, match="so they cannot be paired"):
         tables.compare(table(seed=1), metrics=["m"])
 
 
