@@ -230,7 +230,7 @@ class Year:
                 sample = self.samples[span.configuration]
                 for position, row in enumerate(rows, span.start):
                     figures = {name: row[name] for name in self.incidents.figures}
-                    sample.add(self.incidents.share(position), figures)
+                    sample.add(self.incidents.fraction(position), figures)
                     self.rows.append({"cause": sample.kind.cause, "who": sample.kind.who, **row})
                 done += span.length
 
@@ -244,7 +244,7 @@ class Year:
 
         Returns:
             For each setting, a dictionary from the name of a figure to its change, or to None if the figure
-            was zero. A change has `share`, the relative change (-0.5 is half as much), and `error`, the
+            was zero. A change has `fraction`, the relative change (-0.5 is half as much), and `error`, the
             half-width of its 95 % confidence interval.
         """
         changes = []

@@ -126,12 +126,12 @@ class Arrivals:
             low, rest = 1 - rest, rest / 10
         yield Band(position, low, 1.0)
 
-    def _at(self, band: Band, shares: Floats) -> Floats:
+    def _at(self, band: Band, fractions: Floats) -> Floats:
         """Return the durations at these quantiles of the band, in nanoseconds."""
         length = self.causes[band.cause].length
         if isinstance(length, int):
-            return np.full(shares.shape, float(length))
-        return np.array(quantiles(length, list(band.low + (band.high - band.low) * shares)), dtype=float)
+            return np.full(fractions.shape, float(length))
+        return np.array(quantiles(length, list(band.low + (band.high - band.low) * fractions)), dtype=float)
 
     def _durations_s(self, band: Band) -> Floats:
         return self._at(band, (np.arange(SLICES) + 0.5) / SLICES) / SECOND
@@ -154,21 +154,21 @@ class Arrivals:
 
     def per_year(self, band: Band) -> float:
         """Return the number of incidents per year that consist of a single fault from this band."""
-        share = (band.high - band.low) * float(self._alone(band).mean())
-        return YEAR_S * self.causes[band.cause].rate * self.idle * share
+        fraction = (band.high - band.low) * float(self._alone(band).mean())
+        return YEAR_S * self.causes[band.cause].rate * self.idle * fraction
 
     @cached_property
     def several_per_year(self) -> float:
         """The number of incidents per year that consist of two or more faults."""
         return max(0.0, YEAR_S * self._total * self.idle - sum(map(self.per_year, self.bands)))
 
-    def one(self, band: Band, share: float) -> int:
-        """Return the fault's duration (ns) at the quantile `share` of this band's single-fault incidents."""
-        return self._duration_ns(band, self._alone(band), share)
+    def one(self, band: Band, fraction: float) -> int:
+        """Return the fault's duration (ns) at the quantile `fraction` of this band's single-fault incidents."""
+        return self._duration_ns(band, self._alone(band), fraction)
 
-    def _duration_ns(self, band: Band, weights: Floats, share: float) -> int:
+    def _duration_ns(self, band: Band, weights: Floats, fraction: float) -> int:
         upto = np.cumsum(weights)
-        at = share * upto[-1]
+        at = fraction * upto[-1]
         index = min(int(np.searchsorted(upto, at, side="right")), SLICES - 1)
         inside = 1 - (upto[index] - at) / weights[index] if weights[index] else 0.5
         return int(self._at(band, np.array([(index + min(max(inside, 0.0), 1 - 1e-9)) / SLICES]))[0])
@@ -195,8 +195,8 @@ class Arrivals:
             at_ns += self._gap_ns(stream.random())
         return strikes
 
-    def _gap_ns(self, share: float) -> int:
-        return int(-math.log1p(-share) / self._total * SECOND)
+    def _gap_ns(self, fraction: float) -> int:
+        return int(-math.log1p(-fraction) / self._total * SECOND)
 
     @staticmethod
     def _choose(weights: dict[Band, float], stream: Stream) -> Band:

@@ -34,23 +34,23 @@ class Sample:
 
     kind: Kind
     counted: int | None = None  # the number of observed faults, if the rate comes from `seen:`
-    shares: list[float] = field(default_factory=list)
+    fractions: list[float] = field(default_factory=list)
     values: dict[str, list[float]] = field(default_factory=dict)
 
     @property
     def size(self) -> int:
         """The number of incidents."""
-        return len(self.shares)
+        return len(self.fractions)
 
-    def add(self, share: float, figures: Mapping[str, float]) -> None:
-        """Add an incident whose fault duration is at the quantile `share` of its band."""
-        self.shares.append(share)
+    def add(self, fraction: float, figures: Mapping[str, float]) -> None:
+        """Add an incident whose fault duration is at the quantile `fraction` of its band."""
+        self.fractions.append(fraction)
         for name, value in figures.items():
             self.values.setdefault(name, []).append(value)
 
     def ordered(self, name: str, count: int | None = None) -> Floats:
         """Return a figure of all incidents, or of the first `count`, in the order of fault duration."""
-        values: Floats = np.array(self.values[name][:count], dtype=float)[np.argsort(self.shares[:count])]
+        values: Floats = np.array(self.values[name][:count], dtype=float)[np.argsort(self.fractions[:count])]
         return values
 
 
@@ -293,7 +293,7 @@ def _needed(samples: Sequence[Sample], name: str, target: float) -> list[int]:
 class Change:
     """The relative change of a figure (-0.5 is half as much), and its 95 % margin of error."""
 
-    share: float
+    fraction: float
     error: float
 
 
@@ -306,7 +306,7 @@ def change(before: Sequence[Sample], after: Sequence[Sample], name: str) -> Chan
     mean = math.fsum(frequency * float(old.mean()) for frequency, old, _ in pairs)
     if not mean:
         return None
-    share = math.fsum(frequency * float(new.mean()) for frequency, _, new in pairs) / mean - 1
+    fraction = math.fsum(frequency * float(new.mean()) for frequency, _, new in pairs) / mean - 1
     # The error of a ratio estimator: it is zero if every incident changes by the same factor.
-    errors = (frequency * mean_and_error(new - (1 + share) * old)[1] for frequency, old, new in pairs)
-    return Change(share, Z95 * math.sqrt(math.fsum(error**2 for error in errors)) / mean)
+    errors = (frequency * mean_and_error(new - (1 + fraction) * old)[1] for frequency, old, new in pairs)
+    return Change(fraction, Z95 * math.sqrt(math.fsum(error**2 for error in errors)) / mean)

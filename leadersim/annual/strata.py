@@ -121,9 +121,9 @@ class Incidents:
                 {"leader": 1 / n, "a follower": 1 - 1 / n} if _count_any_contender(entry) == 1 else {"": 1.0}
             )
             kinds += [
-                Kind(cause.name, arrivals.per_year(band) * share, band, who)
-                for who, share in parts.items()
-                if share
+                Kind(cause.name, arrivals.per_year(band) * fraction, band, who)
+                for who, fraction in parts.items()
+                if fraction
             ]
         if len(causes) > 0:
             kinds.append(Kind(SEVERAL, arrivals.several_per_year))
@@ -156,7 +156,7 @@ class Incidents:
         """Return the number of an incident from its stratum and its position there, both from 0."""
         return position * len(self.kinds) + kind + 1
 
-    def share(self, position: int) -> float:
+    def fraction(self, position: int) -> float:
         """Return the duration quantile of a position. The golden-ratio sequence spreads any prefix evenly."""
         return (0.5 + position * GOLDEN) % 1
 
@@ -167,7 +167,7 @@ class Incidents:
         first_ns = self.lead_ns + stream.randrange(0, self.jitter_ns)
         strikes: list[Strike] = []
         if stratum.band is not None:
-            strikes = [(0, stratum.band.cause, self.arrivals.one(stratum.band, self.share(position)))]
+            strikes = [(0, stratum.band.cause, self.arrivals.one(stratum.band, self.fraction(position)))]
         elif not stratum.is_quiet:
             strikes = self.arrivals.several(stream)
         last_ns = max((at_ns + length_ns for at_ns, _, length_ns in strikes), default=QUIET_NS)

@@ -191,7 +191,7 @@ def read(path: Path) -> list[Recorded]:
 class Change:
     """The relative change in the mean of a metric. +0.12 is 12 % more, and more is always worse.
 
-    `least` and `most` bound the change; they are infinite if there are too few runs. `change` is infinite if
+    `low` and `high` bound the change; they are infinite if there are too few runs. `change` is infinite if
     the mean was zero before, or is no longer measured.
     """
 
@@ -199,14 +199,14 @@ class Change:
     before: float | None
     after: float | None
     change: float
-    least: float
-    most: float
+    low: float
+    high: float
     decision: Decision
 
     def __str__(self) -> str:
         if not isfinite(self.change):
             return f"{self.metric} {_number(self.before)} before, {_number(self.after)} now"
-        limits = f" ({self.least:+.0%} to {self.most:+.0%})" if isfinite(self.most - self.least) else ""
+        limits = f" ({self.low:+.0%} to {self.high:+.0%})" if isfinite(self.high - self.low) else ""
         return f"{self.metric} {self.change:+.0%}{limits} against baseline"
 
 
@@ -218,15 +218,15 @@ def change(name: str, before: Estimate, after: Estimate | None, allowed: float) 
     """Compare two means of a metric. The decision stays open if the metric is no longer measured."""
     if after is None:
         return Change(name, before.value, None, inf, -inf, inf, "open")
-    least = _ratio(after.low, before.high, -inf) - 1
-    most = _ratio(after.high, before.low, inf) - 1
-    decision: Decision = "within" if most <= allowed else "open"
-    if least > allowed:
+    low = _ratio(after.low, before.high, -inf) - 1
+    high = _ratio(after.high, before.low, inf) - 1
+    decision: Decision = "within" if high <= allowed else "open"
+    if low > allowed:
         decision = "worse"
-    elif most < -allowed:
+    elif high < -allowed:
         decision = "better"
     relative = _ratio(after.value, before.value, inf) - 1
-    return Change(name, before.value, after.value, relative, least, most, decision)
+    return Change(name, before.value, after.value, relative, low, high, decision)
 
 
 def _ratio(now: float | None, before: float | None, unknown: float) -> float:

@@ -177,7 +177,7 @@ def _as_dict(outcome: Outcome) -> dict[str, Any]:
                 "before": change.before,
                 "after": change.after,
                 "change": change.change,
-                "interval": [change.least, change.most],
+                "interval": [change.low, change.high],
                 "decision": change.decision,
             }
             for change in outcome.changes

@@ -22,7 +22,7 @@ from leadersim.cli.output.console import (
     current_look,
     discard,
     json_of,
-    read_share,
+    read_percentage,
     say,
     warn,
     worst,
@@ -70,7 +70,7 @@ Formatter = Callable[["leadersim.Result", Job], str]
     help="Rerun the scenarios of a baseline, and fail on a regression.",
 )  # fmt: skip
 @click.option(
-    "--allow", type=read_share, metavar="PERCENT", default="10%", show_default=True,
+    "--allow", type=read_percentage, metavar="PERCENT", default="10%", show_default=True,
     help="The largest regression from the baseline that still passes.",
 )  # fmt: skip
 def run(

@@ -14,7 +14,15 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from leadersim.cli.options import Request
-from leadersim.cli.output.console import Exit, color_option, columns, current_look, json_of, read_share, warn
+from leadersim.cli.output.console import (
+    Exit,
+    color_option,
+    columns,
+    current_look,
+    json_of,
+    read_percentage,
+    warn,
+)
 from leadersim.cli.output.progress import Progress
 from leadersim.cli.output.wording import wrapped
 from leadersim.runner.replay_command import flags, quoted, shortest
@@ -46,7 +54,7 @@ COINCIDENCE_THRESHOLD = 0.1
 @click.command()
 @click.argument("path", metavar="SCENARIO")
 @click.option(
-    "--relative-error", type=read_share, metavar="PERCENT", default="10%", show_default=True,
+    "--relative-error", type=read_percentage, metavar="PERCENT", default="10%", show_default=True,
     help="Target half-width of the 95 % confidence intervals, relative to the mean.",
 )  # fmt: skip
 @click.option("--halve", is_flag=True, help="Compare single-setting mitigations on the same incidents.")
@@ -244,9 +252,9 @@ def _caveats(estimate: Year, seen: Sequence[Yearly], relative_error: float) -> I
         yield f"{lasting} of {count} incidents did not end by themselves: the times are at least these."
     from leadersim.annual.strata import SEVERAL
 
-    share = max((figure.causes.get(SEVERAL, 0.0) for figure in seen), default=0.0)
-    if share > COINCIDENCE_THRESHOLD:
-        yield f"Up to {share:.0%} comes from faults that coincide. They are taken to be independent."
+    fraction = max((figure.causes.get(SEVERAL, 0.0) for figure in seen), default=0.0)
+    if fraction > COINCIDENCE_THRESHOLD:
+        yield f"Up to {fraction:.0%} comes from faults that coincide. They are taken to be independent."
 
 
 def _relative_error(figure: Yearly) -> float:
@@ -328,7 +336,9 @@ def halve_screen(estimate: Year, tried: Tried, command: str) -> str:
 
 def _advice(name: str, tried: Tried) -> tuple[list[str], Mitigation | None]:
     """Return the advice and the mitigation to apply: the cheapest that halves or eliminates the quantity."""
-    known = [(mitigation, changes[name].share) for mitigation, changes in tried if changes[name] is not None]  # type: ignore[union-attr]
+    known = [
+        (mitigation, changes[name].fraction) for mitigation, changes in tried if changes[name] is not None
+    ]  # type: ignore[union-attr]
     halves = next((mitigation for mitigation, change in known if change <= HALVED), None)
     ends = next((mitigation for mitigation, change in known if change <= ENDED), None)
     noun = _noun(name)
@@ -352,9 +362,9 @@ def _advice(name: str, tried: Tried) -> tuple[list[str], Mitigation | None]:
 def _changed(change: Change | None) -> str:
     if change is None:
         return "-"
-    if abs(change.share) < 0.005 and change.error < 0.005:
+    if abs(change.fraction) < 0.005 and change.error < 0.005:
         return "same"
-    return f"{100 * change.share:+.0f} % +-{100 * change.error:.0f}"
+    return f"{100 * change.fraction:+.0f} % +-{100 * change.error:.0f}"
 
 
 # One incident ---------------------------------------------------------------------------------------

@@ -129,7 +129,7 @@ def known_metric(name: str) -> str:
     return name
 
 
-def read_share(text: str) -> float:
+def read_percentage(text: str) -> float:
     """Parse a percentage such as `10%` into a fraction."""
     if not re.fullmatch(r"\d{1,4}(\.\d{1,4})?%", text, re.ASCII):
         raise click.BadParameter(f"found {text!r}, expected a percentage such as 10%")

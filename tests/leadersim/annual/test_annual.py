@@ -121,14 +121,14 @@ def test_long_faults_have_bands_of_their_own_where_they_are_much_longer() -> Non
     assert [(band.low, band.high) for band in constant.bands] == [(0, 1)]
     assert [round(band.low, 6) for band in tailed.bands] == [0, 0.9, 0.99, 0.999, 0.9999, 0.99999]
     assert sum(map(tailed.per_year, tailed.bands)) == pytest.approx(72, rel=0.001)
-    assert [tailed.one(tailed.bands[1], share) / S for share in (0.0, 0.9999)] == pytest.approx(
+    assert [tailed.one(tailed.bands[1], fraction) / S for fraction in (0.0, 0.9999)] == pytest.approx(
         [_lognormal(0.9), _lognormal(0.99)], rel=0.01
     )
 
 
-def _lognormal(share: float) -> float:
+def _lognormal(fraction: float) -> float:
     z = NormalDist().inv_cdf
-    return 5 * 4 ** (z(share) / z(0.99))
+    return 5 * 4 ** (z(fraction) / z(0.99))
 
 
 # Honest intervals -----------------------------------------------------------------------------------
@@ -142,22 +142,22 @@ class Toy(Year):
     def _take(self, runner: Any, wanted: Sequence[int]) -> None:
         for sample, want in zip(self.samples, wanted, strict=True):
             while sample.size < want:
-                share = (self.seed * 0.7548776662 + self.incidents.share(sample.size)) % 1
+                fraction = (self.seed * 0.7548776662 + self.incidents.fraction(sample.size)) % 1
                 stream = Seed(self.seed).stream(f"{sample.kind.family} {sample.size}")
-                length, lease = 5 + 35 * share, 15 + 10 * stream.random()
+                length, lease = 5 + 35 * fraction, 15 + 10 * stream.random()
                 hit = sample.kind.who == "leader" and length > lease
                 rare = sample.kind.who == "a follower" and stream.random() < 0.02
                 harm = (length - lease) * hit + 10 * rare
                 values = {name: 0.0 for name in self.incidents.figures}
                 sample.add(
-                    share,
+                    fraction,
                     values | {"downtime": harm, "split_brain_time": float(hit), "failovers": float(rare)},
                 )
 
 
 def toy(incidents: Incidents, seed: int) -> Year:
     """Return such a year, as sure as users have it by default."""
-    made = Toy(scenario(), 1, lambda label, share: nullcontext(), incidents)
+    made = Toy(scenario(), 1, lambda label, fraction: nullcontext(), incidents)
     made.seed = seed
     made.simulate(0.1, 3000)
     return made
@@ -236,9 +236,9 @@ def test_two_settings_are_compared_incident_by_incident() -> None:
     ended = change([sample(5, values)], [sample(5, [0.0] * 30)], "x")
 
     assert halved is not None
-    assert (halved.share, halved.error) == pytest.approx((-0.5, 0))
+    assert (halved.fraction, halved.error) == pytest.approx((-0.5, 0))
     assert ended is not None
-    assert ended.share == -1
+    assert ended.fraction == -1
     assert change([sample(5, [0.0] * 9)], [sample(5, [0.0] * 9)], "x") is None
 
 

@@ -91,7 +91,7 @@ def test_the_worst_pair_within_the_intervals_decides() -> None:
     found = change("downtime", before, after, allowed=0.1)
 
     assert found.decision == "worse"
-    assert [found.change, found.least, found.most] == pytest.approx([0.4, 13 / 11 - 1, 15 / 9 - 1])
+    assert [found.change, found.low, found.high] == pytest.approx([0.4, 13 / 11 - 1, 15 / 9 - 1])
     assert str(found) == "downtime +40% (+18% to +67%) against baseline"
     assert change("downtime", before, after, allowed=0.2).decision == "open"
     assert change("downtime", before, after, allowed=0.7).decision == "within"
