@@ -100,7 +100,7 @@ class Result(Run):
 
     @property
     def violations(self) -> list[Violated]:
-        """All violations of properties, including those after an assumption of the protocol was broken."""
+        """All violations, including those that are excused because the run broke a protocol assumption."""
         return [record for record in self.records if type(record) is Violated]
 
     @cached_property

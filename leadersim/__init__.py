@@ -75,6 +75,7 @@ if TYPE_CHECKING:
     from sim.hosted import synchronous as synchronous
     from sim.scenario import Scenario as Scenario
     from sim.scenario import find as find
+    from sim.trace.records import Violated as Violated
 
     __version__: str
 
@@ -89,6 +90,7 @@ _EXPORTS = {
     "leadersim.loading": ("load",),
     "leadersim.sim.scenario": ("find", "Scenario"),
     "leadersim.analysis.result": ("read", "Result"),
+    "leadersim.sim.trace.records": ("Violated",),
     "leadersim.analysis.measures.verdict": ("Verdict",),
     "leadersim.analysis.measures.metrics": ("Metrics",),
     "leadersim.analysis.tables": (
@@ -128,6 +130,7 @@ _MOVED = {
 }  # fmt: skip
 _REPLACEMENTS = {
     **{name: f"leadersim.{module}.{name}" for module, names in _MOVED.items() for name in names},
+    "Length": "leadersim.faults.PositiveDuration",
     "Ongoing": "leadersim.faults.ActiveFault",
     "registry": "leadersim.protocol (register, get and names)",
     "hunt": "leadersim.fuzz (whose argument `worlds` is now `cases`)",

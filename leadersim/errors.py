@@ -8,7 +8,7 @@
     |   +-- TraceError     a trace file that cannot be read
     +-- BusyLoop           a protocol keeps acting without letting simulated time advance
     +-- SimulatorError     a bug in leadersim
-    SweepLost              the worker processes of a sweep died or cannot be reached
+    +-- SweepLost          the worker processes of a sweep died or cannot be reached
     UnknownProtocol        a KeyError: no protocol has the requested name
 
 A violated invariant is not an exception. It is reported in the verdict of the result.
@@ -41,7 +41,7 @@ __all__ = [
 ]
 
 
-class SweepLost(Exception):
+class SweepLost(LeadersimError):
     """A sweep cannot continue, because its worker processes died or cannot be reached."""
 
 

@@ -164,7 +164,7 @@ class _Collector:
 
 
 def _names_protocol(text: str) -> bool:
-    """Return whether the `protocol:` of a YAML text is `module:Attribute`, or a known name or nearly one."""
+    """Return whether the text's `protocol:` is `module:Attribute` or a known name, allowing for a typo."""
     block = _PROTOCOL_BLOCK.search(text)
     match = block and _NAME.search(re.sub("#.*", "", block[1]))
     if not match:

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import pairwise
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from analysis.formatting import format_value
 from analysis.measures.availability import VIEWS, Interval, overlaps_ns, total_ns
@@ -73,7 +73,7 @@ def metric(name: str, *, unit: MetricUnit, doc: str = "") -> Callable[[_Compute]
     Args:
         name: The name in `expect:` and in tables.
         unit: The unit of the value that the function returns.
-        doc: The description for users. The default is the first line of the function's docstring.
+        doc: The description for users. The default is the first paragraph of the function's docstring.
 
     Raises:
         ValueError: A metric of that name already exists.
@@ -82,7 +82,8 @@ def metric(name: str, *, unit: MetricUnit, doc: str = "") -> Callable[[_Compute]
     def register(compute: _Compute) -> _Compute:
         if name in METRICS:
             raise ValueError(f"the metric {name} is declared twice")
-        summary = (compute.__doc__ or "").partition("\n")[0].removesuffix(".")
+        summary = (compute.__doc__ or "").partition("\n\n")[0]
+        summary = " ".join(summary.split()).removesuffix(".")
         METRICS[name] = Metric(unit, doc or summary[:1].lower() + summary[1:], compute)
         return compute
 
@@ -126,6 +127,18 @@ class Metrics(Mapping[str, Value]):
     def __getitem__(self, name: str) -> Value:
         measurement = self._measure(name)
         return None if isinstance(measurement, AtLeast) else measurement
+
+    def get(self, name: str, default: Any = None, /) -> Any:
+        """Return the value of a metric, or `default` for an unknown name.
+
+        Args:
+            name: The name of a metric.
+            default: What to return if there is no such metric.
+
+        Raises:
+            KeyError: The metric was renamed. Returning `default` would let old assertions pass unchecked.
+        """
+        return self[name] if rename_hint("metric", name) else super().get(name, default)
 
     def __iter__(self) -> Iterator[str]:
         yield from METRICS

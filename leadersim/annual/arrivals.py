@@ -3,7 +3,7 @@
 A fault occupies the cluster from its start until `calm_ns` after its end. Faults whose occupied periods
 overlap form one *incident*. Faults arrive as Poisson processes, independent of the cluster's state, so
 incidents are the busy periods of an M/G/infinity queue. Their frequency follows from the rates; only their
-effect has to be simulated.
+effect has to be simulated. The durations of each fault are stratified: a *band* is one range of quantiles.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ import math
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
+from inspect import isgeneratorfunction
 from itertools import accumulate
 
 import numpy as np
@@ -89,6 +90,10 @@ def _why_unsuitable(fault: Fault) -> str:
         return "found `from` or `until`; leave it out, since faults come all through the year"
     if fault.lasts and fault.duration_ns is None:
         key = "for" if not fault.why_no_duration() else "restart_after"
+        if isgeneratorfunction(fault.begin):
+            return (
+                f"a {fault.noun} ends by itself, but year needs an upper bound of its duration: `{key}: 5min`"
+            )
         return f"found a {fault.name} without an end, expected its length, such as `{key}: 5min`"
     return ""
 
@@ -163,7 +168,7 @@ class Arrivals:
         return max(0.0, YEAR_S * self._total * self.idle - sum(map(self.per_year, self.bands)))
 
     def one(self, band: Band, fraction: float) -> int:
-        """Return the fault's duration (ns) at the quantile `fraction` of this band's single-fault incidents."""
+        """Return the duration in ns at the quantile `fraction` of this band's single-fault incidents."""
         return self._duration_ns(band, self._alone(band), fraction)
 
     def _duration_ns(self, band: Band, weights: Floats, fraction: float) -> int:

@@ -12,6 +12,7 @@ from leadersim.fuzzing.oracle import EXCEPTION, check_case
 from leadersim.loading import from_dict
 from leadersim.runner.single import simulate
 from sim.errors import BusyLoop, UserError
+from sim.faults import NAME
 from sim.scenario import Scenario
 from sim.trace.expectation import Condition
 from sim.trace.records import Violated
@@ -54,17 +55,22 @@ class FailureSignature:
         condition: The condition that the metric fails; None for a property.
         excused: Whether violations count even after an assumption of the protocol was broken.
         loops: Whether the failure is the exception that ends a busy loop.
+        extended: Whether the scenario has a fault or workload of the user's, which may be what raises.
     """
 
     name: str
     condition: Condition | None = None
     excused: bool = False
     loops: bool = False
+    extended: bool = False
 
     @property
     def is_bug(self) -> bool:
-        """Whether a guarantee was violated although all assumptions of the protocol held."""
-        return not self.excused and self.condition is None
+        """Whether a guarantee was violated although all assumptions of the protocol held.
+
+        No protocol guarantees that an external store gets no stale writes: only fencing prevents those.
+        """
+        return not (self.excused or self.extended) and self.condition is None and self.name != "stale_write"
 
     @property
     def phrase(self) -> str:
@@ -103,7 +109,9 @@ def signature_of(scenario: Scenario, seed: int) -> FailureSignature | None:
     except UserError:
         raise
     except Exception as error:
-        return FailureSignature(EXCEPTION, loops=isinstance(error, BusyLoop))
+        extended = any(NAME in entry for entry in scenario.written.get("faults", ()))
+        extended |= scenario.workload is not None and ":" in scenario.workload.name
+        return FailureSignature(EXCEPTION, loops=isinstance(error, BusyLoop), extended=extended)
     measured = Metrics(run)
     verdict = judge(run, scenario.preconditions, scenario.expect, measured)
     unexcused = [violation for violation in verdict.violations if not violation.broken_assumption]

@@ -165,7 +165,7 @@ class Promise:
 
 @message
 class Propose:
-    """Asks an acceptor to accept the proposal for `lease` ns on its own clock."""
+    """Asks an acceptor to accept a proposal, and to keep it for `lease` nanoseconds by its own clock."""
 
     ballot: Ballot
     proposal: Accepted

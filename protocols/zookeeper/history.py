@@ -16,7 +16,7 @@ from protocols.zookeeper.tree import DataTree, Outcome
 
 
 class TxnLog:
-    """Transactions base_index + 1 ... last_index, by zxid; implements `protocols.api.ReplicatedLog`."""
+    """The transaction log after the snapshot, in zxid order. It implements `protocols.api.ReplicatedLog`."""
 
     __slots__ = ("_entries", "_zxids", "base_index", "base_zxid")
 

@@ -199,7 +199,7 @@ class Node:
         self._divert_timers()
         self.trace.happened(Paused(self.now, self.name))
 
-    def resume(self, timers_first: bool) -> None:
+    def resume(self, timers_first: bool = True) -> None:
         """Resume the process, and deliver the overdue timers before or after the queued messages."""
         if not self.paused:
             return

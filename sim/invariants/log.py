@@ -151,7 +151,7 @@ class StateMachineSafety(Invariant):
         self._next[node] = index
 
     def restored(self, node: str, index: int, term: int) -> None:
-        """Expect the entry that follows the snapshot next."""
+        """Note that the node installed a snapshot up to `index`, so it must apply `index + 1` next."""
         self._next[node] = index + 1
 
     def crashed(self, node: str) -> None:

@@ -150,11 +150,14 @@ def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, 
     """Replace the protocol by `name`. Drop the parameters that it does not have, and return their names."""
     argument = f"--protocol {name}"
     try:
-        known = known_keys(specification("protocol", name, trust))
+        spec = specification("protocol", name, trust)
     except ValueError as error:
         raise ScenarioError([*document.problems, Problem(argument, 1, 12, "", str(error))]) from None
     block = document.values.get("protocol")
     written = block if isinstance(block, Mapping) else {}
+    known = list(known_keys(spec))
+    if "preset" in known and written.get("preset") not in [preset.name for preset in spec.presets]:
+        known.remove("preset")  # it is a preset of the protocol that is replaced
     kept = {key: value for key, value in written.items() if key in known}
     document.values["protocol"] = {**kept, "name": name}
     document.places[("protocol", "name")] = Place(1, 1, 1, 12, argument)

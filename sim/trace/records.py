@@ -270,13 +270,21 @@ class BoundMeasured:
 
 @record
 class Violated:
-    """An invariant was violated. `evidence` gives the values, and `nodes` the nodes involved."""
+    """The record of a violated property. `Result.violations` is a list of these.
+
+    Attributes:
+        at_ns: The time of the violation, in nanoseconds since the start of the run.
+        property: The name of the property, as `leadersim show properties` lists it.
+        nodes: The names of the nodes involved.
+        evidence: A sentence with the values that violate it.
+        broken_assumption: The assumption of the protocol that the run had broken before, or "" if none.
+    """
 
     at_ns: int
     property: str
     nodes: tuple[str, ...]
     evidence: str
-    broken_assumption: str  # "" or the assumption that the run had broken before
+    broken_assumption: str
 
 
 # Kept at the levels `summary` and `full` only ----------------------------------------------------

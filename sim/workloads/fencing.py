@@ -47,7 +47,8 @@ NONE_ADMITTED = Admitted()
 class Fence:
     """The rule by which a resource admits requests. This base class admits all of them: no fencing.
 
-    `claim` is an optional field of the request. Each subclass defines its meaning.
+    Besides its term, a request may carry a `claim`: an explicit fencing token in `ByOrder`, and the
+    expected current owner where fencing is by compare-and-set.
     """
 
     fenced = False

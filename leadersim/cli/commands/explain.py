@@ -153,10 +153,16 @@ class ExplanationReport:
         )
 
     def _bug_notice(self) -> str:
-        """Return a notice that the protocol has a bug if all its assumptions held; otherwise ""."""
-        if not self.explanation.signature.is_bug:
+        """Return whether the protocol has a bug, as a sentence; "" if the failure does not tell."""
+        signature, protocol = self.explanation.signature, self.case["protocol"]["name"]
+        if signature.excused:
+            return wrapped(f"An assumption of {protocol} was broken first, so this is not a bug in it.")
+        if signature.extended:
+            return wrapped(
+                "Your own fault or workload may have raised it: `leadersim run` shows the traceback."
+            )
+        if not signature.is_bug:
             return ""
-        protocol = self.case["protocol"]["name"]
         more = " Settings only hide it." if self.explanation.mitigations else ""
         return wrapped(f"All assumptions of {protocol} held, so this is a bug in {protocol}.{more}")
 

@@ -21,6 +21,7 @@ from analysis.measures.metrics import METRICS, anomaly_metric
 from leadersim.cli.output.console import Exit, color_option, current_look, json_of, say
 from protocols.api import SECOND, ParameterKind, has_effect
 from sim.errors import UserError
+from sim.renames import rename_hint
 from sim.trace.expectation import VIOLATION_PREFIX
 
 if TYPE_CHECKING:
@@ -143,7 +144,8 @@ def _search(words: Sequence[str], verbose: bool, as_json: bool) -> None:
     if not matches:
         near = get_close_matches(words[-1], [*TOPICS, *(name.rpartition("/")[2] for _, name, _ in index)], 1)
         hint = f"did you mean {near[0]}?" if near else "`leadersim show` lists the topics"
-        raise UserError(f"nothing matches {' '.join(words)!r}; {hint}")
+        renamed = rename_hint("metric", words[-1]) or rename_hint("key", words[-1])
+        raise UserError(f"nothing matches {' '.join(words)!r}{renamed or f'; {hint}'}")
     if as_json:
         sys.stdout.write(
             json_of([{"kind": topic, "name": name, "doc": text} for topic, name, text in matches])

@@ -14,8 +14,10 @@ from leadersim import run
 from leadersim.cli import status
 from leadersim.cli.output.wording import phrase
 from leadersim.diagnosis.ablation import explain
-from leadersim.diagnosis.failure import FailureSignature
+from leadersim.diagnosis.failure import FailureSignature, signature_of
 from leadersim.diagnosis.mitigations import Mitigation
+from leadersim.faults import Fault
+from leadersim.loading import loads
 from protocols import registry
 from protocols.api import ProtocolSpec
 from protocols.classic.bully import Bully
@@ -284,3 +286,26 @@ def test_a_failing_run_names_the_command(incident: str, capsys: pytest.CaptureFi
     """As its last line, with what changes the run."""
     assert status(["run", incident, "--seed", "4"]) == 1
     assert capsys.readouterr().out.splitlines()[-1] == "why:    leadersim explain frozen.yaml --seed 4"
+
+
+class Raises(Fault):
+    """A user's fault with a bug."""
+
+    def begin(self, on: Any) -> None:
+        raise TypeError("a bug in the fault")
+
+
+@pytest.mark.parametrize(
+    "parts",
+    [
+        "workload: {name: external-store, rate: 20/s}\nfaults: [{at: 1s, isolate: leader, for: 2s}]",
+        f"faults: [{{at: 1s, name: '{__name__}:Raises'}}]",
+    ],
+    ids=["unfenced store", "exception in a fault"],
+)
+def test_raft_is_not_blamed_for_what_it_does_not_guarantee(parts: str) -> None:
+    """All of Raft's assumptions hold in both runs."""
+    signature = signature_of(loads(f"duration: 4s\nprotocol: raft\n{parts}"), seed=1)
+
+    assert signature is not None
+    assert (signature.excused, signature.is_bug) == (False, False)

@@ -98,3 +98,11 @@ def test_presets_of_all_protocols_are_sound() -> None:
         assert all(setting.source for setting in preset.settings.values()), (spec.name, preset.name)
         assert not [*spec.check(spec.parameters(**preset.values()))], (spec.name, preset.name)
         assert len({each.name for each in spec.presets}) == len(spec.presets), spec.name
+
+
+def test_the_preset_of_a_replaced_protocol_is_dropped() -> None:
+    """Like its other settings, even if the new protocol has presets of its own."""
+    values = {"duration": "1min", "protocol": {"name": "raft", "preset": "etcd-3.5"}}
+
+    assert from_dict(values, protocol="kubernetes").dropped == ("preset",)
+    assert from_dict(values, protocol="etcd-election").dropped == ()
