@@ -336,9 +336,7 @@ def halve_screen(estimate: Year, tried: Tried, command: str) -> str:
 
 def _advice(name: str, tried: Tried) -> tuple[list[str], Mitigation | None]:
     """Return the advice and the mitigation to apply: the cheapest that halves or eliminates the quantity."""
-    known = [
-        (mitigation, changes[name].fraction) for mitigation, changes in tried if changes[name] is not None
-    ]  # type: ignore[union-attr]
+    known = [(mitigation, effect.fraction) for mitigation, changes in tried if (effect := changes[name])]
     halves = next((mitigation for mitigation, change in known if change <= HALVED), None)
     ends = next((mitigation for mitigation, change in known if change <= ENDED), None)
     noun = _noun(name)

@@ -288,7 +288,7 @@ def test_a_failing_run_names_the_command(incident: str, capsys: pytest.CaptureFi
     assert capsys.readouterr().out.splitlines()[-1] == "why:    leadersim explain frozen.yaml --seed 4"
 
 
-class Raises(Fault):
+class FaultWithBug(Fault):
     """A user's fault with a bug."""
 
     def begin(self, on: Any) -> None:
@@ -299,7 +299,7 @@ class Raises(Fault):
     "parts",
     [
         "workload: {name: external-store, rate: 20/s}\nfaults: [{at: 1s, isolate: leader, for: 2s}]",
-        f"faults: [{{at: 1s, name: '{__name__}:Raises'}}]",
+        f"faults: [{{at: 1s, name: '{__name__}:FaultWithBug'}}]",
     ],
     ids=["unfenced store", "exception in a fault"],
 )
