@@ -267,8 +267,8 @@ def test_exception_in_code_of_users_fails_their_runs(
 
 def test_scenario_that_a_protocol_cannot_run_is_skipped(capsys: pytest.CaptureFixture[str]) -> None:
     """Of several; with the reason. One alone is refused."""
-    assert status(["run", "zk-client-crash", "leader-crash", "--protocol", "raft"]) == 0
+    assert status(["run", "api-hangs-60s", "leader-crash", "--protocol", "raft"]) == 0
     told = capsys.readouterr().err
     assert "skipped" in told
-    assert "zk-client-crash.yaml with raft: unknown preset" in told
-    assert status(["run", "zk-client-crash", "--protocol", "raft"]) == 2
+    assert "api-hangs-60s.yaml with raft: found 's1'" in told
+    assert status(["run", "api-hangs-60s", "--protocol", "raft"]) == 2

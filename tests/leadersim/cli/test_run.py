@@ -142,7 +142,10 @@ def test_parameters_left_out_are_named(monkeypatch: pytest.MonkeyPatch, capsys: 
     install(monkeypatch, passing, [FakeScenario(dropped=("snapshot_entries",))])
 
     status(words("run toy --protocol bully --json"))
-    assert capsys.readouterr().err == "leadersim: bully has no parameter snapshot_entries; left out\n"
+    assert (
+        capsys.readouterr().err
+        == "leadersim: the scenario's snapshot_entries cannot be applied to bully; left out\n"
+    )
 
 
 @dataclass(frozen=True)
