@@ -43,6 +43,9 @@ def setup(app: Sphinx) -> dict[str, bool]:
     pages = {"commands": commands, "scenarios": scenarios, "protocols": protocols, "metrics": metrics}
     for name, lines in (pages | {"python": python}).items():
         _write(HERE / "reference" / f"{name}.md", "\n".join(lines()).encode() + b"\n")
+    for copy in (HERE / "notebooks").glob("*.ipynb"):
+        if not (HERE.parent / "notebooks" / copy.name).exists():  # renamed or deleted since the last build
+            copy.unlink()
     for notebook in (HERE.parent / "notebooks").glob("*.ipynb"):
         _write(HERE / "notebooks" / notebook.name, notebook.read_bytes())
     app.connect("source-read", _beside)

@@ -28,7 +28,7 @@ SIZES = {
 WHOLE = """
 import resource, sys, time
 begun = time.process_time()
-from analysis import frames
+from analysis import tables as frames
 names = ("runs", "elections", "incidents", "failovers", "leaderships", "outages")
 tables = [getattr(frames, name)(sys.argv[1]) for name in names]
 runs, elections, incidents, losses = tables[:4]

@@ -185,7 +185,15 @@ def _problem(arguments: Sequence[str], folder: Path, allowed: Sequence[str]) -> 
 def test_damaged_files(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """What a dry run accepts can be run, too."""
     sys.addaudithook(_note)
-    own = (ROOT, sys.prefix, sys.base_prefix, get_cachedir(), "/usr/share", "/dev/null")
+    own = (
+        ROOT,
+        sys.prefix,
+        sys.base_prefix,
+        get_cachedir(),
+        "/usr/share",
+        "/dev/null",
+        "/proc/self",
+    )  # its own memory
     allowed = [os.path.realpath(each) for each in own]
     weights, cases = zip(*_cases(folder), strict=True)
     first = int(os.environ.get("FIRST", "0"))
