@@ -298,7 +298,8 @@ class FaultWithBug(Fault):
 @pytest.mark.parametrize(
     "parts",
     [
-        "workload: {name: external-store, rate: 50/s, work: 15ms}\nfaults: [{at: 1s, pause: leader, for: 2s}]",
+        "workload: {name: external-store, rate: 50/s, work: 15ms}\n"
+        "faults: [{at: 1s, pause: leader, for: 2s}]",
         f"faults: [{{at: 1s, name: '{__name__}:FaultWithBug'}}]",
     ],
     ids=["unfenced store", "exception in a fault"],
