@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, ClassVar, TypeVar
 
-from protocols.api import Assumptions, Group, Handler, Host, NodeId, Process, Refused, Role
+from protocols.api import Assumptions, Group, Handler, Host, NodeId, Process, Refused, Role, parameter
 from protocols.script import Call, Script, ScriptRunner, Sleep
 
 PPM = 1_000_000
@@ -492,3 +492,45 @@ class Contender:
             return reply.request == request and type(reply) is not but
 
         return Call(to, message, timeout_ns, matches)
+
+
+def rate_bound_parameter() -> Any:
+    """Declare the parameter `rate_bound`, which several lease protocols have in common."""
+    return parameter(
+        0.001,
+        "ratio",
+        "Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder "
+        "shortens its lease by about twice this fraction.",
+        0,
+    )
+
+
+def pause_bound_parameter() -> Any:
+    """Declare the parameter `pause_bound`, which several lease protocols have in common."""
+    return parameter(
+        0,
+        "duration",
+        "Longest process pause to tolerate. The holder subtracts it from its lease.",
+        0,
+        kind="pause_bound",
+    )
+
+
+def hold_for_parameter() -> Any:
+    """Declare the parameter `hold_for`, which several lease protocols have in common."""
+    return parameter(
+        0,
+        "duration",
+        "How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.",
+        0,
+        kind="hold_time",
+    )
+
+
+def unsafe_parameter() -> Any:
+    """Declare the parameter `unsafe`, which several lease protocols have in common."""
+    return parameter(
+        False,
+        "flag",
+        "Accept settings that break the safety rules, in order to study the resulting failures.",
+    )

@@ -36,10 +36,14 @@ from protocols.lease.base import (
     assume_bounds,
     check_rate_bound,
     contender_role,
+    hold_for_parameter,
     one_of,
+    pause_bound_parameter,
+    rate_bound_parameter,
     renewed_in_time,
     server_role,
     shortened,
+    unsafe_parameter,
 )
 from protocols.script import Script, Sleep
 
@@ -80,20 +84,8 @@ class DatabaseRowParameters:
         "How long a contender waits for a statement's result before it treats the statement as failed.",
         1,
     )
-    rate_bound: float = parameter(
-        0.001,
-        "ratio",
-        "Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder "
-        "shortens its lease by about twice this fraction.",
-        0,
-    )
-    pause_bound: int = parameter(
-        0,
-        "duration",
-        "Longest process pause to tolerate. The holder subtracts it from its lease.",
-        0,
-        kind="pause_bound",
-    )
+    rate_bound: float = rate_bound_parameter()
+    pause_bound: int = pause_bound_parameter()
     clock_error: int = parameter(
         10 * MS,
         "duration",
@@ -150,18 +142,8 @@ class DatabaseRowParameters:
         "How long the standby waits without hearing from the primary before it promotes itself.",
         1,
     )
-    hold_for: int = parameter(
-        0,
-        "duration",
-        "How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.",
-        0,
-        kind="hold_time",
-    )
-    unsafe: bool = parameter(
-        False,
-        "flag",
-        "Accept settings that break the safety rules, in order to study the resulting failures.",
-    )
+    hold_for: int = hold_for_parameter()
+    unsafe: bool = unsafe_parameter()
 
     @property
     def validity(self) -> int:

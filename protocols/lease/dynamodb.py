@@ -31,9 +31,11 @@ from protocols.lease.base import (
     RequestId,
     clock_must_not_step,
     contender_role,
+    hold_for_parameter,
     one_of,
     seconds,
     server_role,
+    unsafe_parameter,
 )
 from protocols.script import Call, Script, Sleep
 
@@ -73,18 +75,8 @@ class DynamoDbParameters:
         "The clock on which contenders measure the lease: monotonic, or wall (unsafe).",
         choices=CLOCKS,
     )
-    hold_for: int = parameter(
-        0,
-        "duration",
-        "How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.",
-        0,
-        kind="hold_time",
-    )
-    unsafe: bool = parameter(
-        False,
-        "flag",
-        "Accept settings that break the safety rules, in order to study the resulting failures.",
-    )
+    hold_for: int = hold_for_parameter()
+    unsafe: bool = unsafe_parameter()
 
 
 def check(parameters: DynamoDbParameters) -> Iterator[str]:

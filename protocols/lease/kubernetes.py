@@ -35,6 +35,7 @@ from protocols.lease.base import (
     one_of,
     seconds,
     server_role,
+    unsafe_parameter,
 )
 from protocols.script import Call, Script, Sleep
 
@@ -114,11 +115,7 @@ class KubernetesParameters:
         "The clock on which contenders measure the lease: monotonic, or wall (unsafe).",
         choices=CLOCKS,
     )
-    unsafe: bool = parameter(
-        False,
-        "flag",
-        "Accept settings that break the safety rules, in order to study the resulting failures.",
-    )
+    unsafe: bool = unsafe_parameter()
 
     def identity(self, number: int) -> str:
         """Return the fixed identity of the contender with this zero-based index, or "" if it has none."""

@@ -28,9 +28,12 @@ from protocols.lease.base import (
     Image,
     assume_bounds,
     check_rate_bound,
+    pause_bound_parameter,
+    rate_bound_parameter,
     renewed_in_time,
     seconds,
     shortened,
+    unsafe_parameter,
 )
 from protocols.quorum import majority
 from protocols.script import Gather, Script, Sleep
@@ -73,20 +76,8 @@ class PaxosLeaseParameters:
         "Upper bound on the random delay before a proposer starts or retries a round.",
         1,
     )
-    rate_bound: float = parameter(
-        0.001,
-        "ratio",
-        "Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder "
-        "shortens its lease by about twice this fraction.",
-        0,
-    )
-    pause_bound: int = parameter(
-        0,
-        "duration",
-        "Longest process pause to tolerate. The holder subtracts it from its lease.",
-        0,
-        kind="pause_bound",
-    )
+    rate_bound: float = rate_bound_parameter()
+    pause_bound: int = pause_bound_parameter()
     silent_restart: bool = parameter(
         True,
         "flag",
@@ -100,11 +91,7 @@ class PaxosLeaseParameters:
         0,
         kind="hold_time",
     )
-    unsafe: bool = parameter(
-        False,
-        "flag",
-        "Accept settings that break the safety rules, in order to study the resulting failures.",
-    )
+    unsafe: bool = unsafe_parameter()
 
     @property
     def validity(self) -> int:

@@ -33,9 +33,11 @@ from protocols.lease.base import (
     RequestId,
     clock_must_not_step,
     contender_role,
+    hold_for_parameter,
     one_of,
     seconds,
     server_role,
+    unsafe_parameter,
 )
 from protocols.script import Script, Sleep
 
@@ -126,18 +128,8 @@ class RedlockParameters:
         "The clock on which the holder measures the lock's validity: monotonic, or wall (unsafe).",
         choices=CLOCKS,
     )
-    hold_for: int = parameter(
-        0,
-        "duration",
-        "How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.",
-        0,
-        kind="hold_time",
-    )
-    unsafe: bool = parameter(
-        False,
-        "flag",
-        "Accept settings that break the safety rules, in order to study the resulting failures.",
-    )
+    hold_for: int = hold_for_parameter()
+    unsafe: bool = unsafe_parameter()
 
     @property
     def majority(self) -> int:
