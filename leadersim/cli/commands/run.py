@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
+from click.core import ParameterSource
 
 import leadersim
 from analysis.measures.metrics import format_metric
@@ -95,8 +96,7 @@ def run(
     Several seeds, protocols or values make a sweep. It prints one summary with confidence intervals, and
     --out saves Parquet tables.
     """
-    if dry_run and (baseline or save_baseline):
-        raise click.UsageError("--dry-run cannot be combined with a baseline")
+    _refuse_unused_options()
     request = Request.of(**flags, allow_code=not dry_run)
     if baseline is not None:
         from leadersim.cli.commands.baseline import check
@@ -132,6 +132,22 @@ def _run_sweep(request: Request) -> Exit:
         text = configuration_summary(summaries[0]) if len(summaries) == 1 else comparison_table(summaries)
         sys.stdout.write(f"{text}\n{outcome.verdict()}")
     return outcome.close()
+
+
+def _refuse_unused_options() -> None:
+    """Refuse options that would have no effect in combination with the others."""
+    context = click.get_current_context()
+    given = {
+        option.opts[0]
+        for option in context.command.params
+        if context.get_parameter_source(str(option.name)) is ParameterSource.COMMANDLINE
+    }
+    if "--allow" in given and "--baseline" not in given:
+        raise click.UsageError("--allow has no effect without --baseline")
+    mode = sorted(given & {"--baseline", "--save-baseline", "--dry-run"})
+    others = mode[1:] + sorted(given & {"--trace", "--verify-determinism"})
+    if mode and others:
+        raise click.UsageError(f"{mode[0]} cannot be combined with {others[0]}")
 
 
 def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
