@@ -5,6 +5,7 @@ The scenario format belongs to a lower layer than the metrics, so this module is
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -16,11 +17,15 @@ from sim.scenario.model import Scenario
 from sim.schema import yaml_document
 from sim.schema.trust import Trust, Trusted
 
+_log = logging.getLogger("leadersim.notices")
+
 
 def load(
     path: str | Path, overrides: Sequence[str] = (), protocol: str | None = None, *, trusted: Trusted = True
 ) -> Scenario:
     """Read and validate a scenario file. Paths in the file are relative to its directory.
+
+    The scenario's `notices` are logged at level INFO, which is how the command line prints them.
 
     Args:
         path: The YAML file. `find` returns the path of a shipped scenario.
@@ -44,7 +49,10 @@ def load(
         7
     """
     trust = Trust(Path(path).parent, trusted)
-    return build(read_document(path, trust), trust, overrides, protocol, METRICS)
+    scenario = build(read_document(path, trust), trust, overrides, protocol, METRICS)
+    for notice in scenario.notices:
+        _log.info("%s: %s", scenario.name, notice)
+    return scenario
 
 
 def loads(

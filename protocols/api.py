@@ -569,6 +569,8 @@ class ProtocolSpec:
         workload: For a protocol that issues its own writes, the workload that checks them. It replaces the
             scenario's workload, and its parameters are None.
         runner: Executes runs in another process, as hosted services require. None runs them in this one.
+        notices: A function from the parameters to what the user should know about them: one line for each
+            value that the real program derives, rounds or caps, and for each default that is unsafe.
 
     Example:
         >>> from leadersim.protocol import get
@@ -594,6 +596,7 @@ class ProtocolSpec:
     conditions: Callable[[Any], Mapping[str, Assumptions | None]] = lambda parameters: {}
     workload: Workload | None = None
     runner: Runner | None = None
+    notices: Callable[[Any], Iterable[str]] = lambda parameters: ()
 
     def assumed(self, parameters: Any) -> Assumptions:
         """Return the protocol's assumptions for an instance of its parameters dataclass.

@@ -263,6 +263,13 @@ class Scenario(Model):
         return self._dropped
 
     @property
+    def notices(self) -> tuple[str, ...]:
+        """Remarks on the settings, such as a value that the real program rounds, or an unsafe default."""
+        spec, parameters = self.protocol.spec, self.protocol.parameters
+        of_faults = (line for fault in self.faults for line in fault.notices(spec, parameters))
+        return tuple(dict.fromkeys((*spec.notices(parameters), *of_faults)))
+
+    @property
     def written(self) -> dict[str, Any]:
         """The scenario as a mapping in the file format, with overrides applied. Lists are tuples."""
         return self._written

@@ -1,4 +1,4 @@
-"""Notices that the library logs, such as the one about a schema 1 file, printed on stderr."""
+"""Notices that the library logs, such as `Scenario.notices`, printed on stderr."""
 
 from __future__ import annotations
 
