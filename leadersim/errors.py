@@ -5,6 +5,7 @@
     LeadersimError
     +-- UserError          invalid input; the command prints one line and exits with code 2
     |   +-- ScenarioError  an invalid scenario, with one `Problem` for each mistake
+    |   +-- NotSimulated   a hosted service did something that cannot be simulated
     |   +-- TraceError     a trace file that cannot be read
     +-- BusyLoop           a protocol keeps acting without letting simulated time advance
     +-- SimulatorError     a bug in leadersim
@@ -26,11 +27,21 @@ Example:
 from __future__ import annotations
 
 from protocols.registry import UnknownProtocol
-from sim.errors import BusyLoop, LeadersimError, Problem, ScenarioError, SimulatorError, TraceError, UserError
+from sim.errors import (
+    BusyLoop,
+    LeadersimError,
+    NotSimulated,
+    Problem,
+    ScenarioError,
+    SimulatorError,
+    TraceError,
+    UserError,
+)
 
 __all__ = [
     "BusyLoop",
     "LeadersimError",
+    "NotSimulated",
     "Problem",
     "ScenarioError",
     "SimulatorError",

@@ -23,6 +23,14 @@ class TraceError(UserError):
     """A trace or result file is unreadable, truncated, corrupt, or of another format version."""
 
 
+class NotSimulated(UserError):
+    """A hosted service did something that the simulator cannot reproduce faithfully.
+
+    The message is one line with the call, its file and line, and what to do instead. The run is abandoned
+    even if the service catches this exception.
+    """
+
+
 class BusyLoop(LeadersimError):
     """A protocol keeps acting without letting simulated time advance.
 

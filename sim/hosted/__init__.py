@@ -164,6 +164,7 @@ def service(
         roles=tuple(roles),
         check=lambda parameters: (),
         exclusive_leadership=True,
+        guarantees=("uncaught_exception",),
         times_ns=(SECOND // 10, 10 * SECOND),
         workload=OWN_WRITES if writes else None,
         runner=None if fork_server.inside else fork_server.call,

@@ -35,6 +35,7 @@ from random import Random as _Random
 from typing import Any, NoReturn
 
 from protocols.api import SECOND, NodeId
+from sim.errors import NotSimulated
 
 UPTIME_NS = 86_400 * SECOND
 """The initial reading of monotonic clocks. It is not 0, which programs often use to mean "never"."""
@@ -70,10 +71,6 @@ class ImportContext:
 current: Any = None
 """The `Program` whose turn it is, an `ImportContext`, or None while the simulator itself runs."""
 refusals: list[str] = []
-
-
-class NotSimulated(RuntimeError):
-    """The service made a call that is nondeterministic or that the simulator does not support."""
 
 
 def refuse(what: str, instead: str) -> NoReturn:

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from protocols.api import ProtocolSpec
-from sim.invariants import leadership, log, sessions
+from sim.invariants import leadership, log, programs, sessions
 from sim.invariants.base import FILTERED_KINDS, Handler, History, Invariant, Report, View, handlers
 
 __all__ = [
@@ -54,6 +54,7 @@ OPT_IN: tuple[type[Invariant], ...] = (
     sessions.PrimaryOrder,
     sessions.EphemeralLifetime,
     sessions.SessionLifetime,
+    programs.UncaughtException,
 )
 
 CHECKED_ELSEWHERE = {

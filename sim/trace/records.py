@@ -233,6 +233,24 @@ class FaultStarted:
 
 
 @record
+class ProcessRaised:
+    """A hosted program did not catch an exception, in any thread or task, or it exited with a failure status.
+
+    There is one record for each occurrence; those with the same `exception` and `traceback` are the same
+    finding. `exception` is the name of the class as Python prints it, and "SystemExit" for an exit.
+    `traceback` has the frames, innermost last, without the heading and the line of the exception. A `fatal`
+    one is a programming error, which also violates `uncaught_exception`.
+    """
+
+    at_ns: int
+    node: str
+    exception: str
+    message: str = field(metadata=NOT_DIGESTED)
+    traceback: str = field(metadata=NOT_DIGESTED)
+    fatal: bool
+
+
+@record
 class FaultEnded:
     """A fault ended, and its effect was undone."""
 
@@ -420,7 +438,7 @@ TRACE_EVENTS: tuple[type, ...] = (
     RunStarted, RunEnded, Led, Followed, ServiceLed, ServiceFollowed, Campaigned, LeaderKnown,
     Served, Answered, MembersChanged, Stalled, Crashed, Started, StartRefused, Paused, Resumed,
     LinksCut, LinksHealed, FaultStarted, FaultEnded, ClockChanged, WriteJudged,
-    AnomalyDetected, AnomalyTotal, BoundMeasured, Violated,
+    AnomalyDetected, AnomalyTotal, BoundMeasured, ProcessRaised, Violated,
 )  # fmt: skip
 DETAILS: tuple[type, ...] = (Operation, Message, Saved, Synced, TimerFired, Noted)
 

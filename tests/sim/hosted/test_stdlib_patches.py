@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from sim.errors import UserError
+from sim.errors import NotSimulated, UserError
 from sim.hosted import fork_server, stdlib_patches
 from tests.sim.hosted.asking import ANSWERED, REFUSED
 
@@ -81,9 +81,7 @@ def test_refusal_does_not_name_an_installed_leadersim(monkeypatch: pytest.Monkey
     monkeypatch.setattr(stdlib_patches, "_PACKAGES", (str(Path(stdlib_patches.__file__).parents[2]),))
     monkeypatch.setattr(stdlib_patches, "refusals", [])
 
-    with pytest.raises(
-        stdlib_patches.NotSimulated, match=r"called at tests/sim/hosted/test_stdlib_patches.py:\d+ in test"
-    ):
+    with pytest.raises(NotSimulated, match=r"called at tests/sim/hosted/test_stdlib_patches.py:\d+ in test"):
         stdlib_patches.refuse("a question", "do not ask")
 
 

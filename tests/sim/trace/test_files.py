@@ -32,6 +32,7 @@ from sim.trace.records import (
     Noted,
     Operation,
     Paused,
+    ProcessRaised,
     Record,
     Resumed,
     RunEnded,
@@ -82,6 +83,7 @@ SAMPLE: list[Record] = [
     Followed(21, "n1", 1, "crashed"),
     Crashed(21, "n1", "crash", False),
     StartRefused(22, "n1", "checksum mismatch"),
+    ProcessRaised(22, "n2", "KeyError", "1", "  File \"a.py\", line 1, in f\n", True),
     RunEnded(23, "duration"),
 ]  # fmt: skip
 

@@ -1,0 +1,20 @@
+"""The invariant of hosted programs."""
+
+from __future__ import annotations
+
+from sim.invariants.base import Invariant
+
+
+class UncaughtException(Invariant):
+    """No thread or task of a hosted program ends with a built-in exception other than OSError.
+
+    Such an exception is a programming error. A library's own exception, an `OSError` or an explicit exit is
+    not, because that is how many programs give up the leadership.
+    """
+
+    name = "uncaught_exception"
+
+    def process_raised(self, node: str, exception: str, place: str, fatal: bool) -> None:
+        """Report the first fatal exception of each class and place."""
+        if fatal:
+            self.violated((exception, place), (node,), f"{node} did not catch {exception} at {place}")
