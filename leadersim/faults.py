@@ -23,8 +23,8 @@ from __future__ import annotations
 from sim.faults.admin import Campaign, Members, Transfer
 from sim.faults.base import ActiveFault, Fault
 from sim.faults.disk_and_clock import ClockFault, DiskFault
-from sim.faults.network import Bridge, Cut, Degrade, Flap, Heal, Isolate, Partition, Ring
-from sim.faults.process import Crash, Pause, Restart, Slow, Stop
+from sim.faults.network import Bridge, Cut, Degrade, Flap, Heal, Isolate, Partition, ResetConnections, Ring
+from sim.faults.process import Crash, Freeze, Pause, PowerOff, Restart, Slow, Stop
 from sim.schema.base import Duration, PositiveDuration
 from sim.schema.selectors import Targets
 
@@ -40,12 +40,15 @@ __all__ = [
     "Duration",
     "Fault",
     "Flap",
+    "Freeze",
     "Heal",
     "Isolate",
     "Members",
     "Partition",
     "Pause",
     "PositiveDuration",
+    "PowerOff",
+    "ResetConnections",
     "Restart",
     "Ring",
     "Slow",

@@ -122,6 +122,30 @@ class Random(Protocol):
         """
 
 
+class Transport(Protocol):
+    """The connections of a process. They belong to its machine's kernel, which runs while it is paused."""
+
+    @property
+    def timer(self) -> Timer:
+        """The retransmission timer."""
+
+    def retransmit_while_paused(self) -> None:
+        """Handle the expiry of `timer` without calling the process."""
+
+    def while_paused(self) -> Callable[[NodeId, Any], bool]:
+        """Return the handler of all messages during one pause.
+
+        It answers as the kernel would, and returns whether the process gets the message when it resumes.
+        """
+
+    def resets(self) -> list[tuple[NodeId, Any, Any]]:
+        """Return for each connection its peer, and the messages that reset this end and the other end."""
+
+
+RestartPolicy = Literal["kubelet", "systemd", "never"] | int
+"""Who restarts a process after `Host.exit`, or a fixed delay in nanoseconds."""
+
+
 class Host(Protocol):
     """A process's only access to the network, its disk, its clocks and the trace."""
 
@@ -173,6 +197,23 @@ class Host(Protocol):
 
         Args:
             to: The name of the other node.
+        """
+
+    def attach(self, transport: Transport) -> None:
+        """Hand the process's connections to the kernel, so that pauses and connection resets apply to them.
+
+        Args:
+            transport: The connections. The TCP model of the built-in protocols attaches itself.
+        """
+
+    def exit(self, reason: str) -> None:
+        """End this process when the current handler returns. It stops leading at once.
+
+        Messages that it has sent still travel, unless they wait for the disk. It is restarted according to
+        `ProtocolSpec.restart`, unless it was asked to `Stop`.
+
+        Args:
+            reason: A short explanation for the trace, such as "leader election lost".
         """
 
     def lead(self, term: int) -> None:
@@ -571,6 +612,9 @@ class ProtocolSpec:
         runner: Executes runs in another process, as hosted services require. None runs them in this one.
         notices: A function from the parameters to what the user should know about them: one line for each
             value that the real program derives, rounds or caps, and for each default that is unsafe.
+        restart: How a process is restarted after `Host.exit`, unless the scenario sets `nodes.restart`.
+            "kubelet": after 1 s, and then with a back-off from 10 s to 5 min. "systemd": after 100 ms, but at
+            most five starts in 10 s. "never". An int is a fixed delay in nanoseconds.
 
     Example:
         >>> from leadersim.protocol import get
@@ -597,6 +641,7 @@ class ProtocolSpec:
     workload: Workload | None = None
     runner: Runner | None = None
     notices: Callable[[Any], Iterable[str]] = lambda parameters: ()
+    restart: RestartPolicy = "systemd"
 
     def assumed(self, parameters: Any) -> Assumptions:
         """Return the protocol's assumptions for an instance of its parameters dataclass.
@@ -741,10 +786,13 @@ class ChangeMembers:
 
 @message
 class Stop:
-    """Request to shut down gracefully (SIGTERM). A process without a handler for it ends at once.
+    """Request to shut down gracefully (SIGTERM).
+
+    A process that does nothing on SIGTERM must have no handler for this class. It then ends at once, the user
+    is told so, and the failover does not count as a planned handover.
 
     Attributes:
-        done: The function that the process calls when it is ready to exit.
+        done: The function that the process calls when it is ready to exit. `Host.exit` does the same.
     """
 
     done: Callable[[], None]

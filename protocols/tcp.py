@@ -4,6 +4,9 @@ The clients of the coordination services use it. One side opens a connection, wh
 both directions. It ends when either side closes it, when a process ends, or after too many retransmissions.
 Unlike TCP, it has no window, no congestion control and no delayed acknowledgements. TLS and HTTP/2 handshakes
 cost no round trips.
+
+TCP is part of the kernel. While a process is paused, its connections therefore still accept, acknowledge and
+retransmit, and the process learns what happened when it resumes.
 """
 
 from __future__ import annotations
@@ -123,7 +126,7 @@ class Connection:
         self.is_open = True
         self.closing = False  # closed on this side, but not yet acknowledged
         self.opened = not opener
-        self.heard_at = ends.host.now()  # when the last message arrived, on the local clock
+        self.heard_at = ends.host.now()  # when data last arrived, on the local clock
         self._number = 0  # of the next segment
         self._unacknowledged: dict[int, Any] = {}
         self._expected = 0
@@ -166,6 +169,7 @@ class Connection:
         if self.opened:
             return
         self.opened = True
+        self.heard_at = self.ends.host.now()
         self._update_rto()
         if self._unacknowledged:
             self._restart_timeout()
@@ -221,10 +225,10 @@ class Connection:
         else:
             self.ends.cancel_retransmission(self)
 
-    def retransmit(self) -> bool:
+    def retransmit(self, may_give_up: bool = True) -> bool:
         """Retransmit everything unacknowledged, and back off. Return False if the retry limit is exceeded."""
         self._retransmissions += 1
-        if self._retransmissions > (CLOSE_RETRIES if self.closing else RETRIES):
+        if may_give_up and self._retransmissions > (CLOSE_RETRIES if self.closing else RETRIES):
             return False
         self._rto = min(2 * self._rto, MAXIMUM_RTO)
         self.deadline = self.ends.host.now() + self._rto
@@ -265,11 +269,11 @@ class Connections:
         "_last_id",
         "_offers",
         "_open",
-        "_timer",
         "_timer_at",
         "_waiting",
         "handlers",
         "host",
+        "timer",
     )
 
     def __init__(
@@ -289,7 +293,7 @@ class Connections:
         self._waiting: dict[Connection, None] = {}  # connections with a pending retransmission
         self._closing: dict[tuple[NodeId, int, bool], Connection] = {}
         self._last_id = 0
-        self._timer = host.timer("retransmission", self._on_timer)
+        self.timer = host.timer("retransmission", self._on_timer)
         self._timer_at = 0  # 0: not set
         self.handlers: Mapping[type, Handler] = {
             Open: self.on_open,
@@ -301,6 +305,7 @@ class Connections:
             Reset: self.on_reset,
             Refused: self.on_refused,
         }
+        host.attach(self)
 
     def __iter__(self) -> Any:
         """Iterate over the connections opened here and then the accepted ones, each oldest first."""
@@ -338,11 +343,11 @@ class Connections:
         self._waiting.pop(connection, None)
         if not self._waiting and self._timer_at:
             self._timer_at = 0
-            self._timer.cancel()
+            self.timer.cancel()
 
     def _set_timer(self, deadline: int) -> None:
         self._timer_at = deadline
-        self._timer.set(max(0, deadline - self.host.now()))
+        self.timer.set(max(0, deadline - self.host.now()))
 
     def on_open(self, source: NodeId, message: Open) -> None:
         """Accept or refuse a connection."""
@@ -366,6 +371,7 @@ class Connections:
         connection = self._find(source, message.connection, message.from_opener)
         if connection is None:
             return
+        connection.heard_at = self.host.now()
         if connection.is_next(message.number):  # nearly always
             self._delivered(connection, message.payload)
             return
@@ -427,15 +433,17 @@ class Connections:
         connection = (self._accepted if from_opener else self._open).get((source, id))
         if connection is None:
             self.host.send(source, Reset(id, not from_opener))
-        else:
-            connection.heard_at = self.host.now()
         return connection
 
-    def _on_timer(self) -> None:
+    def _on_timer(self, may_give_up: bool = True) -> None:
         now, self._timer_at = self.host.now(), 0
         waiting = self._waiting
         for connection in tuple(waiting):
-            if connection in waiting and connection.deadline <= now and not connection.retransmit():
+            if (
+                connection in waiting
+                and connection.deadline <= now
+                and not connection.retransmit(may_give_up)
+            ):
                 if connection.closing:
                     del self._closing[connection.peer, connection.id, connection.opener]
                     self.cancel_retransmission(connection)
@@ -443,3 +451,44 @@ class Connections:
                     self._end(connection)
         if waiting:
             self._set_timer(min(connection.deadline for connection in waiting))
+
+    # The kernel's part; see `protocols.api.Transport` -------------------------------------------
+
+    def retransmit_while_paused(self) -> None:
+        """Retransmit what is due. A connection that exceeds the retry limit ends only after the pause."""
+        self._on_timer(may_give_up=False)
+
+    def while_paused(self) -> Callable[[NodeId, Any], bool]:
+        """Return a handler that accepts connections and acknowledges data, but delivers nothing."""
+        send = self.host.send
+        received: dict[tuple[NodeId, int, bool], int] = {  # the number of the next segment
+            (connection.peer, connection.id, not connection.opener): connection._expected
+            for connection in self
+        }
+
+        def answer(source: NodeId, packet: Any) -> bool:
+            match packet:
+                case Open(id, service):
+                    if (source, id, True) not in received and not self._offers(service):
+                        send(source, Reset(id, False))
+                        return False
+                    received.setdefault((source, id, True), 0)
+                    self.host.connect(source)
+                    send(source, Opened(id))
+                case Segment(id, from_opener, number) if (key := (source, id, from_opener)) in received:
+                    is_next = number == received[key]  # the peer retransmits any other
+                    received[key] += is_next
+                    send(source, Acknowledged(id, not from_opener, received[key]))
+                    return is_next
+                case Acknowledged(id, from_opener, number):
+                    if (connection := self._table(not from_opener).get((source, id))) is not None:
+                        connection.on_acknowledged(number)
+                case Close(id, from_opener):
+                    send(source, Closed(id, from_opener))
+            return True
+
+        return answer
+
+    def resets(self) -> list[tuple[NodeId, Any, Any]]:
+        """Return for each connection its peer, and the messages that reset this end and the other end."""
+        return [(end.peer, Reset(end.id, not end.opener), Reset(end.id, end.opener)) for end in self]

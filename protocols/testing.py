@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, TypeVar
 
-from protocols.api import Group, NodeId, Process, ProtocolSpec, Random, Role, Storage
+from protocols.api import Group, NodeId, Process, ProtocolSpec, Random, Role, Storage, Transport
 
 # One process ------------------------------------------------------------------------------------
 
@@ -114,7 +114,18 @@ class Noted:
     values: tuple[Any, ...]
 
 
-Effect = Sent | Saved | TimerSet | TimerCancelled | Connected | LedNow | FollowedNow | Noted
+@dataclass(frozen=True, slots=True)
+class Exited:
+    """The effect of `Host.exit`: the process has ended by itself.
+
+    Attributes:
+        reason: The reason that it gave.
+    """
+
+    reason: str
+
+
+Effect = Sent | Saved | TimerSet | TimerCancelled | Connected | LedNow | FollowedNow | Noted | Exited
 
 
 def unbarriered(effects: Sequence[Effect]) -> list[Sent]:
@@ -236,6 +247,7 @@ class RecordingHost:
     Attributes:
         effects: Everything that the process has done since the last `take`, in order.
         timers: The process's `RecordingTimer` objects by name.
+        transports: The transports that the process has attached.
         script: The `ScriptedRandom` behind `random`.
         now_ns: The monotonic clock in nanoseconds. The test sets it.
         wall_ns: The wall clock in nanoseconds. The test sets it.
@@ -255,6 +267,7 @@ class RecordingHost:
         self.random: Random = self.script
         self.effects: list[Effect] = []
         self.timers: dict[str, RecordingTimer] = {}
+        self.transports: list[Transport] = []
         self.now_ns = 0
         self.wall_ns = 0
 
@@ -302,6 +315,22 @@ class RecordingHost:
             to: The name of the other node.
         """
         self.effects.append(Connected(to))
+
+    def attach(self, transport: Transport) -> None:
+        """Append to `transports`.
+
+        Args:
+            transport: The connections of the process.
+        """
+        self.transports.append(transport)
+
+    def exit(self, reason: str) -> None:
+        """Record an `Exited`. A `Bench` then removes the process until `Bench.restart`.
+
+        Args:
+            reason: Why the process ends.
+        """
+        self.effects.append(Exited(reason))
 
     def lead(self, term: int) -> None:
         """Record a `LedNow`.
@@ -550,6 +579,7 @@ class Bench:
 
     def _perform(self, node: NodeId) -> None:
         outbox = self._outboxes[node]
+        first = len(self.effects)
         self._collect(node)
         while outbox and not (node in self._stalled and isinstance(outbox[0], Saved)):
             effect = outbox.popleft()
@@ -557,6 +587,8 @@ class Bench:
                 self.storages[node].apply(effect.record)
             elif isinstance(effect, Sent):
                 self._send(node, effect)
+        if any(isinstance(effect, Exited) for _, effect in self.effects[first:]):
+            self.crash(node)
 
     def _send(self, node: NodeId, sent: Sent) -> None:
         if sent.to == node:

@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n4}
-  - {at: 1s, crash: n5, host: down}
+  - {at: 1s, power_off: n5}
   # n1, n2 and n3 are fully connected. Only n2 also reaches the leader.
   - {at: 2s, partition: [[n4], [n1, n3]], for: 20s}
 preconditions: [detail.outages.system >= 1]

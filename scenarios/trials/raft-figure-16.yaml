@@ -18,7 +18,7 @@ faults:
   # experiment. It starts beyond the end of the logs of n4 and n5, and the cut keeps them from catching up.
   - {when: {event: leader_elected}, cut: {from: n1, to: [n4, n5]}}
   # The crash time is uniform within the first heartbeat interval.
-  - {when: {event: leader_elected}, delay: 0ms, jitter: 75ms, crash: leader, host: down}
+  - {when: {event: leader_elected}, delay: 0ms, jitter: 75ms, power_off: leader}
 # 5 ms is enough for the slowest message to reach every server.
 stop_when: {event: leader_elected, term: ">= 3", lasting: 5ms}
 preconditions: [leader_changes >= 1]

@@ -113,7 +113,8 @@ class Cluster:
     def _add(self, name: str, create: Create, storage: Storage, random: Stream) -> None:
         clock = Clock(self.kernel, self._drift(name), self._offset(name))
         disk = Disk(self.kernel, storage)
-        node = Node(name, self.trace, clock, disk, create, random)
+        restart = self.scenario.nodes.restart or self.protocol.restart
+        node = Node(name, self.trace, clock, disk, create, random, restart)
         self.nodes[name] = node
         self.reset_disk_speed(node, name)
         if self.scenario.nodes.service_time != _ZERO:

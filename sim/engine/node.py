@@ -10,14 +10,16 @@ from collections import deque
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import NOTES, Handler, Process, Storage
+from protocols.api import NOTES, Handler, Process, RestartPolicy, Storage, Transport
 from sim.engine.clock import Clock, NodeTimer
 from sim.engine.disk import Disk, DiskFull
 from sim.engine.kernel import Call
 from sim.engine.network.network import loopback
+from sim.engine.supervisor import Supervisor
 from sim.rng.sampling import Draws
 from sim.trace.records import (
     Crashed,
+    Exited,
     Followed,
     Led,
     Paused,
@@ -82,13 +84,47 @@ class Node:
     """A machine. Its clock and disk persist, while its process crashes and restarts."""
 
     __slots__ = (
-        "_cpu", "_create", "_random", "_table", "clock", "contends", "disk", "down_table", "handlers",
-        "host", "host_up", "inbox", "incarnation", "kernel", "late", "leading_term", "name", "network",
-        "numbering", "paused", "process", "token", "trace",
+        "_answers",
+        "_cpu",
+        "_create",
+        "_ending",
+        "_random",
+        "_restart_due",
+        "_supervisor",
+        "_table",
+        "clock",
+        "contends",
+        "disk",
+        "down_table",
+        "frozen",
+        "handlers",
+        "host",
+        "host_up",
+        "inbox",
+        "incarnation",
+        "kernel",
+        "late",
+        "leading_term",
+        "name",
+        "network",
+        "numbering",
+        "paused",
+        "process",
+        "stopping",
+        "token",
+        "trace",
+        "transports",
     )  # fmt: skip
 
     def __init__(
-        self, name: str, trace: Trace, clock: Clock, disk: Disk, create: Create, random: Stream
+        self,
+        name: str,
+        trace: Trace,
+        clock: Clock,
+        disk: Disk,
+        create: Create,
+        random: Stream,
+        restart: RestartPolicy = "never",
     ) -> None:
         self.name = name
         self.trace = trace
@@ -107,6 +143,13 @@ class Node:
         self.leading_term: int | None = None  # set while the process considers itself leader
         self.token: int | None = None  # the protocol's own value for that term
         self.paused = False
+        self.frozen = False  # the kernel is paused too
+        self.transports: list[Transport] = []
+        self._answers: list[Callable[[str, Any], bool]] = []  # the kernel's handlers during a pause
+        self._supervisor = Supervisor(restart)
+        self._restart_due = False  # the supervisor is waiting to restart the process
+        self._ending = False  # the process ends as soon as its current handler returns
+        self.stopping = False  # the process has received SIGTERM
         self.host_up = True
         self.inbox: deque[tuple[str, Any]] = deque()  # arrivals during a pause
         self.late: list[NodeTimer] = []  # timers due during a pause
@@ -127,7 +170,7 @@ class Node:
         """The true simulated time, in nanoseconds."""
         return self.kernel._now
 
-    def start(self) -> None:
+    def start(self, by_supervisor: bool = False) -> None:
         """Start a new process from the disk image, unless one exists or the disk is corrupt or full."""
         if self.process is not None:
             return
@@ -136,6 +179,8 @@ class Node:
             self.trace.add_event(StartRefused(self.now, self.name, refusal))
             return
         self.incarnation += 1
+        self._supervisor.started(self.now, by_supervisor)
+        self._restart_due = self._ending = self.stopping = False
         self.host_up = True
         routes = self.network.routes[self.name]
         routes[self.name] = loopback(self, self.kernel)
@@ -152,20 +197,23 @@ class Node:
         self.handlers = self._running_table()
 
     def crash(self, cause: str = "crash", host_up: bool = True, survivors: int = 0) -> int:
-        """Kill the process, and return how many records a lying disk lost.
+        """Kill the process, and return how many records a lying disk lost. The supervisor leaves it down.
 
         Args:
             cause: The cause, for the trace.
             host_up: Whether the machine stays up, so that peers receive `Refused`.
             survivors: How many unsynced records reach the disk anyway (a torn write).
         """
+        self._restart_due = False
         if self.process is None:
+            self.host_up &= host_up
             return 0
         self.stop_leading("crashed")
         self.process = None
         self.host = None
         self.host_up = host_up
-        self.paused = False
+        self.paused = self.frozen = False
+        self.transports.clear()
         self.handlers = self.down_table
         for timer in self.clock.timers:
             timer.cancel()
@@ -183,6 +231,7 @@ class Node:
         """Crash the process as soon as its current handler returns."""
         process = self.process
         self.handlers = self.down_table
+        self._ending = True
 
         def die(_: Any) -> None:
             if self.process is process:
@@ -190,20 +239,67 @@ class Node:
 
         self.kernel.call_at(self.now, die)
 
-    def pause(self) -> None:
-        """Suspend the process until `resume`. Messages and timers queue up, and the clock keeps running."""
-        if self.process is None or self.paused:
+    def exit(self, reason: str) -> None:
+        """End the process at its own request, and let the supervisor restart it unless it was stopped."""
+        if self._ending:
+            return
+        self.stop_leading(reason)
+        if self.stopping:
+            self.crash_after_step("stop")
+            return
+        process, incarnation = self.process, self.incarnation
+        self.handlers, self._ending = self.down_table, True
+
+        def die(_: Any) -> None:
+            if self.process is process:
+                delay_ns = self._supervisor.exited(self.now)
+                self.trace.add_event(
+                    Exited(self.now, self.name, reason, -1 if delay_ns is None else delay_ns)
+                )
+                self.crash("exit")
+                if delay_ns is not None:
+                    self._restart_due = True
+                    self.kernel.call_at(self.now + delay_ns, restart)
+
+        def restart(_: Any) -> None:
+            if self._restart_due and self.incarnation == incarnation:
+                self.start(by_supervisor=True)
+
+        self.kernel.call_at(self.now, die)
+
+    def pause(self, frozen: bool = False) -> None:
+        """Suspend the process until `resume`. Messages and timers queue up, and the clock keeps running.
+
+        The kernel still serves the process's connections, unless the machine is `frozen`.
+        """
+        if self.process is None:
+            return
+        self.frozen |= frozen
+        if self.paused:
             return
         self.paused = True
+        self._answers = [transport.while_paused() for transport in self.transports]
         self.handlers = UniformHandlers(self._hold)
         self._divert_timers()
-        self.trace.happened(Paused(self.now, self.name))
+        self.trace.happened(Paused(self.now, self.name, frozen))
+
+    def thaw(self) -> None:
+        """Let the kernel of a frozen machine catch up, while its process stays paused."""
+        self.frozen = False
+        self._answers = [transport.while_paused() for transport in self.transports]
+        arrivals, self.inbox = self.inbox, deque()
+        late, self.late = self.late, []
+        for source, message in arrivals:
+            self._hold(source, message)
+        for timer in late:
+            if timer.take_overdue():
+                self._fire_later(timer)
 
     def resume(self, timers_first: bool = True) -> None:
         """Resume the process, and deliver the overdue timers before or after the queued messages."""
         if not self.paused:
             return
-        self.paused = False
+        self.paused = self.frozen = False
         self.trace.happened(Resumed(self.now, self.name))
         self.handlers = self._running_table()
         self._divert_timers()
@@ -245,7 +341,8 @@ class Node:
         return dict(self._table)  # a plain dict, because lookups in a subclass take twice as long
 
     def _hold(self, source: str, message: Any) -> None:
-        self.inbox.append((source, message))
+        if self.frozen or all(answer(source, message) for answer in self._answers):
+            self.inbox.append((source, message))
 
     def _queue_up(self, source: str, message: Any) -> None:
         assert self._cpu is not None
@@ -284,6 +381,10 @@ class Node:
             timer.divert = diversion
 
     def _fire_later(self, timer: NodeTimer) -> None:
+        for transport in self.transports:
+            if timer is transport.timer and not self.frozen:
+                transport.retransmit_while_paused()
+                return
         timer.postpone()
         self.late.append(timer)
 
@@ -422,6 +523,14 @@ class NodeHost:
     def connect(self, to: str) -> None:
         """Ask for a `Refused` when the process at `to` ends while its machine stays up."""
         self._node.network.connect(self._node, to)
+
+    def attach(self, transport: Transport) -> None:
+        """Hand the process's connections to the kernel."""
+        self._node.transports.append(transport)
+
+    def exit(self, reason: str) -> None:
+        """End the process when its current handler returns."""
+        self._node.exit(reason)
 
     def lead(self, term: int) -> None:
         """Record that the process considers itself leader."""

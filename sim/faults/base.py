@@ -255,6 +255,14 @@ class Fault(Model):
         traits = cls.noun, cls.past, cls.category, cls.planned, cls.at_once
         return FaultStarted(at_ns, index, cls.name, targets, description, *traits)
 
+    def record(self, on: ActiveFault) -> FaultStarted:
+        """Return the trace event for this occurrence. Override it if the wording depends on the targets.
+
+        Args:
+            on: The occurrence, which has not begun yet.
+        """
+        return self.start_record(on.world.now, on.index, on.targets, self.description)
+
     def begin(self, on: ActiveFault) -> Steps | None:
         """Apply the fault, and register with `on.at_end` how to undo it.
 

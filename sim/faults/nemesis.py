@@ -81,7 +81,7 @@ class Nemesis:
             return
         groups = resolve_all(fault.selectors, SelectorContext(world, stream, event_node))
         on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all)
-        world.trace.add_event(fault.start_record(world.now, index, on.targets, fault.description))
+        world.trace.add_event(fault.record(on))
         if fault.lasts:
             self._active[on] = None
         steps = fault.begin(on)

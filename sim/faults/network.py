@@ -1,4 +1,4 @@
-"""Network faults: partitions of several shapes, flapping links and degraded links."""
+"""Network faults: partitions of several shapes, flapping and degraded links, and connection resets."""
 
 from __future__ import annotations
 
@@ -13,10 +13,13 @@ from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration,
 from sim.faults.triggers import ClassName
 from sim.schema.base import Model, PositiveDuration, validation_error
 from sim.schema.links import LinkChanges
-from sim.schema.selectors import Nodes, Targets
+from sim.schema.selectors import Nodes, Targets, candidates
 
 if TYPE_CHECKING:
+    from protocols.api import ProtocolSpec
     from sim.engine.kernel import Steps
+    from sim.engine.node import Node
+    from sim.trace.records import FaultStarted
 
 Pair = tuple[str, str]
 
@@ -281,6 +284,60 @@ class Degrade(Fault):
     def duplicates(self) -> bool:
         """Whether it duplicates messages, so that a refused request may still take effect as a copy."""
         return bool(self.degrade.duplicate)
+
+
+class ResetConnections(Fault):
+    """Reset TCP connections while both ends stay up, as a restarted proxy or `ss --kill` does.
+
+    Data in flight is lost. Either end may connect again at once.
+    """
+
+    example = "{at: 10s, reset_connections: leader}"
+    noun, past, category = "connection reset", "had its connections reset", "partition"
+    at_once = True
+    reset_connections: Targets = Field(description="nodes whose connections are reset")
+    to: Targets | None = Field(None, description="only the connections with these nodes (default: all)")
+
+    def can_act(self, protocol: ProtocolSpec, parameters: Any) -> bool:
+        """Return whether a possible target uses TCP. A hosted program is assumed to.
+
+        Args:
+            protocol: The protocol of the scenario.
+            parameters: An instance of its parameters dataclass.
+        """
+        if protocol.runner is not None:
+            return True
+        from protocols.testing import Bench
+
+        bench = Bench(protocol, parameters)
+        return all(
+            any(
+                node in bench.hosts and bench.hosts[node].transports for node in candidates(side, bench.group)
+            )
+            for side in self.selectors
+        )
+
+    def record(self, on: ActiveFault) -> FaultStarted:
+        """Return the trace event, which says so if no connection is open."""
+        record = super().record(on)
+        if self._resets(on):
+            return record
+        return replace(record, noun=f"{self.noun} (none was open)", past="had no connection to reset")  # type: ignore[type-var]
+
+    def begin(self, on: ActiveFault) -> None:
+        """Reset each target's end at once. The peer is told over the network, which may lose that."""
+        for node, peer, own, other in self._resets(on):
+            on.world.network.route(node.name, peer)(other)
+            node.receive(peer, own)
+
+    def _resets(self, on: ActiveFault) -> list[tuple[Node, str, Any, Any]]:
+        return [
+            (node, peer, own, other)
+            for node in on.nodes
+            for transport in node.transports
+            for peer, own, other in transport.resets()
+            if self.to is None or peer in on.groups[1]
+        ]
 
 
 class Heal(Fault):

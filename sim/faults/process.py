@@ -1,76 +1,128 @@
-"""Process faults: crash, stop, restart, pause and slowdown."""
+"""Faults of a process (crash, stop, restart, pause, slow) and of its machine (power_off, freeze)."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Annotated, Any
 
 from pydantic import Field
 
 from protocols import api
 from sim.faults.base import ActiveFault, Fault, RequiredDuration
 from sim.rng.distributions import Constant
-from sim.schema.base import Factor
+from sim.schema.base import Factor, PositiveDuration
 from sim.schema.distributions import FaultDuration
-from sim.schema.selectors import Targets
+from sim.schema.selectors import Targets, candidates
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
+    from sim.trace.records import FaultStarted
 
 SLOW_BASE_NS = 10_000
 """A slowed node takes `factor` times its service time per message, or times this if it has none."""
 
 
+RestartAfter = Annotated[
+    FaultDuration | None, Field(description="time until the process restarts (default: it stays down)")
+]
+
+
 class Crash(Fault):
-    """Kill the process (SIGKILL).
+    """Kill the process (SIGKILL). Its machine stays up, and resets its connections.
 
     Unsynced writes are lost. `restart_after` restarts the process from its disk.
     """
 
     example = "{at: 10s, crash: leader, restart_after: 5s}"
-    past = "crashed"
+    noun, past = "process crash", "was killed"
     acts_on = "process"
     crash: Targets = Field(description="nodes whose process is killed")
-    restart_after: FaultDuration | None = Field(
-        None, description="time until the process restarts (default: it stays down)"
-    )
-    host: Literal["up", "down"] = Field(
-        "up", description="up: the host refuses connections; down: it does not answer"
-    )
+    restart_after: RestartAfter = None
 
     def begin(self, on: ActiveFault) -> None:
-        """Kill the targets. Each restarts when the last crash that affects it ends."""
-        world = on.world
-        for node in on.nodes:
-            # Torn write: some of the unsynced records survive the crash.
-            torn = on.stream.chance(world.scenario.disk.torn_writes) or node.name in world.torn_write_nodes
-            survivors = on.stream.randrange(0, len(node.disk.unsynced) + 1)
-            if node.crash("crash", self.host == "up", survivors if torn else 0):
-                world.break_assumption(f"stable storage (the disk of {node.name} lied)")
-            on.hold(("down", node.name), node.start)
+        """Kill the targets. Each restarts when the last fault that keeps it down ends."""
+        _kill(on, "crash", host_up=True)
+
+
+class PowerOff(Fault):
+    """Make the machine die, as a power failure or a kernel panic does. Its peers hear nothing.
+
+    Unsynced writes are lost. `restart_after` restarts the machine, and the process from its disk.
+    """
+
+    example = "{at: 10s, power_off: leader, restart_after: 5s}"
+    noun, past, category = "machine failure", "died with its machine", "crash"
+    acts_on = "process"
+    power_off: Targets = Field(description="nodes whose machine dies")
+    restart_after: RestartAfter = None
+
+    def begin(self, on: ActiveFault) -> None:
+        """Power the targets off. Each restarts when the last fault that keeps it down ends."""
+        _kill(on, "power off", host_up=False)
+
+
+def _kill(on: ActiveFault, cause: str, host_up: bool) -> None:
+    world = on.world
+    for node in on.nodes:
+        # Torn write: some of the unsynced records survive the crash.
+        torn = on.stream.chance(world.scenario.disk.torn_writes) or node.name in world.torn_write_nodes
+        survivors = on.stream.randrange(0, len(node.disk.unsynced) + 1)
+        if node.crash(cause, host_up, survivors if torn else 0):
+            world.break_assumption(f"stable storage (the disk of {node.name} lied)")
+        on.hold(("down", node.name), node.start)
 
 
 class Stop(Fault):
     """Shut the process down gracefully (SIGTERM).
 
-    A leader may hand over its leadership first. `restart_after` restarts the process from its disk.
+    The process does what the real program does, such as releasing its lock. If that is nothing, the run says
+    so, and counts a failover instead of a handover. `restart_after` restarts the process from its disk.
     """
 
     example = "{at: 10s, stop: leader, restart_after: 5s}"
-    past, category, planned = "was stopped", "crash", True
+    noun, past, category, planned = "graceful stop", "was stopped", "crash", True
     acts_on = "process"
     stop: Targets = Field(description="nodes whose process is stopped")
-    restart_after: FaultDuration | None = Field(
-        None, description="time until the process restarts (default: it stays down)"
+    restart_after: RestartAfter = None
+    grace_period: PositiveDuration = Field(
+        "30s", validate_default=True, description="time until a process that has not exited is killed"
     )
 
+    def notices(self, protocol: api.ProtocolSpec, parameters: Any) -> Iterator[str]:
+        """Yield a line for each kind of target that does nothing on SIGTERM."""
+        if protocol.runner is not None:  # a hosted program sets its signal handlers while it runs
+            return
+        from protocols.testing import Bench
+
+        bench = Bench(protocol, parameters)
+        for node in candidates(self.stop, bench.group):
+            if node in bench.processes and api.Stop not in bench.processes[node].handlers:
+                role = "contender" if node in bench.group.contenders else "server"
+                yield (
+                    f"stop: with these settings, a {role} of {protocol.name} releases nothing and hands "
+                    "nothing over on SIGTERM, so stopping it is the same as killing it"
+                )
+
+    def record(self, on: ActiveFault) -> FaultStarted:
+        """Return the trace event. It is not planned if the leader among the targets ignores SIGTERM."""
+        record = super().record(on)
+        deciding = [node for node in on.nodes if node.leading_term is not None] or on.nodes
+        if all(node.process is None or api.Stop in node.process.handlers for node in deciding):
+            return record
+        past = "was stopped and did not hand over"
+        return replace(record, noun="stop without handover", past=past, planned=False)  # type: ignore[type-var]
+
     def begin(self, on: ActiveFault) -> None:
-        """Ask the targets to exit. A process that is still running at its restart time is killed."""
+        """Ask the targets to exit. One that still runs after the grace period or at its restart is killed."""
         for node in on.nodes:
-            if node.process is None:
-                continue
-            if api.Stop in node.process.handlers:
-                node.receive(node.name, api.Stop(partial(self._ended, node, node.incarnation)))
+            kill = partial(self._kill, node, node.incarnation)
+            if node.process is not None and api.Stop in node.process.handlers:
+                on.env.call_at(on.world.now + self.grace_period, kill)
+                if not node.stopping:
+                    node.stopping = True
+                    node.receive(node.name, api.Stop(partial(self._ended, node, node.incarnation)))
             else:
                 node.crash("stop")
             on.hold(("down", node.name), partial(self._start, node, node.incarnation))
@@ -81,9 +133,12 @@ class Stop(Fault):
             node.crash_after_step("stop")
 
     @staticmethod
-    def _start(node: Node, incarnation: int) -> None:
-        if node.process is not None and node.incarnation == incarnation:
+    def _kill(node: Node, incarnation: int, _: object = None) -> None:
+        if node.incarnation == incarnation:
             node.crash("stop")
+
+    def _start(self, node: Node, incarnation: int) -> None:
+        self._kill(node, incarnation)
         node.start()
 
 
@@ -103,30 +158,59 @@ class Restart(Fault):
 
     def ends(self, other: Fault) -> bool:
         """Return whether `other` keeps processes down."""
-        return isinstance(other, Crash | Stop)
+        return isinstance(other, Crash | PowerOff | Stop)
 
 
 class Pause(Fault):
-    """Pause the process, as SIGSTOP or a garbage collection does.
+    """Pause the process, as SIGSTOP or a garbage collection does. Its kernel still answers.
 
-    Its clocks keep running. It handles queued messages and expired timers when it resumes.
+    The kernel accepts connections and acknowledges data, and the clocks keep running. The process handles
+    queued messages and expired timers when it resumes.
     """
 
     example = "{at: 10s, pause: leader, for: 5s}"
-    past = "was paused"
+    noun, past = "process pause", "was paused"
     acts_on = "process"
     pause: Targets = Field(description="nodes whose process is paused")
     for_: RequiredDuration
 
     def begin(self, on: ActiveFault) -> None:
         """Pause the targets. A process that crashes and restarts during the pause is no longer paused."""
-        for node in on.nodes:
-            node.pause()
-            on.hold(("paused", node.name, node.incarnation), partial(self._resume, on, node))
+        _suspend(on, frozen=False)
 
-    @staticmethod
-    def _resume(on: ActiveFault, node: Node) -> None:
-        node.resume(timers_first=on.stream.chance(0.5))
+
+class Freeze(Fault):
+    """Freeze the whole machine, as the migration of a virtual machine does. Nothing answers.
+
+    Its clocks show the elapsed time afterwards, and it then handles queued messages and expired timers.
+    """
+
+    example = "{at: 10s, freeze: leader, for: 5s}"
+    noun, past, category = "machine freeze", "froze with its machine", "pause"
+    acts_on = "process"
+    freeze: Targets = Field(description="nodes whose machine is frozen")
+    for_: RequiredDuration
+
+    def begin(self, on: ActiveFault) -> None:
+        """Freeze the targets whose process is running."""
+        _suspend(on, frozen=True)
+
+
+def _suspend(on: ActiveFault, frozen: bool) -> None:
+    def resume(node: Node, incarnation: int) -> None:
+        timers_first = on.stream.chance(0.5)
+        if node.incarnation == incarnation:
+            node.resume(timers_first=timers_first)
+
+    def thaw(node: Node, incarnation: int) -> None:
+        if node.incarnation == incarnation and node.paused:  # a pause has outlasted the freeze
+            node.thaw()
+
+    for node in on.nodes:
+        node.pause(frozen)
+        if frozen:
+            on.hold(("machine frozen", node.name, node.incarnation), partial(thaw, node, node.incarnation))
+        on.hold(("paused", node.name, node.incarnation), partial(resume, node, node.incarnation))
 
 
 class Slow(Fault):

@@ -191,6 +191,7 @@ class _NotifyingHost:
     def __init__(self, host: NodeHost, owner: Program) -> None:
         self.host, self.owner = host, owner
         self.id, self.now, self.send, self.connect = host.id, host.now, host.send, host.connect
+        self.attach = host.attach
 
     def timer(self, name: str, callback: Callable[[], None]) -> Any:
         def fire() -> None:

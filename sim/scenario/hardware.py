@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal, Self
 
 from pydantic import Field, model_validator
 
+from protocols.api import RestartPolicy
 from sim.rng.distributions import Distribution
 from sim.schema import distributions, quantities
 from sim.schema.base import (
@@ -135,12 +136,35 @@ class Disk(Model):
     stalls: Stalls | None = Field(None, description="periods in which the disk completes no operation")
 
 
+_SUPERVISORS = ("kubelet", "systemd", "never")
+
+
+def _restart(written: Any, _: Context) -> Any:
+    if written in _SUPERVISORS:
+        return written
+    if isinstance(written, str) and written[:1].isdigit():
+        return quantities.positive_duration(written)
+    found = quantities.describe(written)
+    raise ValueError(f"found {found}, expected {', '.join(_SUPERVISORS)} or a delay such as 5s")
+
+
+def _restart_schema() -> dict[str, Any]:
+    delay = {"type": "string", "pattern": quantities.positive_duration.pattern}
+    return {"anyOf": [{"enum": list(_SUPERVISORS)}, delay]}
+
+
 class Nodes(Model):
-    """The processing time and start time of the processes."""
+    """The processing time, start time and supervisor of the processes."""
 
     service_time: DurationDistribution = Field(
         "0s", validate_default=True, description="time to handle one message"
     )
     start: DurationDistribution = Field(
         "0s", validate_default=True, description="time at which each process of the protocol starts"
+    )
+    restart: Annotated[RestartPolicy, Syntax(_restart, _restart_schema)] | None = Field(
+        None,
+        description="how a process that exits by itself is restarted: kubelet (after 1s, then with a "
+        "back-off from 10s to 5min), systemd (after 100ms, at most 5 starts in 10s), never, or after a "
+        "fixed delay (default: as the protocol is usually deployed)",
     )

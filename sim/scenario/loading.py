@@ -16,7 +16,7 @@ from sim.files import read_file
 from sim.scenario.components import known_keys, specification
 from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
-from sim.scenario.upgrade import upgrade
+from sim.scenario.upgrade import upgrade, upgrade_machine_crashes
 from sim.schema import yaml_document as documents
 from sim.schema.base import Context, collect_errors, keys_of, nearest, synonyms
 from sim.schema.links import Network
@@ -62,6 +62,7 @@ def build(
         except ScenarioError as error:
             document.problems += error.problems
     _expand_shorthand(document)
+    upgrade_machine_crashes(document)
     try:
         scenario = Scenario.model_validate(document.values, context=Context(document, trust, metrics))
     except ValidationError as error:

@@ -242,6 +242,7 @@ class Scenario(Model):
         conflicts.check(value, info.context)
         if (protocol := info.data.get("protocol")) is not None:
             validation.check_admin_commands(value, protocol, info.context)
+            validation.check_connection_resets(value, protocol)
             class_names = {
                 (index, *keys): name
                 for index, fault in enumerate(value)

@@ -13,6 +13,7 @@ from sim.schema.yaml_document import Document, Path
 VERSION = 2
 """The current version of the scenario format."""
 
+_POWER_OFF = {"crash": "power_off"}
 _log = logging.getLogger("leadersim.upgrade")
 
 
@@ -56,6 +57,15 @@ def upgrade(document: Document) -> bool:
     renames = "".join(f", {old} -> {new}" for old, new in changes.items())
     _log.info("%s: read as schema 1; to update it: schema: %d%s", document.name, VERSION, renames)
     return True
+
+
+def upgrade_machine_crashes(document: Document) -> None:
+    """Read `crash` with `host: down`, the earlier way to write `power_off`, in a file of any schema."""
+    faults = document.values.get("faults")
+    for index, fault in enumerate(faults if isinstance(faults, tuple) else ()):
+        has_host = isinstance(fault, dict) and "crash" in fault and fault.get("host") in ("up", "down")
+        if has_host and fault.pop("host") == "down":
+            _rename_keys(document, ("faults", index), fault, lambda key: _POWER_OFF.get(key, key))
 
 
 def _rename_keys(document: Document, path: Path, mapping: Any, convert: Callable[[str], str]) -> None:

@@ -16,9 +16,10 @@ from protocols import registry as protocols
 from protocols.api import ProtocolSpec
 from sim.faults.admin import supports
 from sim.faults.base import Fault
+from sim.faults.network import ResetConnections
 from sim.scenario.components import Component
 from sim.schema.base import Context, nearest, validation_error
-from sim.schema.selectors import Selector, Several, Word, static_nodes
+from sim.schema.selectors import WORDS_BY_ROLE, Selector, Several, Word, static_nodes
 from sim.trace.records import kind_of
 from sim.workloads import registry as workloads
 
@@ -65,12 +66,6 @@ def _subclasses(cls: Any) -> Iterator[type]:
         yield from _subclasses(child)
 
 
-_ROLES = {
-    "contenders": ("leader", "followers", "a follower", "another follower", "a contender", "each contender"),
-    "servers": ("service leader", "a server", "each server"),
-}
-
-
 def check_admin_commands(faults: tuple[Fault, ...], protocol: Component, context: Context) -> None:
     """Reject admin commands that their target processes do not support with the given parameters.
 
@@ -99,13 +94,32 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: Component, context
         raise validation_error(errors)
 
 
+def check_connection_resets(faults: tuple[Fault, ...], protocol: Component) -> None:
+    """Reject connection resets whose targets have no connections in this protocol's model.
+
+    Raises:
+        ValidationError: With the path of each such fault.
+    """
+    text = (
+        f"these nodes have no TCP connections in the model of {protocol.name}, so a reset would have no "
+        "effect; use a short `isolate` to lose the messages in flight"
+    )
+    errors = [
+        ((index, fault.name), text)
+        for index, fault in enumerate(faults)
+        if isinstance(fault, ResetConnections) and not fault.can_act(protocol.spec, protocol.parameters)
+    ]
+    if errors:
+        raise validation_error(errors)
+
+
 def _possible_targets(selector: Selector, context: Context) -> tuple[str, ...]:
     """Return the nodes that a selector may resolve to, or () if their role is not known before the run."""
     assert context.names is not None
     if isinstance(selector, Several):
         return tuple(node for part in selector.parts for node in _possible_targets(part, context))
     if isinstance(selector, Word):
-        for role, words in _ROLES.items():
+        for role, words in WORDS_BY_ROLE.items():
             if selector.word in words:
                 return context.names.roles[role]
     return static_nodes(selector, context.names, context.place) or ()

@@ -145,7 +145,9 @@ class _At:
 _SYNONYMS = {
     "crash": ("kill", "sigkill", "die", "fail"),
     "stop": ("shutdown", "terminate", "sigterm"),
-    "pause": ("freeze", "suspend", "hang", "sigstop", "gc"),
+    "power_off": ("poweroff", "power", "halt"),
+    "reset_connections": ("reset", "rst", "reset_peer"),
+    "pause": ("suspend", "hang", "sigstop", "gc"),
     "restart": ("reboot", "recover"),
     "partition": ("split", "netsplit"),
     "isolate": ("disconnect", "blackhole"),

@@ -15,6 +15,7 @@ from sim.schema.base import Context, Names, collect_errors, nearest
 from sim.schema.quantities import Syntax, describe
 
 if TYPE_CHECKING:
+    from protocols.api import Group
     from sim.engine.world import World
     from sim.rng.streams import Stream
 
@@ -157,6 +158,22 @@ WORDS: dict[str, Callable[[SelectorContext], Nodes]] = {
 _RESOLVED_LAST = ("others", "another follower")
 EACH = {"each contender": "contenders", "each server": "servers"}
 """The words that make a fault's rate apply per node, and the role of those nodes."""
+WORDS_BY_ROLE = {
+    "contenders": ("leader", "followers", "a follower", "another follower", "a contender", "each contender"),
+    "servers": ("service leader", "a server", "each server"),
+}
+"""The words that select only nodes of one role."""
+
+
+def candidates(selector: Selector, group: Group) -> Nodes:
+    """Return the nodes that a selector may match in some run; all contenders and servers if in doubt."""
+    if isinstance(selector, Several):
+        return tuple(node for part in selector.parts for node in candidates(part, group))
+    if isinstance(selector, Node):
+        return (selector.name,)
+    name = "clients" if str(selector) == "a client" else str(selector)
+    role = next((role for role, words in WORDS_BY_ROLE.items() if name in words), name)
+    return getattr(group, role) if role in ROLES else (*group.contenders, *group.servers)
 
 
 def resolve(selector: Selector, context: SelectorContext) -> Nodes:

@@ -13,6 +13,9 @@ from typing import Any, Literal
 
 from protocols.api import record
 
+NOT_DIGESTED = {"digested": False}
+"""Metadata of a record field that the digest leaves out, so that rewording it changes no digest."""
+
 
 @record
 class RunStarted:
@@ -149,12 +152,28 @@ class Stalled:
 
 @record
 class Crashed:
-    """The process ended and lost its non-durable state. With `host_up`, peers receive `Refused`."""
+    """The process ended and lost its non-durable state. With `host_up`, peers receive `Refused`.
+
+    `cause` is "crash" (killed), "power off", "stop" (SIGTERM), "exit" (see `Exited`) or "disk full".
+    """
 
     at_ns: int
     node: str
     cause: str
     host_up: bool
+
+
+@record
+class Exited:
+    """The process ended by itself, which is not a fault. A `Crashed` with the cause "exit" follows.
+
+    Its supervisor restarts it after `restart_after_ns`, or never if that is -1.
+    """
+
+    at_ns: int
+    node: str
+    reason: str
+    restart_after_ns: int
 
 
 @record
@@ -177,10 +196,11 @@ class StartRefused:
 
 @record
 class Paused:
-    """The process was paused. Its clock keeps running."""
+    """The process was paused, or with `frozen` its whole machine. Its clock keeps running."""
 
     at_ns: int
     node: str
+    frozen: bool = field(default=False, metadata=NOT_DIGESTED)
 
 
 @record
@@ -205,10 +225,6 @@ class LinksHealed:
 
     at_ns: int
     links: tuple[tuple[str, str], ...]
-
-
-NOT_DIGESTED = {"digested": False}
-"""Metadata of a record field that the digest leaves out, so that rewording it changes no digest."""
 
 
 @record
@@ -437,7 +453,7 @@ class AnomalyTotal:
 TRACE_EVENTS: tuple[type, ...] = (
     RunStarted, RunEnded, Led, Followed, ServiceLed, ServiceFollowed, Campaigned, LeaderKnown,
     Served, Answered, MembersChanged, Stalled, Crashed, Started, StartRefused, Paused, Resumed,
-    LinksCut, LinksHealed, FaultStarted, FaultEnded, ClockChanged, WriteJudged,
+    Exited, LinksCut, LinksHealed, FaultStarted, FaultEnded, ClockChanged, WriteJudged,
     AnomalyDetected, AnomalyTotal, BoundMeasured, ProcessRaised, Violated,
 )  # fmt: skip
 DETAILS: tuple[type, ...] = (Operation, Message, Saved, Synced, TimerFired, Noted)

@@ -43,7 +43,7 @@ def test_leader_that_crashes_and_nobody_follows() -> None:
 
     assert told(crash, Crashed(6 * S, "n1", "fault 0", True)) == (
         ["The cluster lost its leader once and had no leader again."],
-        [("n1 crashed", "no working leader for 4.0 s, to the end of the run")],
+        [("n1 was killed", "no working leader for 4.0 s, to the end of the run")],
     )
 
 
@@ -88,4 +88,4 @@ def test_stale_writes_come_before_the_loss() -> None:
 
 def test_process_that_dies_without_a_fault_is_named() -> None:
     """A disk that is full kills a process, for example."""
-    assert [event.what for event in events(result(leader_crash()).metrics)] == ["n1 crashed"]
+    assert [event.what for event in events(result(leader_crash()).metrics)] == ["n1 was killed"]

@@ -97,10 +97,10 @@ def test_term_condition() -> None:
 @pytest.mark.parametrize(
     ("written", "expected"),
     [
-        ("crash: leader", {"crash": LEADER, "duration_ns": None, "host": "up"}),
+        ("crash: leader", {"crash": LEADER, "duration_ns": None}),
         (
-            "crash: [n1, n2], restart_after: 5s, host: down",
-            {"crash": Several((Node("n1"), Node("n2"))), "duration_ns": 5 * S, "host": "down"},
+            "power_off: [n1, n2], restart_after: 5s",
+            {"power_off": Several((Node("n1"), Node("n2"))), "duration_ns": 5 * S},
         ),
         ("stop: leader, restart_after: 5s", {"stop": LEADER, "duration_ns": 5 * S}),
         ("campaign: n1", {"campaign": Node("n1")}),

@@ -58,7 +58,7 @@ disk:
 nodes: {service_time: 20us}
 liveness: {heal_at: 9min, within: 10s}
 faults:
-  - {at: 1s, crash: [n1, n2], restart_after: 5s, host: down, description: power}
+  - {at: 1s, power_off: [n1, n2], restart_after: 5s, description: power}
   - {every: 30s, first: 5s, until: 60s, jitter: 1s, pause: leader, for: 2s}
   - {rate: 6/min, from: 10s, until: 8min, slow: a follower, factor: 10x, for: 5s}
   - {when: {event: leader_elected, node: contenders, term: ">= 3"}, delay: 5ms, times: 3, crash: that node}

@@ -20,6 +20,7 @@ from sim.trace.records import (
     Campaigned,
     ClockChanged,
     Crashed,
+    Exited,
     FaultEnded,
     FaultStarted,
     Followed,
@@ -82,6 +83,7 @@ SAMPLE: list[Record] = [
     ServiceFollowed(20, "s1", 7, "no quorum"),
     Followed(21, "n1", 1, "crashed"),
     Crashed(21, "n1", "crash", False),
+    Exited(21, "n2", "lease lost", -1),
     StartRefused(22, "n1", "checksum mismatch"),
     ProcessRaised(22, "n2", "KeyError", "1", "  File \"a.py\", line 1, in f\n", True),
     RunEnded(23, "duration"),
@@ -192,7 +194,7 @@ CORRUPTIONS = {
     "no kind": (b'{"at_ns":1,"node":"n1"}', "unknown kind of record"),
     "a field missing": (
         b'{"kind":"paused","at_ns":1}',
-        "Paused has fields ['at_ns', 'node'], found ['at_ns']",
+        "Paused has fields ['at_ns', 'frozen', 'node'], found ['at_ns']",
     ),
     "a field too many": (
         b'{"kind":"run_ended","at_ns":1,"reason":"x","so":1}',

@@ -45,11 +45,11 @@ availsim:
       curve: {5: 372, 25: 386.5, 50: 409.5, 75: 445.7, 90: 489.2, 95: 525.5, 99: 833.7, 99.9: 991}
       expect: {mean: 430 +- 2%, p50: +- 3%, distance: at most 0.03}
     same logs, 1 down:
-      set: {<<: *same, faults: &one [{at: 0s, crash: [n4], host: down}]}
+      set: {<<: *same, faults: &one [{at: 0s, power_off: [n4]}]}
       curve: {5: 375, 25: 393.6, 50: 423.3, 75: 474.1, 90: 563, 95: 814.4, 99: 1006.8, 99.9: 1387}
       expect: {mean: 468.6 +- 2%, p50: +- 3%, distance: at most 0.03, p99.9: below 1500}
     same logs, 2 down:
-      set: {<<: *same, faults: &two [{at: 0s, crash: [n4, n5], host: down}]}
+      set: {<<: *same, faults: &two [{at: 0s, power_off: [n4, n5]}]}
       expect: {mean: ~, p50: ~, p99.9: below 3000}
     different logs, 0 down:
       set: &different {initial.log_lengths: [5, 4, 3, 2, 1], initial.shuffle: true}

@@ -7,7 +7,7 @@ duration: 60s
 protocol: {name: raft, nodes: 5, election_timeout: [1s, 2s], heartbeat_interval: 500ms}
 network: {latency: 200ms}
 faults:
-  - {at: 0s, crash: n5, host: down}
+  - {at: 0s, power_off: n5}
 stop_when: {event: leader_elected}
 preconditions: [detail.elections >= 1]
 expect:

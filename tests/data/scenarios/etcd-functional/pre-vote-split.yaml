@@ -10,7 +10,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 3s, crash: n1, host: down}
+  - {at: 3s, power_off: n1}
   - {at: 4s, campaign: [n2, n3]}
 preconditions: [leader_changes >= 1]
 expect:

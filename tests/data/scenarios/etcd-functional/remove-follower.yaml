@@ -10,7 +10,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 2s, crash: n2, host: down}
+  - {at: 2s, power_off: n2}
   - {at: 3s, members: {remove: n2}}
   - {at: 5s, members: {voters: n4}}
   # If n2 still counted, this would leave no majority. Without it, n1 and n4 are two of three members.

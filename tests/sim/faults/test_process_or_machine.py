@@ -1,0 +1,147 @@
+"""How faults of a process differ from faults of its machine, as the peers of its connections see them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from leadersim.errors import ScenarioError
+from protocols.api import MS
+from protocols.tcp import Connection, Connections
+from sim.cluster.cluster import Cluster
+from sim.trace.records import Crashed, FaultStarted, Paused
+from tests.support.faults import at, of, world
+
+
+class Ends:
+    """An extra TCP stack on each of n1 and n2, beside ZooKeeper servers that are never addressed."""
+
+    def __init__(self, faults: list[dict[str, Any]]) -> None:
+        self.cluster = cluster = world(faults, protocol="zookeeper-election")
+        self.seen: list[tuple[int, str, Any]] = []
+        self.first, self.second = cluster.contenders[:2]
+        self.stacks = {name: self._stack(name) for name in (self.first, self.second)}
+
+    def _stack(self, name: str) -> Connections:
+        node = self.cluster.nodes[name]
+        assert node.host is not None
+        for timer in node.clock.timers:  # silence the process that was there
+            timer.cancel()
+        node.transports.clear()
+        node.host._timers.clear()
+        stack = Connections(
+            node.host, lambda _, payload: self._note(name, payload), lambda _: self._note(name, "closed")
+        )
+        node.attach(stack.handlers)
+        return stack
+
+    def _note(self, name: str, what: Any) -> None:
+        self.seen.append((self.cluster.now // MS, name, what))
+
+    def at(self, time_ms: int) -> Cluster:
+        return at(self.cluster, time_ms)
+
+    def open(self) -> Connection:
+        return self.stacks[self.first].open(self.second)
+
+
+FIRST, SECOND = world(protocol="zookeeper-election").contenders[:2]
+
+
+@pytest.mark.parametrize(("fault", "answers"), [("pause", True), ("freeze", False)])
+def test_only_the_kernel_of_a_paused_process_accepts_and_acknowledges(fault: str, answers: bool) -> None:
+    ends = Ends([{"at": "1s", fault: SECOND, "for": "5s"}])
+    ends.at(1100)
+    connection = ends.open()
+    connection.send("a")
+    connection.send("b")
+
+    ends.at(5999)
+    assert (connection.opened, connection.unacknowledged == 0, ends.seen) == (answers, answers, [])
+    assert [record.frozen for record in of(ends.cluster, Paused)] == [not answers]
+    ends.at(9000)
+    assert [(name, what) for _, name, what in ends.seen] == [(SECOND, "a"), (SECOND, "b")]
+
+
+@pytest.mark.parametrize(
+    ("fault", "arrives_ms"), [("pause", range(1200, 1210)), ("freeze", range(6000, 6010))]
+)
+def test_only_the_kernel_of_a_paused_process_retransmits(fault: str, arrives_ms: range) -> None:
+    """The segment is lost at 1000 ms, and Linux retransmits it after 200 ms."""
+    cut = {"at": "900ms", "isolate": FIRST, "for": "150ms"}
+    ends = Ends([cut, {"at": "1001ms", fault: FIRST, "for": "4999ms"}])
+    connection = ends.open()
+    ends.at(1000)
+    connection.send("a")
+
+    ends.at(9000)
+    assert [(time_ms in arrives_ms, what) for time_ms, _, what in ends.seen] == [(True, "a")]
+
+
+def test_the_kernel_answers_again_when_a_freeze_ends_during_a_pause() -> None:
+    once = {"every": "1h", "first": "1s"}
+    ends = Ends([{**once, "pause": SECOND, "for": "8s"}, {**once, "freeze": SECOND, "for": "2s"}])
+    connection = ends.open()
+    ends.at(1100)
+    connection.send("a")
+
+    ends.at(2999)
+    assert connection.unacknowledged == 1
+    ends.at(3010)
+    assert (connection.unacknowledged, ends.seen) == (0, [])
+
+
+@pytest.mark.parametrize(("fault", "noticed"), [("crash", True), ("power_off", False)])
+def test_only_a_killed_process_closes_its_connections(fault: str, noticed: bool) -> None:
+    ends = Ends([{"at": "1s", fault: SECOND}])
+    connection = ends.open()
+
+    ends.at(9000)
+    assert connection.is_open is not noticed
+
+
+def test_a_machine_can_die_after_its_process() -> None:
+    faults = [{"at": "1s", "crash": "n1"}, {"every": "1h", "first": "2s", "power_off": "n1"}]
+
+    assert not at(world(faults), 2001).nodes["n1"].host_up
+
+
+def test_the_four_faults_are_named_differently_and_host_down_is_power_off() -> None:
+    faults: list[dict[str, Any]] = [
+        {"at": "1s", "crash": "n1", "host": "up"},
+        {"at": "2s", "crash": "n2", "host": "down"},
+        {"at": "3s", "pause": "n3", "for": "1s"},
+        {"at": "5s", "freeze": "n3", "for": "1s"},
+    ]
+
+    assert [(start.action, start.noun.split()[0]) for start in of(at(world(faults), 9000), FaultStarted)] == [
+        ("crash", "process"),
+        ("power_off", "machine"),
+        ("pause", "process"),
+        ("freeze", "machine"),
+    ]
+
+
+def test_a_reset_ends_a_connection_at_both_ends_and_no_process() -> None:
+    ends = Ends([{"at": "1s", "reset_connections": FIRST}])
+    ends.open()
+    ends.at(1100)
+    ends.open().send("again")
+
+    ends.at(2000)
+    assert [event[1:] for event in ends.seen] == [(FIRST, "closed"), (SECOND, "closed"), (SECOND, "again")]
+    assert of(ends.cluster, Crashed) == []
+
+
+def test_a_reset_that_finds_no_connection_says_so() -> None:
+    ends = Ends([{"at": "1s", "reset_connections": FIRST, "to": "servers"}])
+    connection = ends.open()
+
+    assert [start.past for start in of(ends.at(2000), FaultStarted)] == ["had no connection to reset"]
+    assert connection.is_open
+
+
+def test_a_reset_is_refused_for_a_model_without_connections() -> None:
+    with pytest.raises(ScenarioError, match="no TCP connections in the model of bully"):
+        world([{"at": "1s", "reset_connections": "leader"}], protocol="bully")
