@@ -106,6 +106,7 @@ class ScriptRunner:
         host: The host whose timer and network the script uses.
         script: The generator to run.
         name: The name of the runner's timer.
+        send: Called as `send(to, message)` for each message of the script. The default is `host.send`.
 
     Attributes:
         done: Whether the script has returned.
@@ -123,10 +124,16 @@ class ScriptRunner:
         True
     """
 
-    __slots__ = ("_host", "_replies", "_script", "_timer", "_waiting", "done")
+    __slots__ = ("_replies", "_script", "_send", "_timer", "_waiting", "done")
 
-    def __init__(self, host: Host, script: Script, name: str = "script") -> None:
-        self._host = host
+    def __init__(
+        self,
+        host: Host,
+        script: Script,
+        name: str = "script",
+        send: Callable[[NodeId, Any], None] | None = None,
+    ) -> None:
+        self._send = send or host.send
         self._script = script
         self._timer = host.timer(name, self._on_timer)
         self._waiting: Call | Gather | None = None
@@ -136,6 +143,17 @@ class ScriptRunner:
     def start(self) -> None:
         """Run the script up to its first `yield`."""
         self._resume(None)
+
+    def switch(self, script: Script) -> None:
+        """Abandon the current script, and start another one. The script itself must not call this.
+
+        Args:
+            script: The generator to run from now on.
+        """
+        self._timer.cancel()
+        self._script.close()
+        self._script, self.done = script, False
+        self.start()
 
     def on_reply(self, source: NodeId, reply: Any) -> None:
         """Deliver a message to the current `Call` or `Gather`. It is ignored unless it matches.
@@ -187,4 +205,4 @@ class ScriptRunner:
             self._timer.set(step.timeout_ns)
             self._replies = {}
             for node in (step.to,) if isinstance(step, Call) else step.to:
-                self._host.send(node, step.message)
+                self._send(node, step.message)

@@ -1,4 +1,4 @@
-"""The scenario keys, metrics and protocols whose names changed between schema 1 and schema 2.
+"""The scenario keys, metrics, protocols and presets whose names changed between schema 1 and schema 2.
 
 The loader uses this table to upgrade a scenario that declares `schema: 1`. Everywhere else an old name is an
 error, and the table supplies the new name for the message.
@@ -20,6 +20,7 @@ RENAMED: dict[str, dict[str, str]] = {
         "detail.elections.unfinished": "detail.elections.not_recovered",
     },
     "protocol": {"etcd": "etcd-election", "zookeeper": "zookeeper-election"},
+    "preset": {"kubernetes": "kube-controller-manager", "kubernetes-defaults": "kube-controller-manager"},
 }
 """Old name -> new name, for each kind of name. The entry of a metric also covers the metrics below it."""
 

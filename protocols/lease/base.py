@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, ClassVar, TypeVar
 
-from protocols.api import Assumptions, Group, Handler, Host, NodeId, Process, Refused, Role, parameter
+from protocols.api import Assumptions, Group, Handler, Host, NodeId, Process, Refused, Role, Stop, parameter
 from protocols.script import Call, Script, ScriptRunner, Sleep
 
 PPM = 1_000_000
@@ -225,6 +225,8 @@ class Contender:
     Args:
         host: The host of this process.
         clock: The clock on which the lease is measured: "monotonic" or "wall".
+        release_on_stop: Whether a leader calls `release` on SIGTERM before it exits. Otherwise the process
+            ends at once, and its lease has to expire.
 
     Attributes:
         replies: The message classes that answer this contender's calls. Set it in the subclass.
@@ -263,7 +265,7 @@ class Contender:
 
     replies: ClassVar[tuple[type, ...]] = ()
 
-    def __init__(self, host: Host, clock: str = "monotonic") -> None:
+    def __init__(self, host: Host, clock: str = "monotonic", release_on_stop: bool = False) -> None:
         self.host = host
         self.clock = clock_of(host, clock)
         self.term: int | None = None
@@ -272,13 +274,15 @@ class Contender:
         self._release_at: int | None = None
         self._resignation = host.timer("resignation", self._on_resignation)
         self._known: tuple[NodeId, int] | None = None
+        self._stopping = False
         self._serial = 0
         # Distinguishes this incarnation's requests from earlier ones that may still be in flight.
         self._session = host.random.randrange(0, 1 << 62)
-        self._script = ScriptRunner(host, self.run())
+        self._script = ScriptRunner(host, self.run(), send=self.send)
         self.handlers: Mapping[type, Handler] = {
             **dict.fromkeys(self.replies, self._script.on_reply),
             Refused: lambda source, refused: self._script.on_refused(refused.target),
+            **({Stop: self._on_stop} if release_on_stop else {}),
         }
 
     def start(self) -> None:
@@ -292,6 +296,18 @@ class Contender:
             The `Sleep`, `Call` or `Gather` to wait for.
         """
         raise NotImplementedError
+
+    def _on_stop(self, source: NodeId, stop: Stop) -> None:
+        if not self._stopping:
+            self._stopping = True
+            self._script.switch(self._shut_down(stop))
+
+    def _shut_down(self, stop: Stop) -> Script:
+        term = self.term
+        if term is not None:
+            self.lose("stopped")
+            yield from self.release(term)
+        stop.done()
 
     # Leading ------------------------------------------------------------------------------------
 
@@ -473,6 +489,15 @@ class Contender:
         """Return a request ID that is unique for this contender, also across restarts."""
         self._serial += 1
         return self._session, self._serial
+
+    def send(self, to: NodeId, message: Any) -> None:
+        """Send the message of a `Call` or `Gather`. Override this to use another transport.
+
+        Args:
+            to: The name of the server.
+            message: The request.
+        """
+        self.host.send(to, message)
 
     def call(self, to: NodeId, message: Any, timeout_ns: int, but: type | None = None) -> Call:
         """Build a `Call` that waits for the reply with the same `request` attribute as the message.

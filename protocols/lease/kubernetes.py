@@ -1,20 +1,20 @@
 """Kubernetes leader election: client-go's LeaderElector on a Lease in the API server.
 
-kube-controller-manager, kube-scheduler and most operators use it. Source: kubernetes/client-go,
-tools/leaderelection/leaderelection.go and resourcelock; the names are those of that code.
+kube-controller-manager, kube-scheduler and most operators use it. Source: k8s.io/client-go 0.38,
+tools/leaderelection/leaderelection.go and resourcelock; the names are those of that code. The presets name
+their own sources.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
+from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import Any
 
 from protocols.api import (
     SECOND,
     Assumptions,
     Group,
-    Handler,
     Host,
     NodeId,
     Preset,
@@ -26,8 +26,8 @@ from protocols.api import (
 )
 from protocols.lease.base import (
     CLOCKS,
+    NEVER,
     PPM,
-    Contender,
     Image,
     RequestId,
     clock_must_not_step,
@@ -37,25 +37,31 @@ from protocols.lease.base import (
     server_role,
     unsafe_parameter,
 )
-from protocols.script import Call, Script, Sleep
+from protocols.lease.connections import Listener, TcpContender
+from protocols.script import Script, Sleep
 
 JITTER_FACTOR = 1.2
 """leaderelection.go: JitterFactor."""
 
+DIAL_TIMEOUT = 30 * SECOND  # client-go transport/cache.go
+READ_IDLE_TIMEOUT = 30 * SECOND  # apimachinery pkg/util/net/http.go
+PING_TIMEOUT = 15 * SECOND  # the same
+SERVER_TIMEOUT = 60 * SECOND  # kube-apiserver --request-timeout
 
 IS_LEADER = ("callbacks", "identity")
+TIMEOUT_RULES = ("half-renew-deadline", "renew-deadline", "none")
 
 
 @dataclass(frozen=True, slots=True)
 class KubernetesParameters:
-    """LeaderElectionConfig, with the defaults of the core components."""
+    """LeaderElectionConfig, with the defaults of controller-runtime and kube-controller-manager."""
 
-    nodes: int = parameter(3, "count", "Number of contenders.", 1)
+    nodes: int = parameter(3, "count", "Number of replicas of the controller, which may be 1.", 1)
     lease_duration: int = parameter(
         15 * SECOND,
         "duration",
         "How long other contenders wait after the last observed renewal before they take over "
-        "(LeaseDuration). Must be whole seconds, and greater than renew_deadline.",
+        "(LeaseDuration). Must be greater than renew_deadline, and is rounded down to whole seconds.",
         1,
         kind="lease",
     )
@@ -76,15 +82,30 @@ class KubernetesParameters:
         kind="renewal",
     )
     request_timeout: int = parameter(
-        5 * SECOND,
+        0,
         "duration",
-        "How long a contender waits for a reply before it treats the request as failed.",
-        1,
+        "How long a contender waits for a reply (Timeout in rest.Config). 0 derives it by timeout_rule.",
+        0,
+    )
+    timeout_rule: str = parameter(
+        "half-renew-deadline",
+        "text",
+        "How the program derives its request timeout: half of renew_deadline but at least 1 s, as "
+        "Kubernetes' components and controller-runtime do (half-renew-deadline), all of it as OpenShift "
+        "does (renew-deadline), or not at all, which leaves the API server's limit of 60 s (none).",
+        choices=TIMEOUT_RULES,
+        requires="not request_timeout",
+    )
+    http2: bool = parameter(
+        True,
+        "flag",
+        "Use HTTP/2, which keeps its connection after a request has timed out, until a ping fails. HTTP/1.1 "
+        "(DISABLE_HTTP2) opens a new one.",
     )
     release_on_cancel: bool = parameter(
         False,
         "flag",
-        "Release the Lease when the leader shuts down or fails to renew (ReleaseOnCancel), so that its "
+        "Release the Lease when the leader gets SIGTERM or fails to renew (ReleaseOnCancel), so that its "
         "successor need not wait for it to expire.",
     )
     hold_for: int = parameter(
@@ -117,6 +138,30 @@ class KubernetesParameters:
     )
     unsafe: bool = unsafe_parameter()
 
+    @property
+    def timeout(self) -> int:
+        """Return how long one request may take, in ns."""
+        derived = {
+            "half-renew-deadline": max(self.renew_deadline // 2, SECOND),
+            "renew-deadline": self.renew_deadline,
+        }
+        return self.request_timeout or derived.get(self.timeout_rule, SERVER_TIMEOUT)
+
+    @property
+    def acting(self) -> int:
+        """Return how long a leader may act after the reply to its last renewal, in ns, without a release."""
+        return self.retry_period + self.renew_deadline
+
+    @property
+    def unnoticed(self) -> int:
+        """Return for how long a standby may miss renewals, in ns, because it compares whole seconds."""
+        return SECOND if self.retry_period < SECOND else 0
+
+    @property
+    def waiting(self) -> int:
+        """Return the shortest time from the last renewal until a standby takes over, in ns."""
+        return self.lease_duration // SECOND * SECOND - self.unnoticed
+
     def identity(self, number: int) -> str:
         """Return the fixed identity of the contender with this zero-based index, or "" if it has none."""
         names = [name.strip() for name in self.identities.split(",")] if self.identities else []
@@ -126,12 +171,14 @@ class KubernetesParameters:
 def check(parameters: KubernetesParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break.
 
-    NewLeaderElector enforces the two rules on renew_deadline too.
+    The rules on durations are those of NewLeaderElector and of the API server. What they accept runs, with a
+    notice if it is unsafe.
     """
     yield from one_of("is_leader", parameters.is_leader, IS_LEADER)
+    yield from one_of("timeout_rule", parameters.timeout_rule, TIMEOUT_RULES)
     yield from one_of("clock", parameters.clock, CLOCKS)
     if parameters.lease_duration < SECOND:
-        yield ("lease_duration must be at least 1 s, because the Lease stores it in whole seconds")
+        yield "lease_duration must be at least 1 s, because the API server rejects a Lease of 0 whole seconds"
     if parameters.unsafe:
         return
     lease, deadline, retry = parameters.lease_duration, parameters.renew_deadline, parameters.retry_period
@@ -145,10 +192,6 @@ def check(parameters: KubernetesParameters) -> Iterator[str]:
             f"renew_deadline ({seconds(deadline)}) must be greater than retry_period x {JITTER_FACTOR} "
             f"({seconds(int(JITTER_FACTOR * retry))}), or the leader cannot retry a failed renewal"
         )
-    if lease % SECOND:
-        yield (
-            f"lease_duration ({seconds(lease)}) must be whole seconds, because the Lease stores it that way"
-        )
     yield from clock_must_not_step("clock", parameters.clock)
     names = [parameters.identity(number) or f"n{number + 1}" for number in range(parameters.nodes)]
     if len(dict.fromkeys(names)) < len(names):
@@ -157,34 +200,60 @@ def check(parameters: KubernetesParameters) -> Iterator[str]:
         )
 
 
+def notices(parameters: KubernetesParameters) -> Iterator[str]:
+    """Yield a line for each value that is derived or rounded, and for accepted settings that are unsafe."""
+    lease, timeout, acting = parameters.lease_duration, parameters.timeout, parameters.acting
+    if not parameters.request_timeout:
+        origin = {
+            "half-renew-deadline": "half of renew_deadline, and at least 1 s",
+            "renew-deadline": "equal to renew_deadline",
+            "none": "the API server's limit; this program sets none",
+        }
+        yield f"request_timeout is {seconds(timeout)} ({origin.get(parameters.timeout_rule)})"
+    if lease % SECOND:
+        yield f"lease_duration is rounded down to {lease // SECOND} s, because the Lease stores whole seconds"
+    takeover = f"a standby may take over after {seconds(parameters.waiting)}"
+    if parameters.unnoticed:
+        takeover += " (it compares renewal times in whole seconds)"
+    releasing = acting + min(timeout, parameters.renew_deadline)
+    if acting >= parameters.waiting:
+        yield (
+            f"these timers allow split brain: a partitioned leader acts for {seconds(acting)}, and {takeover}"
+        )
+    elif parameters.release_on_cancel and releasing > parameters.waiting:
+        yield (
+            f"release_on_cancel allows split brain: a partitioned leader acts until its release times "
+            f"out, for up to {seconds(releasing)}, and {takeover}"
+        )
+
+
 def assume(parameters: KubernetesParameters) -> Assumptions:
     """Return the assumptions under which at most one contender leads at a time.
 
-    A leader acts for up to retry_period + renew_deadline after its last successful renewal, while the others
-    wait for lease_duration. Half of the difference is allotted to clock drift: two rates within p of true
-    time have a ratio of at most (1 + p) / (1 - p). The rest is allotted to the delay of a reply.
+    Half of the margin between `acting` and `waiting` is allotted to clock drift: two rates within p of true
+    time have a ratio of at most (1 + p) / (1 - p). The rest is allotted to the delay of a reply. Without a
+    margin, no bound on either makes the timers safe; see `conditions`.
     """
-    acting = parameters.retry_period + parameters.renew_deadline
-    if parameters.release_on_cancel:
-        acting += min(parameters.request_timeout, parameters.renew_deadline)  # see LeaderElector.run
-    ratio = max(1 + parameters.lease_duration / acting, 2) / 2
+    acting, waiting = parameters.acting, parameters.waiting
+    if acting >= waiting:
+        return Assumptions(pause_ns=0)
+    ratio = (1 + waiting / acting) / 2
     rate = (ratio - 1) / (ratio + 1)
-    delay = int(parameters.lease_duration / (1 + rate) - acting / (1 - rate))
+    delay = int(waiting / (1 + rate) - acting / (1 - rate))
     return Assumptions(clock_rate_ppm=int(rate * PPM), pause_ns=0, delay_ns=max(delay, 0))
 
 
 def conditions(parameters: KubernetesParameters) -> dict[str, Assumptions | None]:
     """Return the conditions for exclusive leadership: a leader must stop before its Lease expires.
 
-    IsLeader() only compares identities, so a partitioned leader that relies on it never stops. With
-    `release_on_cancel`, a leader that failed to renew stops only when its release returns, and the reply may
-    be lost. The guarantee then holds until the first such release (see `LeaderElector.run`).
+    IsLeader() only compares identities, so a partitioned leader that relies on it never stops. Otherwise, if
+    the timers leave a margin, the guarantee holds until a leader uses it up by a release after a failed
+    renewal (`LeaderElector.run`) or by a late reply (`LeaderElector._watch_margin`).
     """
     if parameters.unsafe:
         return {}
-    if parameters.is_leader == "identity":
-        return {"exclusive_leadership": None}
-    return {"exclusive_leadership": Assumptions()} if parameters.release_on_cancel else {}
+    safe = parameters.is_leader == "callbacks" and parameters.acting < parameters.waiting
+    return {"exclusive_leadership": Assumptions() if safe else None}
 
 
 # Messages -----------------------------------------------------------------------------------------
@@ -199,6 +268,16 @@ class LeaderElectionRecord:
     acquire_time: int
     renew_time: int
     leader_transitions: int
+
+    def as_compared(self) -> LeaderElectionRecord:
+        """Return the record as LeaseLock.Get serialises it for comparison, with times in whole seconds."""
+        return LeaderElectionRecord(
+            self.holder_identity,
+            self.lease_duration_seconds,
+            self.acquire_time // SECOND,
+            self.renew_time // SECOND,
+            self.leader_transitions,
+        )
 
 
 @record
@@ -249,6 +328,13 @@ class WriteReply:
     lease: StoredLease | None
 
 
+@message
+class Ping:
+    """An HTTP/2 health check, which the server echoes."""
+
+    request: RequestId
+
+
 # The API server -----------------------------------------------------------------------------------
 
 
@@ -258,29 +344,38 @@ class ApiServer:
     def __init__(self, host: Host, group: Group, parameters: KubernetesParameters, image: Image) -> None:
         self.host = host
         self.lease = image.last(StoredLease)
-        self.handlers: Mapping[type, Handler] = {
-            GetLease: self.on_get,
-            CreateLease: self.on_create,
-            UpdateLease: self.on_update,
-        }
+        self.clients = Listener(
+            host,
+            {
+                GetLease: self.on_get,
+                CreateLease: self.on_create,
+                UpdateLease: self.on_update,
+                Ping: self.on_ping,
+            },
+        )
+        self.handlers = self.clients.handlers
 
     def start(self) -> None:
         """Do nothing: the server only reacts to requests."""
 
     def on_get(self, source: NodeId, asked: GetLease) -> None:
         """Answer with the Lease."""
-        self.host.send(source, GetReply(asked.request, self.lease))
+        self.clients.reply(source, GetReply(asked.request, self.lease))
 
     def on_create(self, source: NodeId, asked: CreateLease) -> None:
         """Create the Lease, or answer that it exists."""
         written = self._write(asked.record) if self.lease is None else None
-        self.host.send(source, WriteReply(asked.request, written))
+        self.clients.reply(source, WriteReply(asked.request, written))
 
     def on_update(self, source: NodeId, asked: UpdateLease) -> None:
         """Replace the Lease, or report a version conflict."""
         lease = self.lease
         current = lease is not None and asked.resource_version in (None, lease.resource_version)
-        self.host.send(source, WriteReply(asked.request, self._write(asked.record) if current else None))
+        self.clients.reply(source, WriteReply(asked.request, self._write(asked.record) if current else None))
+
+    def on_ping(self, source: NodeId, ping: Ping) -> None:
+        """Echo the ping."""
+        self.clients.reply(source, ping)
 
     def _write(self, record: LeaderElectionRecord) -> StoredLease:
         version = self.lease.resource_version + 1 if self.lease else 1
@@ -292,17 +387,15 @@ class ApiServer:
 # The contender ------------------------------------------------------------------------------------
 
 
-class LeaderElector(Contender):
+class LeaderElector(TcpContender):
     """A contender that acquires the Lease, renews it, and steps down after renew_deadline without success.
 
     It leads from OnStartedLeading until its context is cancelled. Leadership does not expire by the clock, so
     a leader that resumes from a pause keeps leading until its renewal loop fails.
     """
 
-    replies = (GetReply, WriteReply)
-
     def __init__(self, host: Host, group: Group, parameters: KubernetesParameters, image: Any) -> None:
-        super().__init__(host, parameters.clock)
+        super().__init__(host, parameters.clock, parameters.release_on_cancel)
         self.parameters = parameters
         self.server = group.servers[0]
         self.fixed_identity = parameters.identity(group.contenders.index(host.id))
@@ -310,33 +403,47 @@ class LeaderElector(Contender):
         self.identity = ""
         self.observed: StoredLease | None = None  # observedRecord, with its resourceVersion
         self.observed_time = 0
+        self._compared: LeaderElectionRecord | None = None  # observedRawRecord
+        self._pinged_at: int | None = None
+        self._health = host.timer("health check", self._check_health)
+        self._slack = parameters.unnoticed + (assume(parameters).delay_ns or 0)
+        self._changed: tuple[LeaderElectionRecord | None, int] = (
+            None,
+            0,
+        )  # see `_watch_margin`
+        self._margin = host.timer("margin", self._on_margin_used)
 
     def run(self) -> Script:
-        """Call client-go's Run in a loop, modelling a component that is restarted after it stops leading.
+        """Call client-go's Run, and exit when the lease is lost, as every program in the presets does.
 
-        With `is_leader: identity`, the component does not exit and keeps its identity.
+        After a voluntary release, and with `is_leader: identity`, the program calls Run again instead.
         """
+        parameters = self.parameters
+        if parameters.http2:
+            self._health.set(READ_IDLE_TIMEOUT)
         while True:
-            if not self.identity or self.parameters.is_leader == "callbacks":
+            if not self.identity or parameters.is_leader == "callbacks":
                 self._start_anew()
             yield from self._acquire()
             self._started_leading()
             cancelled = yield from self._renew()
             if cancelled:
                 self._stopped_leading("cancelled")
-            if self.parameters.release_on_cancel:
+            if parameters.release_on_cancel:
                 if not cancelled:
                     self.host.note("condition_broken", "exclusive_leadership")
-                yield from self._release()
-            # The context of a leader that failed to renew is cancelled only here, after the release.
-            self._stopped_leading("renewal failed")
+                yield from self.release(self.term)
+            if not cancelled and parameters.is_leader == "callbacks":
+                # The context of a leader that failed to renew is cancelled only here, after the release.
+                self._lost_lease()
+                return
             yield Sleep(self._jitter())
 
     def _start_anew(self) -> None:
         """Adopt the fixed identity, or a new one (hostname_uuid) that must wait for the old lease to end."""
         new = f"{self.host.id}_{self.host.random.randrange(0, 1 << 62):x}"
         self.identity = self.fixed_identity or new
-        self.observed = None
+        self.observed = self._compared = None
 
     def _acquire(self) -> Script:
         while not (yield from self._try_acquire_or_renew(None)):
@@ -356,58 +463,71 @@ class LeaderElector(Contender):
     def _renew_until(self, deadline: int) -> Script:
         """Try immediately, then every retry_period. Return whether a try succeeded before `deadline`."""
         now = self.host.now
-        tick = now()
-        while now() < deadline and not self.is_tenure_over():
+        period, first = self.parameters.retry_period, now()
+        while (began := now()) < deadline and not self.is_tenure_over():
             if (yield from self._try_acquire_or_renew(deadline)):
                 return True
             # As with a Go ticker, a tick that passed during a slow attempt fires immediately.
-            tick = max(tick + self.parameters.retry_period, now())
+            tick = began + period - (began - first) % period
             yield from self.rest(max(min(tick, deadline) - now(), 0))
         return False
 
     def _try_acquire_or_renew(self, deadline: int | None) -> Script:
         """Return whether this contender now holds the Lease. Requests time out at `deadline`."""
-        now = self.clock()
-        if self._is_leader() and self._is_lease_valid(now):
-            # Fast path: skip the read, because the Lease has usually not changed.
-            if (yield from self._update(deadline)):
-                return True
-            if deadline is not None and self.host.now() >= deadline:
-                return False
-        reply = yield self._ask(GetLease(self.next_request()), deadline)
+        now, wall = self.clock(), self.host.wall()
+        # Fast path: skip the read, because the Lease has usually not changed.
+        if self._is_leader() and self._is_lease_valid(now) and (yield from self._update(wall, deadline)):
+            return True
+        reply = yield from self._ask(GetLease(self.next_request()), deadline)
         if reply is None:
             return False
         if reply.lease is None:
-            record = self._record(self.host.wall(), 0)
-            return self._written((yield self._ask(CreateLease(self.next_request(), record), deadline)))
+            return (
+                yield from self._write(
+                    CreateLease(self.next_request(), self._record(wall, wall, 0)), deadline
+                )
+            )
         self._observe(reply.lease)
         if not self._is_leader():
             if reply.lease.record.holder_identity and self._is_lease_valid(now):
                 return False
             self.host.note("campaigned", reply.lease.record.leader_transitions + 2)
-        return (yield from self._update(deadline))
+        return (yield from self._update(wall, deadline))
 
-    def _update(self, deadline: int | None) -> Script:
+    def _update(self, wall: int, deadline: int | None) -> Script:
         """Replace the observed record with this contender's. A change of holder counts as a transition."""
         assert self.observed is not None
         old = self.observed.record
         if self._is_leader():
-            record = self._record(old.acquire_time, old.leader_transitions)
+            record = self._record(old.acquire_time, wall, old.leader_transitions)
         else:
-            record = self._record(self.host.wall(), old.leader_transitions + 1)
+            record = self._record(wall, wall, old.leader_transitions + 1)
         version = self.observed.resource_version
-        return self._written((yield self._ask(UpdateLease(self.next_request(), record, version), deadline)))
+        return (yield from self._write(UpdateLease(self.next_request(), record, version), deadline))
 
-    def _release(self) -> Script:
-        """Release the latest version of the Lease by writing a one-second record without a holder."""
+    def release(self, term: int | None) -> Script:
+        """Write a one-second record without a holder, if the Lease is still this contender's (tryRelease)."""
         deadline = self.host.now() + self.parameters.renew_deadline
-        reply = yield self._ask(GetLease(self.next_request()), deadline)
-        if reply is None or reply.lease is None or not self._is_leader():
-            return
-        wall, transitions = self.host.wall(), reply.lease.record.leader_transitions
-        record = LeaderElectionRecord("", 1, wall, wall, transitions)
-        version = reply.lease.resource_version
-        self._written((yield self._ask(UpdateLease(self.next_request(), record, version), deadline)))
+        while True:
+            reply = yield from self._ask(GetLease(self.next_request()), deadline)
+            lease = reply and reply.lease
+            if lease is None or not self._is_leader() or lease.record.holder_identity != self.identity:
+                return
+            wall = self.host.wall()
+            record = LeaderElectionRecord("", 1, wall, wall, lease.record.leader_transitions)
+            reply = yield from self._ask(
+                UpdateLease(self.next_request(), record, lease.resource_version), deadline
+            )
+            if reply is None or self._written(reply):  # only a conflict is retried
+                return
+
+    def _write(self, request: CreateLease | UpdateLease, deadline: int | None) -> Script:
+        """Acquire or renew the Lease with this request, and return whether that succeeded."""
+        sent = self.host.now()
+        written = self._written((yield from self._ask(request, deadline)))
+        if written:
+            self._watch_margin(request.record.as_compared(), sent)
+        return written
 
     def _written(self, reply: WriteReply | None) -> bool:
         if reply is None or reply.lease is None:
@@ -416,11 +536,29 @@ class LeaderElector(Contender):
         self._observed_now()
         return True
 
+    def _watch_margin(self, written: LeaderElectionRecord, sent: int) -> None:
+        """Report if this leadership outlasts the Lease because a reply was late. client-go does not do this.
+
+        The simulator measures the delay of packets, which does not include the time that TCP takes to
+        retransmit one. A standby counts from the first write that looks like this one.
+        """
+        if written != self._changed[0]:
+            self._changed = written, sent
+        late = self.host.now() - self._changed[1] - self._slack
+        if late > 0:
+            self._margin.set(max(self.parameters.acting - late, 0))
+        else:
+            self._margin.cancel()
+
+    def _on_margin_used(self) -> None:
+        if self.term is not None:
+            self.host.note("condition_broken", "exclusive_leadership")
+
     def _observe(self, lease: StoredLease) -> None:
-        """Record the Lease that was read. The observation time advances only if its contents changed."""
-        changed = self.observed is None or self.observed.record != lease.record
-        self.observed = lease
-        if changed:
+        """Record the Lease that was read. The observation time advances only if it looks different."""
+        self.observed, compared = lease, lease.record.as_compared()
+        if compared != self._compared:
+            self._compared = compared
             self._observed_now()
         holder = lease.record.holder_identity
         if holder not in ("", self.identity):
@@ -452,19 +590,45 @@ class LeaderElector(Contender):
         if self.parameters.is_leader == "callbacks":
             self.lose(reason)
 
+    def _lost_lease(self) -> None:
+        self.lose("renewal failed")
+        self.host.exit("leader election lost")
+
     def _lead(self) -> None:
         assert self.observed is not None
         self.lead(self.observed.record.leader_transitions + 1)
 
-    def _record(self, acquire_time: int, transitions: int) -> LeaderElectionRecord:
+    def _record(self, acquire_time: int, renew_time: int, transitions: int) -> LeaderElectionRecord:
         lasts = self.parameters.lease_duration // SECOND
-        return LeaderElectionRecord(self.identity, lasts, acquire_time, self.host.wall(), transitions)
+        return LeaderElectionRecord(self.identity, lasts, acquire_time, renew_time, transitions)
 
-    def _ask(self, message: Any, deadline: int | None) -> Call:
-        timeout = self.parameters.request_timeout
-        if deadline is not None:
-            timeout = min(timeout, deadline - self.host.now())
-        return self.call(self.server, message, max(timeout, 0))
+    def _ask(self, request: Any, deadline: int | None) -> Script:
+        """Return the reply, or None. The request timeout includes the time to connect."""
+        now = self.host.now
+        end = min(now() + self.parameters.timeout, NEVER if deadline is None else deadline)
+        if now() >= end or not (yield from self.connect(self.server, min(end - now(), DIAL_TIMEOUT))):
+            return None
+        reply = yield self.call(self.server, request, max(end - now(), 0))
+        if reply is None and not self.parameters.http2:
+            self.disconnect(self.server)
+        return reply
+
+    def _check_health(self) -> None:
+        """Ping an idle HTTP/2 connection, and close it if nothing arrives in time."""
+        connection, now = self.connection(self.server), self.host.now()
+        pinged_at, self._pinged_at = self._pinged_at, None
+        if connection is None:
+            self._health.set(READ_IDLE_TIMEOUT)
+        elif pinged_at is not None and connection.heard_at < pinged_at:
+            self._health.set(READ_IDLE_TIMEOUT)
+            self.disconnect(self.server)
+            self._script.on_refused(self.server)
+        elif now < connection.heard_at + READ_IDLE_TIMEOUT:
+            self._health.set(connection.heard_at + READ_IDLE_TIMEOUT - now)
+        else:
+            self._pinged_at = now
+            self._health.set(PING_TIMEOUT)
+            connection.send(Ping(self.next_request()))
 
     def _jitter(self) -> int:
         """Return the delay between attempts to acquire, in ns: retry_period x (1 + U(0, 1.2))."""
@@ -472,19 +636,44 @@ class LeaderElector(Contender):
         return period + self.host.random.randrange(0, int(JITTER_FACTOR * period))
 
 
-_CLIENT_GO = "client-go tools/leaderelection/leaderelection.go, LeaderElectionConfig"
-_COMPONENT_BASE = "client-go resourcelock.NewFromKubeconfig: RenewDeadline / 2"
+def _preset(
+    name: str, summary: str, source: str, timers: tuple[int, int, int], rule: str, release: bool
+) -> Preset:
+    names = "lease_duration", "renew_deadline", "retry_period"
+    values: dict[str, Any] = {key: length * SECOND for key, length in zip(names, timers, strict=True)}
+    values |= {"timeout_rule": rule, "release_on_cancel": release}
+    return Preset(name, summary, {key: Setting(value, source) for key, value in values.items()})
 
-DEFAULTS = Preset(
-    "kubernetes-defaults",
-    "The defaults of the Kubernetes core components",
-    {
-        "lease_duration": Setting(15 * SECOND, f"{_CLIENT_GO}: core clients default to 15 seconds"),
-        "renew_deadline": Setting(10 * SECOND, f"{_CLIENT_GO}: core clients default to 10 seconds"),
-        "retry_period": Setting(2 * SECOND, f"{_CLIENT_GO}: core clients default to 2 seconds"),
-        "request_timeout": Setting(5 * SECOND, _COMPONENT_BASE),
-    },
-)
+
+_LIBRARY_GO = "openshift/library-go (October 2026): pkg/config/leaderelection and controllercmd/builder.go"
+
+PRESETS = (
+    _preset(
+        "controller-runtime", "Operators built with controller-runtime, Kubebuilder or the Operator SDK",
+        "controller-runtime 0.25: pkg/manager/internal.go and pkg/leaderelection",
+        (15, 10, 2), "half-renew-deadline", False,
+    ),
+    _preset(
+        "kube-controller-manager", "kube-controller-manager, which does not release its Lease on SIGTERM",
+        "Kubernetes 1.37: cmd/kube-controller-manager/app and resourcelock.NewFromKubeconfig",
+        (15, 10, 2), "half-renew-deadline", False,
+    ),
+    _preset(
+        "kube-scheduler", "kube-scheduler, which releases its Lease on SIGTERM",
+        "Kubernetes 1.37: cmd/kube-scheduler/app/options and resourcelock.NewFromKubeconfig",
+        (15, 10, 2), "half-renew-deadline", True,
+    ),
+    _preset(
+        "client-go", "The example program of client-go; the library itself has no defaults",
+        "client-go 0.38: examples/leader-election/main.go",
+        (60, 15, 5), "none", True,
+    ),
+    _preset("openshift", "OpenShift's operators", _LIBRARY_GO, (137, 107, 26), "renew-deadline", True),
+    _preset(
+        "openshift-single-node", "OpenShift's operators on a single-node cluster", _LIBRARY_GO,
+        (270, 240, 60), "renew-deadline", True,
+    ),
+)  # fmt: skip
 
 SPEC = ProtocolSpec(
     name="kubernetes",
@@ -496,5 +685,7 @@ SPEC = ProtocolSpec(
     assume=assume,
     exclusive_leadership=True,
     conditions=conditions,
-    presets=(DEFAULTS, replace(DEFAULTS, name="kubernetes")),
+    presets=PRESETS,
+    notices=notices,
+    restart="kubelet",
 )

@@ -3,7 +3,7 @@ schema: 2
 name: api-hangs-60s
 description: The Kubernetes API server hangs for a minute. The leader stops in time, and there is no leader until one lease after the server recovers.
 duration: 120s
-protocol: {name: kubernetes, preset: kubernetes-defaults}
+protocol: {name: kubernetes, preset: controller-runtime}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: job-scheduler, interval: 2s, late_after: 500ms, catch_up: 10s}
 faults:

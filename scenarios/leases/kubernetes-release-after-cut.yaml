@@ -4,7 +4,7 @@ name: kubernetes-release-after-cut
 description: With ReleaseOnCancel, a Kubernetes leader that fails to renew its Lease keeps acting while the release request hangs.
 duration: 50s
 # There are 24 standbys, so that one of them polls soon after the lease expires.
-protocol: {name: kubernetes, preset: kubernetes-defaults, nodes: 25, release_on_cancel: true}
+protocol: {name: kubernetes, preset: controller-runtime, nodes: 25, release_on_cancel: true}
 network: {latency: 1ms}
 faults:
   - {at: 30s, partition: [[leader], [servers]], for: 18s, description: its requests are lost}

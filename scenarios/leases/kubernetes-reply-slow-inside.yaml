@@ -3,7 +3,7 @@ schema: 2
 name: kubernetes-reply-slow-inside
 description: The API server's replies take 400 ms. The leader times its lease from the reply, and still stops before a standby takes over.
 duration: 32s
-protocol: {name: kubernetes, lease_duration: 3s, renew_deadline: 2s, retry_period: 100ms, request_timeout: 2s}
+protocol: {name: kubernetes, lease_duration: 5s, renew_deadline: 3s, retry_period: 100ms, request_timeout: 3s}
 network: {latency: 1ms}
 workload: {name: external-store, rate: 10/s}
 faults:
@@ -12,6 +12,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  # The leader acts until 2.1 s after the reply, which is 2.5 s after the renewal. Standbys wait 3 s from the
-  # renewal.
+  # The leader acts until 3.1 s after the reply, which is 3.5 s after the renewal. Standbys wait at least 4 s from
+  # the renewal, because they may miss those within the same second.
   detail.overlaps: 0

@@ -3,7 +3,7 @@ schema: 2
 name: kubernetes-standby-fast-100pct
 description: Kubernetes documents a tolerated clock rate ratio of about 1.5. A ratio of 2 causes split brain however the polls are timed.
 duration: 60s
-protocol: {name: kubernetes, preset: kubernetes-defaults, nodes: 2}
+protocol: {name: kubernetes, preset: controller-runtime, nodes: 2}
 network: {latency: 0ms}
 faults:
   - {at: 20s, clock: {of: followers, rate: 100%}}

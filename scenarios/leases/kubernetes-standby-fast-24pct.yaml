@@ -3,7 +3,7 @@ schema: 2
 name: kubernetes-standby-fast-24pct
 description: In Kubernetes, the standby's clock decides when a lease expires. At 24% fast, the standby still waits until the leader has stopped.
 duration: 60s
-protocol: {name: kubernetes, preset: kubernetes-defaults, nodes: 2}
+protocol: {name: kubernetes, preset: controller-runtime, nodes: 2}
 network: {latency: 0ms}
 faults:
   - {at: 20s, clock: {of: followers, rate: 24%}}

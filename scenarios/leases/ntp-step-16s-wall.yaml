@@ -3,7 +3,7 @@ schema: 2
 name: ntp-step-16s-wall
 description: NTP steps the clocks by 16 s, and Kubernetes is made to use wall clocks. A standby takes over while the leader is still acting.
 duration: 60s
-protocol: {name: kubernetes, preset: kubernetes-defaults, clock: wall, unsafe: true}
+protocol: {name: kubernetes, preset: controller-runtime, clock: wall, unsafe: true}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: config-updates, interval: 1s}
 faults:

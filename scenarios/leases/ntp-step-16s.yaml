@@ -3,7 +3,7 @@ schema: 2
 name: ntp-step-16s
 description: NTP steps the standbys forward and the leader back by 16 s. Kubernetes uses monotonic clocks and is unaffected.
 duration: 60s
-protocol: {name: kubernetes, preset: kubernetes-defaults}
+protocol: {name: kubernetes, preset: controller-runtime}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: config-updates, interval: 1s}
 faults:

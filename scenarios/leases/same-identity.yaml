@@ -4,7 +4,7 @@ name: same-identity
 description: Two pods share an identity and call IsLeader(), which only compares identities. Both act as leader.
 duration: 60s
 protocol:
-  {name: kubernetes, preset: kubernetes-defaults, nodes: 2, identities: "web,web", is_leader: identity, unsafe: true}
+  {name: kubernetes, preset: controller-runtime, nodes: 2, identities: "web,web", is_leader: identity, unsafe: true}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: job-scheduler, interval: 1s}
 preconditions: [detail.leaderships >= 2]

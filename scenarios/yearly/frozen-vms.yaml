@@ -3,7 +3,7 @@ schema: 2
 name: frozen-vms
 description: Three Kubernetes controllers run on virtual machines that each freeze twice a month, in a zone that is isolated three times a year. Occasionally two of them act at once.
 duration: 1h                     # of a plain run; leadersim year simulates a year
-protocol: {name: kubernetes, preset: kubernetes-defaults, nodes: 3}
+protocol: {name: kubernetes, preset: controller-runtime, nodes: 3}
 network: {latency: {uniform: [0.5ms, 2ms]}}
 clocks: {drift: {uniform: [-200ppm, 200ppm]}}
 workload: {name: external-store, rate: 1/s, work: 50ms}

@@ -54,6 +54,8 @@ def upgrade(document: Document) -> bool:
     block, key = (protocol, "name") if isinstance(protocol, dict) else (values, "protocol")
     if isinstance(block.get(key), str):
         block[key] = convert("protocol", block[key])
+    if isinstance(protocol, dict) and isinstance(protocol.get("preset"), str):
+        protocol["preset"] = convert("preset", protocol["preset"])
     renames = "".join(f", {old} -> {new}" for old, new in changes.items())
     _log.info("%s: read as schema 1; to update it: schema: %d%s", document.name, VERSION, renames)
     return True

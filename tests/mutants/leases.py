@@ -130,36 +130,40 @@ class OwnLeaseDuration(MixedConfigurations):
 
 
 class NoTimeout(LeaderElector):
-    def _ask(self, message: Any, deadline: int | None) -> Any:
-        return self.call(self.server, message, 1 << 60)
+    def _ask(self, message: Any, deadline: int | None) -> Script:
+        return self.ask(self.server, message, 1 << 60)
+
+    def _check_health(self) -> None:
+        """That version did not ping either."""
 
 
 class StopNotCalled(LeaderElector):
-    def _stopped_leading(self, reason: str) -> None:
+    def _lost_lease(self) -> None:
         pass
 
 
 class NoResourceVersion(LeaderElector):
-    def _update(self, deadline: int | None) -> Script:
+    def _update(self, wall: int, deadline: int | None) -> Script:
         assert self.observed is not None
         transitions = self.observed.record.leader_transitions + (not self._is_leader())
-        record = self._record(self.host.wall(), transitions)
-        return self._written((yield self._ask(UpdateLease(self.next_request(), record, None), deadline)))
+        record = self._record(wall, wall, transitions)
+        return self._write(UpdateLease(self.next_request(), record, None), deadline)
 
 
 class ReleaseBeforeWorkEnds(LeaderElector):
-    def _release(self) -> Script:
+    def release(self, term: int | None) -> Script:
         self._lead()
-        yield from super()._release()
+        yield from super().release(term)
         yield Sleep(5 * SECOND)
+        self.lose("cancelled")
 
 
 class StaleRelease(LeaderElector):
-    def _release(self) -> Script:
+    def release(self, term: int | None) -> Script:
         if self.observed is not None:
             record = LeaderElectionRecord("", 1, 0, 0, self.observed.record.leader_transitions)
             version = self.observed.resource_version - 1
-            yield self._ask(UpdateLease(self.next_request(), record, version), None)
+            yield from self._ask(UpdateLease(self.next_request(), record, version), None)
 
 
 class ObservedOnEveryGet(LeaderElector):

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from protocols.api import SECOND
+from protocols.api import MS, SECOND, Stop
 from protocols.lease.kubernetes import (
     SPEC,
     CreateLease,
@@ -20,7 +20,7 @@ from protocols.lease.kubernetes import (
     UpdateLease,
     WriteReply,
 )
-from protocols.testing import Sent
+from protocols.testing import Exited, Sent
 from tests.support.lease_solo import Solo
 
 
@@ -31,7 +31,7 @@ def elector(**settings: Any) -> Solo:
 
 def lease(holder: str, version: int, transitions: int = 0, lasts: int = 15) -> StoredLease:
     """Return a Lease whose content differs from version to version."""
-    return StoredLease(LeaderElectionRecord(holder, lasts, 0, version, transitions), version)
+    return StoredLease(LeaderElectionRecord(holder, lasts, 0, version * SECOND, transitions), version)
 
 
 def sees(solo: Solo, stored: StoredLease | None) -> Any:
@@ -133,6 +133,35 @@ def test_a_change_of_the_record_is_waited_for_anew() -> None:
         solo.rest()
 
 
+def test_renewals_within_one_second_look_the_same() -> None:
+    """LeaseLock.Get serialises the record as JSON, in which a metav1.Time has whole seconds."""
+    solo = elector(retry_period=2 * SECOND)
+    sees(solo, StoredLease(LeaderElectionRecord("n2", 1, 0, 7100 * MS, 0), 1))
+    solo.rest()
+
+    assert isinstance(sees(solo, StoredLease(LeaderElectionRecord("n2", 1, 0, 7900 * MS, 0), 2)), UpdateLease)
+
+
+def test_the_lease_duration_is_stored_in_whole_seconds() -> None:
+    """tryAcquireOrRenew: int(LeaseDuration / time.Second)."""
+    assert sees(elector(lease_duration=15_900 * MS), None).record.lease_duration_seconds == 15
+
+
+@pytest.mark.parametrize(
+    ("settings", "timeout_s"),
+    [
+        ({"renew_deadline": 40 * SECOND}, 20),
+        ({"renew_deadline": 1500 * MS}, 1),
+        ({"timeout_rule": "renew-deadline"}, 10),
+        ({"timeout_rule": "none"}, 60),
+        ({"request_timeout": 3 * SECOND}, 3),
+    ],
+)
+def test_the_request_timeout_depends_on_the_program(settings: dict[str, Any], timeout_s: int) -> None:
+    """NewFromKubeconfig: max(1 s, RenewDeadline / 2). OpenShift: RenewDeadline. Else the server's 60 s."""
+    assert elector(**settings).rest() == timeout_s * SECOND
+
+
 def test_the_duration_in_the_record_counts_and_not_the_own() -> None:
     """client-go b4217e149 compares with the record's duration."""
     solo = elector()
@@ -221,6 +250,15 @@ def test_a_leader_acts_until_twelve_seconds_after_its_last_success() -> None:
     assert solo.host.now_ns - since == 12 * SECOND
 
 
+def test_a_leader_that_lost_its_lease_exits() -> None:
+    """OnStoppedLeading ends the process in kube-scheduler, controller-runtime and library-go."""
+    solo = leader()
+    while solo.process.leads():
+        solo.rest()
+
+    assert Exited("leader election lost") in solo.host.take()
+
+
 def test_a_leader_has_no_time_in_its_belief() -> None:
     """IsLeader compares the identity, and the context ends with the renewal loop."""
     solo = leader()
@@ -240,6 +278,18 @@ def test_a_release_clears_the_holder_for_a_second_on_a_fresh_version() -> None:
 
     assert (asked.record.holder_identity, asked.record.lease_duration_seconds) == ("", 1)
     assert asked.resource_version == 9
+
+
+def test_a_release_is_retried_after_a_conflict_unless_the_lease_changed_hands() -> None:
+    """tryRelease calls itself after a conflict, and leaves another holder's Lease alone."""
+    solo, exited = leader(release_on_cancel=True), []
+    solo.sent()
+    solo.hear(Stop(lambda: exited.append(True)))
+    solo.hear(WriteReply(sees(solo, lease("n1", 9)).request, None))
+    assert not exited
+
+    assert sees(solo, lease("n2", 10)) is None
+    assert exited
 
 
 def test_a_cancelled_leader_stops_before_it_releases() -> None:

@@ -29,7 +29,7 @@ def kubernetes(**fault: Any) -> Callable[[int], dict[str, Any]]:
         "name": "kubernetes",
         "description": "The holder of a Kubernetes lease fails.",
         "duration": "90s",
-        "protocol": {"name": "kubernetes", "preset": "kubernetes-defaults", "nodes": 3},
+        "protocol": {"name": "kubernetes", "preset": "controller-runtime", "nodes": 3},
         "network": {"latency": "1ms"},
         "workload": {"name": "external-store", "rate": "5/s", "fenced": False},
         "faults": [{"at": f"{40_000 + 437 * seed}ms", **fault}],

@@ -47,7 +47,7 @@ TAKEOVERS = [(1, 17.3), (2, 16.5), (4, 15.9)]
 @cache
 def kubernetes(standbys: int) -> Topology:
     """Return a crash of the leader under the defaults of Kubernetes, without any delay."""
-    settings = {"preset": "kubernetes-defaults", "nodes": standbys + 1}
+    settings = {"preset": "controller-runtime", "nodes": standbys + 1}
     return world_of("kubernetes", settings=settings, faults=CRASH)
 
 
@@ -88,7 +88,7 @@ def fast_standbys(ratio: float) -> Topology:
     others = [f"n{number}" for number in range(2, 10)]
     return world_of(
         "kubernetes",
-        settings={"preset": "kubernetes-defaults", "nodes": 9},
+        settings={"preset": "controller-runtime", "nodes": 9},
         clocks={"drift": dict.fromkeys(others, drift)},
         faults=[
             {"at": "0s", "pause": others, "for": "1s"},
@@ -127,7 +127,7 @@ def release_after_cut() -> Topology:
     """Return a leader that is partitioned, and gives the Lease up when it fails to renew; perfect clocks."""
     return world_of(
         "kubernetes",
-        settings={"preset": "kubernetes-defaults", "nodes": 9, "release_on_cancel": True},
+        settings={"preset": "controller-runtime", "nodes": 9, "release_on_cancel": True},
         faults=[{"at": "30s", "partition": [["leader"], ["servers"]]}],
         duration="60s",
     )

@@ -4,8 +4,32 @@ from __future__ import annotations
 
 from typing import Any
 
+from protocols import tcp
 from protocols.api import Group, NodeId, ProtocolSpec
 from protocols.testing import FollowedNow, LedNow, Noted, RecordingHost, Saved, Sent
+
+
+class PerfectPeers(RecordingHost):
+    """A host whose peers accept every connection and acknowledge every segment. It records only payloads."""
+
+    def __init__(self, node: NodeId) -> None:
+        super().__init__(node)
+        self.answers: list[tuple[NodeId, Any]] = []
+
+    def send(self, to: NodeId, message: Any) -> None:
+        """Record the message, unless it is one of TCP's own."""
+        match message:
+            case tcp.Open(connection):
+                self.answers.append((to, tcp.Opened(connection)))
+            case tcp.Segment(connection, from_opener, number, payload):
+                self.answers.append((to, tcp.Acknowledged(connection, not from_opener, number + 1)))
+                super().send(to, payload)
+            case tcp.Close(connection, from_opener):
+                self.answers.append((to, tcp.Closed(connection, from_opener)))
+            case tcp.Opened() | tcp.Acknowledged():
+                pass
+            case _:
+                super().send(to, message)
 
 
 class Solo:
@@ -19,9 +43,15 @@ class Solo:
         }
         group = Group(names["contender"], names.get("server", names["contender"]))
         role = next(role for role in spec.roles if role.prefix == node[0])
-        self.host = RecordingHost(node)
+        self.host = PerfectPeers(node)
         self.process: Any = role.create(self.host, group, parameters, image or role.storage())
         self.process.start()
+        self._settle()
+
+    def _settle(self) -> None:
+        while self.host.answers:
+            source, packet = self.host.answers.pop(0)
+            self.process.handlers[type(packet)](source, packet)
 
     def pass_time(self, length_ns: int) -> None:
         """Let the clocks go on; no timer fires."""
@@ -34,11 +64,20 @@ class Solo:
         assert after_ns is not None, f"timer {timer!r} is not set"
         self.pass_time(after_ns)
         self.host.timers[timer].fire()
+        self._settle()
         return after_ns
 
     def hear(self, message: Any, source: NodeId = "s1") -> None:
-        """Hand a message to the process."""
-        self.process.handlers[type(message)](source, message)
+        """Hand a message to the process, over its connection with `source` if it expects it there."""
+        handlers = self.process.handlers
+        if type(message) not in handlers:
+            connections: Any = self.host.transports[0]
+            if all(each.peer != source for each in connections):
+                handlers[tcp.Open](source, tcp.Open(1))
+            end = next(each for each in connections if each.peer == source)
+            message = tcp.Segment(end.id, not end.opener, end._expected, message)
+        handlers[type(message)](source, message)
+        self._settle()
 
     def sent(self) -> list[Any]:
         """Return the messages sent since the last look; the rest is forgotten."""

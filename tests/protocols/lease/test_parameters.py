@@ -37,7 +37,6 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("database-row", {"replicas": 1, "synchronous": False}, "without the commit that granted"),
     ("kubernetes", {"renew_deadline": 15 * SECOND}, "must be greater than renew_deadline"),
     ("kubernetes", {"retry_period": 9 * SECOND}, "cannot retry a failed renewal"),
-    ("kubernetes", {"lease_duration": 15 * SECOND + 1}, "whole seconds"),
     ("kubernetes", {"clock": "wall"}, "a wall clock can step"),
     ("kubernetes", {"identities": "a, a"}, "identities must differ"),
     ("redlock", {"servers": 4}, "is even"),

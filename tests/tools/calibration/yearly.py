@@ -52,7 +52,7 @@ SCENARIOS: dict[str, dict[str, Any]] = {
     "kubernetes": {
         **_COMMON,
         "name": "kubernetes",
-        "protocol": {"name": "kubernetes", "preset": "kubernetes-defaults", "nodes": 3},
+        "protocol": {"name": "kubernetes", "preset": "controller-runtime", "nodes": 3},
         "clocks": {"drift": {"uniform": ["-200ppm", "200ppm"]}},
         "faults": [_freezes("3/h", "5s", "40s"), _ZONE_ISOLATION],
     },

@@ -1,0 +1,103 @@
+"""Requests and replies over TCP, for the lease protocols whose real clients use it.
+
+A lost packet therefore delays a request instead of losing it. A client keeps one connection to each server,
+and opens it when it first needs it. `protocols/tcp.py` does the retransmission.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from protocols.api import Handler, Host, NodeId
+from protocols.lease.base import Contender
+from protocols.script import Script, Sleep
+from protocols.tcp import Connection, Connections, Opened
+
+
+class Listener:
+    """The server's side. The server must include `handlers` among its own, and answer through `reply`."""
+
+    def __init__(self, host: Host, requests: Mapping[type, Handler]) -> None:
+        self._requests = requests
+        self._newest: dict[NodeId, Connection] = {}  # a client has abandoned its older connections
+        self.handlers = Connections(host, self._on_request, lambda connection: None).handlers
+
+    def reply(self, client: NodeId, message: Any) -> None:
+        """Send a message to a client that has made a request. It is dropped if the connection has ended."""
+        self._newest[client].send(message)
+
+    def _on_request(self, connection: Connection, request: Any) -> None:
+        client = connection.peer
+        if connection.id >= self._newest.get(client, connection).id:
+            self._newest[client] = connection
+        self._requests[type(request)](client, request)
+
+
+class TcpContender(Contender):
+    """A contender whose calls travel over TCP. A pending call fails at once if its connection is reset."""
+
+    def __init__(self, host: Host, clock: str, release_on_stop: bool) -> None:
+        super().__init__(host, clock, release_on_stop)
+        self._connections = Connections(host, self._on_reply, self._on_closed)
+        self._to: dict[NodeId, Connection] = {}
+        self._awaited: Connection | None = None  # the connection whose handshake the script waits for
+        self.handlers = {**self.handlers, **self._connections.handlers, Opened: self._on_opened}
+
+    def ask(self, server: NodeId, request: Any, timeout_ns: int, but: type | None = None) -> Script:
+        """Send a request and return the reply, or None.
+
+        The handshake and the reply may each take the timeout. After a timeout the connection is closed, as
+        clients of HTTP/1.1, Redis and PostgreSQL do, which cannot tell the late reply from the next.
+        """
+        if not (yield from self.connect(server, timeout_ns)):
+            return None
+        reply = yield self.call(server, request, timeout_ns, but)
+        if reply is None:
+            self.disconnect(server)
+        return reply
+
+    def connect(self, server: NodeId, timeout_ns: int) -> Script:
+        """Open a connection unless there is one, and return whether it is established."""
+        connection = self._to.get(server)
+        if connection is None:
+            connection = self._to[server] = self._connections.open(server)
+        if not connection.opened:
+            self._awaited = connection
+            try:
+                yield Sleep(timeout_ns)
+            finally:  # also if a shutdown replaces the script
+                self._awaited = None
+            if not connection.opened:
+                self.disconnect(server)
+        return server in self._to
+
+    def connection(self, server: NodeId) -> Connection | None:
+        """Return the established connection to a server, if there is one."""
+        connection = self._to.get(server)
+        return connection if connection is not None and connection.opened else None
+
+    def disconnect(self, server: NodeId) -> None:
+        """Close the connection to a server, if there is one."""
+        if server in self._to:
+            self._connections.close(self._to.pop(server))
+
+    def send(self, to: NodeId, message: Any) -> None:
+        """Send a message on the connection to a server. Without a connection, it is dropped."""
+        if to in self._to:
+            self._to[to].send(message)
+
+    def _on_reply(self, connection: Connection, reply: Any) -> None:
+        self._script.on_reply(connection.peer, reply)
+
+    def _on_opened(self, source: NodeId, opened: Opened) -> None:
+        self._connections.on_opened(source, opened)
+        if self._awaited is not None and self._awaited.opened:
+            self._script.wake()
+
+    def _on_closed(self, connection: Connection) -> None:
+        del self._to[connection.peer]
+        if connection is self._awaited:
+            self._script.wake()
+        else:
+            self._script.on_refused(connection.peer)
