@@ -9,7 +9,7 @@ class UncaughtException(Invariant):
     """No thread or task of a hosted program ends with a built-in exception other than OSError.
 
     Such an exception is a programming error. A library's own exception, an `OSError` or an explicit exit is
-    not, because that is how many programs give up the leadership.
+    not, because that is how many programs give up the leadership (docs/service.md).
     """
 
     name = "uncaught_exception"
