@@ -41,7 +41,7 @@ class WatchEvent:
 
 @message
 class Compare:
-    """A condition of a transaction. A missing key has the value None and 0 everywhere else."""
+    """A condition of a transaction. For a missing key, numbers are 0 and no condition on the value holds."""
 
     key: str
     target: Literal["create_revision", "mod_revision", "version", "value", "lease"]
@@ -87,8 +87,8 @@ class Txn:
     """Do `success` if all of `compare` hold, else `failure`. All changes have one revision."""
 
     compare: tuple[Compare, ...]
-    success: tuple[Put | Get | Delete, ...]
-    failure: tuple[Put | Get | Delete, ...] = ()
+    success: tuple[Put | Get | Delete | Txn, ...]
+    failure: tuple[Put | Get | Delete | Txn, ...] = ()
 
 
 @message
@@ -159,7 +159,7 @@ class TxnResponse:
 
     revision: int
     succeeded: bool
-    responses: tuple[GetResponse | PutResponse | DeleteResponse, ...]
+    responses: tuple[GetResponse | PutResponse | DeleteResponse | TxnResponse, ...]
 
 
 @message

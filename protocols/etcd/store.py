@@ -8,7 +8,7 @@ member. Source: etcd documentation, "Data model" and "KV API guarantees"; `serve
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from operator import attrgetter, eq, gt, lt, ne
 from typing import Any
@@ -78,17 +78,21 @@ class Store:
 
     def get(self, request: Get) -> GetResponse | Failed:
         """Return the requested keys, or `Failed` if the revision is compacted or in the future."""
-        if request.revision > self.revision:
-            return Failed("future_revision")
-        if 0 < request.revision < self.compact_revision:
-            return Failed("compacted", self.compact_revision)
+        if failed := self.unreadable(request.revision):
+            return failed
         kvs = self._matching(request)
         if request.max_create_revision:
             kvs = [kv for kv in kvs if kv.create_revision <= request.max_create_revision]
         if request.order != "key" and kvs:
             pick = min if request.order == "first_create" else max
             kvs = [pick(kvs, key=attrgetter("create_revision"))]
-        return GetResponse(self.revision, tuple(kvs))
+        return GetResponse(self.newest, tuple(kvs))
+
+    def unreadable(self, revision: int) -> Failed | None:
+        """Return why the store cannot be read as of a revision, or None if it can."""
+        if revision > self.revision:
+            return Failed("future_revision")
+        return Failed("compacted", self.compact_revision) if 0 < revision < self.compact_revision else None
 
     def _matching(self, request: Get) -> list[KeyValue]:
         names = [request.key]
@@ -108,8 +112,9 @@ class Store:
     def holds(self, compare: Compare) -> bool:
         """Return whether a condition holds now."""
         kv = self.current.get(compare.key)
-        missing = None if compare.target == "value" else 0
-        value = missing if kv is None else getattr(kv, compare.target)
+        if kv is None and compare.target == "value":
+            return False
+        value = 0 if kv is None else getattr(kv, compare.target)
         return _RELATIONS[compare.relation](value, compare.value)
 
     def events_from(self, revision: int, key: str, prefix: bool) -> list[WatchEvent]:
@@ -264,12 +269,28 @@ class EtcdMachine:
         return Failed("lease_not_found") if self._lacks_lease(put) else self.store.put(put)
 
     def _txn(self, txn: Txn) -> Response:
-        succeeded = all(map(self.store.holds, txn.compare))
-        operations = txn.success if succeeded else txn.failure
-        # A put with an unknown lease fails the whole transaction (`checkRequestPut`).
-        if any(map(self._lacks_lease, operations)):
-            return Failed("lease_not_found")
-        responses = tuple(self._run[type(operation)](operation) for operation in operations)
+        # All conditions, even nested ones, are evaluated before the first change (`compareToPath`).
+        outcomes: list[bool] = []
+        for operation in self._chosen(txn, outcomes):
+            # One invalid operation fails the whole transaction (`checkRequestPut`, `checkRequestRange`).
+            if self._lacks_lease(operation):
+                return Failed("lease_not_found")
+            if isinstance(operation, Get) and (failed := self.store.unreadable(operation.revision)):
+                return failed
+        return self._branch(txn, iter(outcomes))
+
+    def _chosen(self, txn: Txn, outcomes: list[bool]) -> Iterator[Put | Get | Delete]:
+        """Yield the operations that will run, and append the outcome of each transaction to `outcomes`."""
+        outcomes.append(all(map(self.store.holds, txn.compare)))
+        for step in txn.success if outcomes[-1] else txn.failure:
+            yield from self._chosen(step, outcomes) if isinstance(step, Txn) else (step,)
+
+    def _branch(self, txn: Txn, outcomes: Iterator[bool]) -> TxnResponse:
+        succeeded = next(outcomes)
+        responses = tuple(
+            self._branch(step, outcomes) if isinstance(step, Txn) else self._run[type(step)](step)
+            for step in (txn.success if succeeded else txn.failure)
+        )
         return TxnResponse(self.store.newest, succeeded, responses)
 
     def _grant(self, grant: LeaseGrant) -> Response:

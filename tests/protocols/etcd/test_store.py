@@ -98,10 +98,11 @@ def test_transaction_that_fails_does_the_other_branch() -> None:
         (Compare("a", "lease", "=", 0), True),
         (Compare("none", "create_revision", "=", 0), True),
         (Compare("none", "version", ">", 0), False),
+        (Compare("none", "value", "!=", 1), False),
     ],
 )
 def test_comparisons(compare: Compare, holds: bool) -> None:
-    """A key that does not exist has 0 everywhere."""
+    """A key that does not exist has 0 everywhere, and no value to compare."""
     assert machine(Put("a", 1)).store.holds(compare) is holds
 
 
