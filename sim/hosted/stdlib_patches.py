@@ -301,6 +301,7 @@ def install_stable_hashes() -> None:
         and not issubclass(obj, type)
         and not str(obj.__module__).startswith(OWN_PACKAGES)  # the simulator has no such sets
         and obj.__hash__ is object.__hash__
+        and not vars(obj).get("_is_protocol")  # `isinstance` would then require a hash
     )
     for obj in objects:
         if type(obj) in classes:
