@@ -11,7 +11,7 @@ BIN := .venv/bin
 PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 PYTEST := $(BIN)/python -m pytest
 
-.PHONY: help setup demo test lint verify fix browser notebook bench soak corpus alarms calibrate gallery matrix wheel page docs site clean
+.PHONY: help setup demo test lint verify fix browser notebook bench soak corpus alarms calibrate gallery servers matrix wheel page docs site clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-9s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -68,6 +68,9 @@ calibrate: .venv/.installed-dev ## compare with published and measured fail-over
 
 gallery: .venv/.installed-dev ## run libraries that elect leaders under faults, and write docs/gallery.md (minutes)
 	$(BIN)/python -m tests.tools.gallery
+
+servers: .venv/.installed-dev ## record the answers of real PostgreSQL, etcd, Kubernetes and Redis servers for the tests
+	$(BIN)/python -m tests.tools.servers
 
 matrix: .venv/.installed-dev ## compare digests across Pythons, with oldest and newest dependencies
 	$(BIN)/python -m tests.tools.matrix

@@ -191,12 +191,11 @@ class _Placement:
         }
 
     def storage(self) -> Any:
-        """Return a storage that works for every server: only ZooKeeper uses its disk."""
-        if not any(isinstance(server, Ensemble) for server in self.programs.values()):
-            return NoStorage()
-        from protocols.zookeeper.history import ZooKeeperStorage
-
-        return ZooKeeperStorage()
+        """Return a disk image that works for every server: only an `Ensemble` saves records."""
+        kinds = {server.storage for server in self.programs.values() if isinstance(server, Ensemble)}
+        if len(kinds) > 1:
+            raise UserError("a service cannot have both etcd and ZooKeeper as servers; test them separately")
+        return kinds.pop()() if kinds else NoStorage()
 
 
 def leading(is_leader: Callable[[], Any]) -> None:

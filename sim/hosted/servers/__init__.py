@@ -1,11 +1,13 @@
 """Simulated servers that a hosted service can connect to.
 
 Pass them to `leadersim.service`, keyed by the host name that the service uses. They run on nodes of their
-own, so faults affect them too.
+own, so faults affect them too. A request that a server does not implement ends the run with an error.
 
 Attributes:
-    kubernetes: The Kubernetes API server on port 8080, without TLS. It stores Leases, ConfigMaps and other
-        namespaced objects, and does not support watches. A crash loses all objects.
+    etcd: A cluster of three etcd 3.5 members, with the JSON gateway of the v3 API on port 2379 and without
+        gRPC. Their disks survive a crash.
+    kubernetes: The Kubernetes API server on port 8080, without TLS. It stores Leases, ConfigMaps and
+        Endpoints, and does not support watches. The objects survive a crash.
     redis: Redis 7.4 on port 6379, with the commands and Lua scripting of fakeredis. It has no replicas,
         Sentinel or cluster mode. A crash loses all keys.
     zookeeper: An ensemble of three ZooKeeper 3.8 servers on port 2181. Their disks survive a crash.
@@ -35,34 +37,37 @@ class Ensemble:
     Attributes:
         nodes: The number of nodes.
         create: Builds the process of one node from its host, the names of all members, and its storage.
+        storage: Returns the empty disk image of one node.
     """
 
     nodes: int
     create: Callable[[Host, tuple[str, ...], Any], Process]
+    storage: Callable[[], Any]
 
 
-def _zookeeper(host: Host, members: tuple[str, ...], storage: Any) -> Process:
-    from sim.hosted.servers.zookeeper_port import serve
-
-    return serve(host, members, storage)
-
-
-zookeeper = Ensemble(3, _zookeeper)
 if TYPE_CHECKING:
+    etcd: Ensemble
     kubernetes: Callable[[], Awaitable[None]]
     redis: Callable[[], Awaitable[None]]
-_PROGRAMS = {"kubernetes": "kubernetes_port", "redis": "redis_port"}
+    zookeeper: Ensemble
+_NAMES = ("etcd", "kubernetes", "redis", "zookeeper")
+_DISKS = {
+    "etcd": ("protocols.raft.log", "RaftStorage"),
+    "zookeeper": ("protocols.zookeeper.history", "ZooKeeperStorage"),
+}
 
 
 def __getattr__(name: str) -> Any:
     """Return a server. Outside the fork server it is a placeholder, which avoids importing its libraries."""
-    if name not in _PROGRAMS:
-        raise AttributeError(f"there is no server {name!r}; there are {', '.join([*_PROGRAMS, 'zookeeper'])}")
-    if fork_server.inside:
-        return import_module(f"{__name__}.{_PROGRAMS[name]}").serve
+    if name not in _NAMES:
+        raise AttributeError(f"there is no server {name!r}; there are {', '.join(_NAMES)}")
 
     async def placeholder() -> None:
         """Represent the server by its name."""
 
     placeholder.__qualname__ = name
-    return placeholder
+    serve: Any = import_module(f"{__name__}.{name}_port").serve if fork_server.inside else placeholder
+    if name not in _DISKS:
+        return serve
+    module, image = _DISKS[name]
+    return Ensemble(3, serve, getattr(import_module(module), image))

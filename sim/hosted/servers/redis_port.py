@@ -1,26 +1,94 @@
-"""Redis: fakeredis behind a port of the simulated network."""
+"""Redis: the command engine of fakeredis behind a port of the simulated network.
+
+`tests/tools/servers` compares its replies with those of Redis 7.4.
+"""
 
 from __future__ import annotations
 
 import asyncio
+import sys
+from importlib import import_module
+from importlib.util import find_spec, module_from_spec
+from types import ModuleType
 from typing import Any
 
-import redis.asyncio
-from fakeredis import FakeServer
-from fakeredis._clients._tcp_server import encode_reply
-from fakeredis._commands import command
-from fakeredis._socket import AsyncFakeSocket
-from fakeredis.commands_mixins import scripting_mixin
+from sim.hosted.servers.common import refuse
 
 VERSION = (7, 4)
-FakeServer(version=VERSION)  # load the command table now, once for all runs
-scripting_mixin._check_for_lua_globals = lambda *_: None
+SENTINEL_PORT = 26379
+_NOT_SIMULATED = {
+    "persistence": ("save", "bgsave", "lastsave"),
+    "changes of the configuration": ("config set",),
+    "control of other clients": ("client pause", "client unpause", "client kill"),
+}
+"""Commands that fakeredis accepts, but that would not have their effect on the clients here."""
 
 
-class _Connection(AsyncFakeSocket):  # type: ignore[misc]
+def _import_engine(*names: str) -> list[Any]:
+    """Import private copies of modules of fakeredis, without its clients and without redis-py.
+
+    The installed redis-py is the service's, and may have any version. The engine only names its classes.
+    """
+
+    def remove() -> dict[str, ModuleType]:
+        found = [name for name in sys.modules if name.partition(".")[0] in ("fakeredis", "redis", "valkey")]
+        return {name: sys.modules.pop(name) for name in found}
+
+    imported, spec = remove(), find_spec("fakeredis")
+    assert spec is not None
+    stub: Any = ModuleType("redis")
+    stub.asyncio, stub.Redis = stub, object
+    stub.ConnectionError = stub.ResponseError = stub.AuthenticationError = ConnectionError
+    absent: Any = None
+    sys.modules.update(
+        {"redis": stub, "redis.asyncio": stub, "valkey": absent, "fakeredis": module_from_spec(spec)}
+    )
+    try:
+        return [import_module(f"fakeredis.{name}") for name in names]
+    finally:
+        remove()
+        sys.modules.update(imported)
+
+
+_core, _socket, _helpers, _scripting = _import_engine(
+    "_core", "_socket", "_helpers", "commands_mixins.scripting_mixin"
+)
+_core.FakeServer(version=VERSION)  # load the command table now, once for all runs
+_scripting._check_for_lua_globals = lambda *_: None
+_PUSHED: tuple[bytes, ...] = (b"message", b"pmessage", b"smessage")
+_PUSHED += tuple(kind + action for kind in (b"", b"p", b"s") for action in (b"subscribe", b"unsubscribe"))
+
+
+def _encoded(value: Any, protocol: int, aggregate: bytes = b"*") -> bytes:
+    """Return a reply in RESP2 or RESP3. fakeredis has already reduced it to the types of that version."""
+    if value is None:
+        return b"_\r\n" if protocol == 3 else b"$-1\r\n"
+    if isinstance(value, _helpers.SimpleError):  # on one line, although script errors have a traceback
+        return b"-%s\r\n" % " ".join(value.value.split()).encode()
+    if isinstance(value, _helpers.SimpleString):
+        return b"+%s\r\n" % value.value
+    if isinstance(value, bool) and protocol == 3:
+        return b"#t\r\n" if value else b"#f\r\n"
+    if isinstance(value, int):
+        return b":%d\r\n" % value
+    if isinstance(value, float):
+        return b",%.17g\r\n" % value
+    if isinstance(value, (bytes, str)):
+        data = value.encode() if isinstance(value, str) else value
+        return b"$%d\r\n%s\r\n" % (len(data), data)
+    if isinstance(value, dict):
+        items = [item for pair in value.items() for item in pair]
+        head = b"%%%d\r\n" % len(value) if protocol == 3 else b"*%d\r\n" % len(items)
+    else:
+        items, head = value, b"%s%d\r\n" % (aggregate if protocol == 3 else b"*", len(value))
+    return head + b"".join(_encoded(item, protocol) for item in items)
+
+
+class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
     """The fakeredis end of one connection. It parses commands and replies at once unless they block."""
 
     transport: asyncio.Transport
+    _command = ""
 
     def _get_server_runtime(self, server: Any) -> Any:
         """Return the Lua runtime, set to collect garbage and reject globals itself: fakeredis is slower."""
@@ -31,25 +99,47 @@ class _Connection(AsyncFakeSocket):  # type: ignore[misc]
         runtime.execute("setmetatable(_G, {__newindex = function() error('no new globals in a script') end})")
         return runtime
 
-    @command((), (bytes,))  # type: ignore[untyped-decorator]
-    def info(self, *sections: bytes) -> bytes:
-        """Implement INFO with the version, mode and role."""
-        return f"redis_version:{VERSION[0]}.{VERSION[1]}.0\r\nredis_mode:standalone\r\nrole:master".encode()
+    def _name_to_func(self, name: str) -> Any:
+        """Return the implementation of a command, or refuse it."""
+        for topic, names in _NOT_SIMULATED.items():
+            if name in names:
+                refuse("redis", f"{topic} ({name.upper()})", "leave the command out in this test")
+        self._command = self._command or name  # not the commands that a script calls
+        return super()._name_to_func(name)
 
-    def put_response(self, msg: Any) -> None:
+    def _process_command(self, fields: list[bytes]) -> None:
+        self._command = ""
+        if fields and fields[0].lower() == b"quit":
+            self.put_response(_helpers.OK)
+            self.transport.close()
+        else:
+            super()._process_command(fields)
+
+    def _unknown_command(self, command: str, args: str | None = None) -> Any:
+        refuse(
+            "redis",
+            f"the command {command.upper()}",
+            "it is one server, without replicas, Sentinel or cluster",
+        )
+
+    def _decode_result(self, result: Any) -> Any:
+        """Keep errors and status replies as they are. fakeredis would convert them for redis-py."""
+        return result
+
+    def put_response(self, reply: Any) -> None:
         """Send a reply or a pub/sub message."""
-        reply = encode_reply(msg, self._client_info.protocol_version)
-        if reply[:1] == b"-":  # an error reply must be one line, but script errors have a traceback
-            reply = b" ".join(reply.split()) + b"\r\n"
-        self.transport.write(reply)
+        aggregate = b"~" if self._command in ("smembers", "sinter", "sunion", "sdiff") else b"*"
+        if (self._pubsub or "subscribe" in self._command) and isinstance(reply, list) and reply[0] in _PUSHED:
+            aggregate = b">"
+        self.transport.write(_encoded(reply, self._client_info.protocol_version, aggregate))
 
 
 class _Client(asyncio.Protocol):
-    def __init__(self, server: FakeServer) -> None:
+    def __init__(self, server: Any) -> None:
         self._server = server
 
     def connection_made(self, transport: Any) -> None:
-        self._connection = _Connection(self._server, 0, client_class=redis.asyncio.Redis, lua_modules=set())
+        self._connection = _Connection(self._server, 0, client_class=object, lua_modules=set())
         self._connection.transport = transport
         self.data_received = self._connection.sendall  # type: ignore[method-assign]
 
@@ -59,6 +149,10 @@ class _Client(asyncio.Protocol):
 
 async def serve(port: int = 6379) -> None:
     """Serve until killed."""
-    server = FakeServer(version=VERSION)
-    listening = await asyncio.get_running_loop().create_server(lambda: _Client(server), port=port)
-    await listening.serve_forever()
+    server, loop = _core.FakeServer(version=VERSION), asyncio.get_running_loop()
+    # A closed port would look to redis-py like a Sentinel that is down, and it would try forever.
+    await loop.create_server(
+        lambda: refuse("redis", "Sentinel", f"connect directly to port {port} in this test"),
+        port=SENTINEL_PORT,
+    )
+    await (await loop.create_server(lambda: _Client(server), port=port)).serve_forever()

@@ -2,33 +2,18 @@
 
 from __future__ import annotations
 
-import json
 import socket
 import sys
 import time
-from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
-from redis import Redis
-from redis.exceptions import ResponseError
 
 import leadersim
 from leadersim import leading, servers, service
 from sim.errors import UserError
 from sim.trace.records import Led
 from tests.sim.hosted.test_locks import scenario
-
-LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
-
-
-def ask_redis() -> None:
-    """tooz looks at the version. A script may define nothing for the next one, as in a real server."""
-    client = Redis("redis")
-    assert client.info()["redis_version"] == "7.4.0"
-    with pytest.raises(ResponseError):
-        client.eval("shared = 1", 0)
-    assert client.eval("return KEYS[1]", 1, "key") == b"key"
 
 
 def ask_zookeeper() -> None:
@@ -39,33 +24,14 @@ def ask_zookeeper() -> None:
         assert connection.makefile().read().startswith("Zookeeper version: 3.8.")
 
 
-def ask_kubernetes() -> None:
-    """lightkube and pykube patch objects: what the patch does not name stays, and null removes."""
-    connection = HTTPConnection("kubernetes", 8080)
-
-    def answer(method: str, path: str, body: object) -> dict[str, object]:
-        connection.request(method, path, json.dumps(body))
-        found: dict[str, object] = json.load(connection.getresponse())
-        return found
-
-    lease = {"metadata": {"name": "a"}, "spec": {"holder": "n1", "transitions": 1, "old": True}}
-    answer("POST", LEASES, lease)
-    patched = answer("PATCH", f"{LEASES}/a", {"spec": {"transitions": 2, "old": None}})
-    assert patched["spec"] == {"holder": "n1", "transitions": 2}
-
-
 def main() -> None:
     """Lead if every answer was right."""
-    ask_redis()
-    ask_kubernetes()
     ask_zookeeper()
     leading(lambda: True)
     time.sleep(3600)
 
 
-SPEC = service(
-    main, {"redis": servers.redis, "zookeeper": servers.zookeeper, "kubernetes": servers.kubernetes}
-)
+SPEC = service(main, {"zookeeper": servers.zookeeper})
 
 
 def test_servers_answer_what_libraries_ask_first() -> None:

@@ -1,0 +1,83 @@
+"""What the servers share: refusing a request, and the server side of an HTTP/1.1 connection."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from http import HTTPStatus
+from typing import Any, NamedTuple, NoReturn
+
+import h11
+
+from sim.errors import UserError
+from sim.hosted import stdlib_patches
+
+
+def refuse(server: str, what: str, instead: str) -> NoReturn:
+    """Abort the run because a client asked `server` for something that it does not implement.
+
+    An error reply would not do: clients retry or log errors, and the run would show an outage that the real
+    server does not cause.
+    """
+    stdlib_patches.refusals.append(f"servers.{server} does not implement {what}; {instead}")
+    raise UserError(stdlib_patches.refusals[0])
+
+
+class Request(NamedTuple):
+    """An HTTP request. The names of its headers are in lower case."""
+
+    method: str
+    target: str
+    headers: dict[str, str]
+    body: bytes
+
+
+class HttpConnection:
+    """Parses requests and passes them to `handle`, each after the response to the previous one has ended.
+
+    `send` transmits bytes to the client. Empty bytes close the connection.
+    """
+
+    def __init__(self, send: Callable[[bytes], None], handle: Callable[[Request], None]) -> None:
+        self._send, self._handle = send, handle
+        self._http = h11.Connection(h11.SERVER)
+        self._request = Request("", "", {}, b"")
+
+    def receive(self, data: bytes) -> None:
+        """Process bytes from the client."""
+        self._http.receive_data(data)
+        self._parse()
+
+    def _parse(self) -> None:
+        while self._http.their_state in (h11.IDLE, h11.SEND_BODY):
+            try:
+                event = self._http.next_event()
+            except h11.RemoteProtocolError as error:
+                self.respond(error.error_status_hint, str(error))
+                return
+            if event is h11.NEED_DATA:
+                return
+            if isinstance(event, h11.Request):
+                headers = {name.decode(): value.decode("latin-1") for name, value in event.headers}
+                self._request = Request(event.method.decode(), event.target.decode(), headers, b"")
+            elif isinstance(event, h11.Data):
+                self._request = self._request._replace(body=self._request.body + event.data)
+            else:
+                self._handle(self._request)
+
+    def respond(self, status: int, value: Any, *, chunked: bool = False, more: bool = False) -> None:
+        """Send `value` as JSON. With `more`, the response is a stream that later calls continue."""
+        http, data = self._http, json.dumps(value, separators=(",", ":")).encode() + b"\n"
+        events: list[Any] = [h11.Data(data)] if more else [h11.Data(data), h11.EndOfMessage()]
+        if http.our_state is not h11.SEND_BODY:
+            size = [] if chunked or more else [("Content-Length", str(len(data)))]
+            headers = [("Content-Type", "application/json"), *size]
+            events.insert(
+                0, h11.Response(status_code=status, headers=headers, reason=HTTPStatus(status).phrase)
+            )
+        self._send(b"".join(http.send(event) or b"" for event in events))
+        if http.our_state is h11.MUST_CLOSE:
+            self._send(b"")
+        elif not more:
+            http.start_next_cycle()
+            self._parse()

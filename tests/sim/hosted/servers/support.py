@@ -1,0 +1,22 @@
+"""Runs small services against the servers."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import leadersim
+
+
+def run(spec: str, *faults: dict[str, Any], duration_s: int = 60, **settings: Any) -> leadersim.Result:
+    """Run the service `MODULE:NAME` with writes to an external store."""
+    scenario = {
+        "schema": 2,
+        "name": "servers",
+        "description": "A service talks to a server.",
+        "duration": f"{duration_s}s",
+        "protocol": {"name": spec, **settings},
+        "network": {"latency": {"uniform": ["1ms", "5ms"]}},
+        "workload": {"name": "external-store", "rate": "5/s", "work": "10ms"},
+        "faults": list(faults),
+    }
+    return leadersim.run(scenario)
