@@ -14,6 +14,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import Field, dataclass, field, fields
+from functools import partial
 from typing import (
     Any,
     ClassVar,
@@ -161,7 +162,8 @@ class Host(Protocol):
         """Send a message once all records saved so far are durable.
 
         The network may delay, drop, duplicate or reorder the message. A message to the node itself arrives
-        without delay, but only after the current handler has returned.
+        without delay, but only after the current handler has returned. A message whose class sets
+        `overtakes_saves = True` leaves at once, as if another thread had sent it.
 
         Args:
             to: The name of the receiving node.
@@ -464,8 +466,9 @@ def parameter(
             - "tick": the unit in which other timeouts are counted. It is not changed.
             - "hold_time": the time after which a leader resigns voluntarily. It is not a timeout.
         mitigation: For a flag or text, the value to try as a mitigation, and its cost in words.
-        requires: The name of another parameter. This one has no effect while that one is 0 or false.
-            With "not " before the name, it has an effect only then.
+        requires: The name of another parameter. This one has no effect while that one is 0 or false, and
+            a scenario that sets it then is refused. "name=value" requires a text to have that value, and
+            "not " in front reverses the condition.
 
     Returns:
         A dataclass field whose metadata holds all arguments but `default`.
@@ -488,9 +491,19 @@ def parameter(
     return field(default=default, metadata=metadata | tuning)
 
 
-def has_effect(requires: str | None, is_set: Callable[[str], Any]) -> bool:
-    """Return whether a parameter's `requires` is met; `is_set` tells whether a named parameter is on."""
-    return requires is None or bool(is_set(requires.removeprefix("not "))) != requires.startswith("not ")
+def has_effect(requires: str | None, value_of: Callable[[str], Any]) -> bool:
+    """Return whether a parameter's `requires` is met; `value_of` returns the value of a named parameter."""
+    if requires is None:
+        return True
+    name, _, wanted = requires.removeprefix("not ").partition("=")
+    value = value_of(name)
+    return (value == wanted if wanted else bool(value)) != requires.startswith("not ")
+
+
+def effective_fields(parameters: Any) -> list[Field[Any]]:
+    """Return the fields of a parameters dataclass that have an effect, given the values of this instance."""
+    value_of = partial(getattr, parameters)
+    return [each for each in fields(parameters) if has_effect(each.metadata["requires"], value_of)]
 
 
 def fields_of_kind(parameters: Any, kind: ParameterKind) -> list[Field[Any]]:

@@ -9,10 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import Field, dataclass, fields, replace
-from functools import partial
 from typing import Any
 
-from protocols.api import Assumptions, ParameterKind, ProtocolSpec, fields_of_kind, has_effect
+from protocols.api import Assumptions, ParameterKind, ProtocolSpec, effective_fields, fields_of_kind
 from sim.faults.process import Pause
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import quantiles
@@ -80,7 +79,7 @@ def _repairs(protocol: Component) -> Iterator[Mitigation]:
 def _changes(protocol: Component) -> Iterator[Mitigation]:
     """Yield the changes of single parameters that have an effect and are allowed."""
     for field, change, cost in _candidates(protocol.parameters):
-        if has_effect(field.metadata["requires"], partial(getattr, protocol.parameters)):
+        if field in effective_fields(protocol.parameters):
             value = getattr(protocol.parameters, field.name)
             new = _changed(field, value, change)
             if new != value and _is_allowed(protocol, field, new):

@@ -7,7 +7,7 @@ from dataclasses import Field, fields, replace
 from typing import Any
 
 from leadersim.fuzzing.random_faults import US, log_uniform, us
-from protocols.api import MS, SECOND, Assumptions, ProtocolSpec
+from protocols.api import MS, SECOND, Assumptions, ProtocolSpec, effective_fields
 from sim.cluster.end_of_run import longest_timer
 from sim.rng.streams import Stream
 
@@ -21,7 +21,7 @@ def timeouts_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
     """Return the protocol's distinct configured durations of at least a millisecond, in nanoseconds."""
     values = [
         getattr(parameters, field.name)
-        for field in fields(parameters)
+        for field in effective_fields(parameters)
         if field.metadata["unit"].startswith("duration")
     ]
     durations = [ns for value in values for ns in (value if isinstance(value, tuple) else (value,))]
@@ -150,18 +150,20 @@ class ParameterSampler:
         old, unit = getattr(current, field.name), field.metadata["unit"]
         value = sampler.value(field, old)
         values = [value]
-        if unit == "duration":  # some settings accept only whole seconds
-            values.append(-(-value // SECOND) * SECOND)
+        if unit == "duration":  # some settings accept only whole milliseconds or seconds
+            values += [-(-value // whole) * whole for whole in (MS, SECOND)]
         elif field.name in self.sizes and not old:  # an optional role may allow at most one node
             values.append(1)
         for candidate in values:
             new = replace(current, **{field.name: candidate})
-            if self.is_valid(new):
+            if self.is_valid(new) and field in effective_fields(new):
                 return new
         if unit.startswith("duration"):
             return None
         # The value may be valid only together with another flag or choice.
-        valid = [both for both in self._switched(new) if self.is_valid(both)]
+        valid = [
+            both for both in self._switched(new) if self.is_valid(both) and field in effective_fields(both)
+        ]
         return sampler.one_of(valid) if valid else None
 
     def is_valid(self, parameters: Any) -> bool:
@@ -176,10 +178,10 @@ class ParameterSampler:
             return False
 
     def to_settings(self, parameters: Any) -> dict[str, Any]:
-        """Return the values that differ from the defaults, in scenario syntax."""
+        """Return the values that have an effect and differ from the defaults, in scenario syntax."""
         values = {
             field.name: (getattr(parameters, field.name), field.metadata["unit"])
-            for field in fields(parameters)
+            for field in effective_fields(parameters)
         }
         return {
             name: _FORMATTERS.get(unit, lambda value: value)(value)

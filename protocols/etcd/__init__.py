@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 from protocols.api import Process, ProtocolSpec, Role
 from protocols.etcd.election import BlindPut, Contender, KeyPerNode
-from protocols.etcd.parameters import PRESETS, EtcdParameters, check, conditions
+from protocols.etcd.parameters import PRESETS, EtcdParameters, check, conditions, notices
 from protocols.etcd.service import EtcdService
 from protocols.etcd.store import EtcdMachine
 from protocols.lease.base import EmptyStorage
@@ -37,6 +37,7 @@ def make_spec(
             server_role(EtcdMachine, EtcdService, lambda parameters: parameters.servers, contend=False),
         ),
         check=check,
+        notices=notices,
         term_name="revision",
         exclusive_leadership=exclusive,
         presets=PRESETS,

@@ -119,8 +119,8 @@ class EtcdClient:
         """Connect to all members."""
         for endpoint in self._endpoints:
             self._connect(endpoint)
-        if self._parameters.keep_alive_time:
-            self._pings.set(self._parameters.keep_alive_time)
+        if self._parameters.ping_interval:
+            self._pings.set(self._parameters.ping_interval)
 
     # Requests ------------------------------------------------------------------------------------
 
@@ -274,7 +274,7 @@ class EtcdClient:
 
     def _on_ping_timer(self) -> None:
         """Ping idle connections, and close those that do not reply (gRPC keepalive)."""
-        now, interval = self.host.now(), self._parameters.keep_alive_time
+        now, interval = self.host.now(), self._parameters.ping_interval
         timeout, at = self._parameters.keep_alive_timeout, now + interval
         for endpoint in self._endpoints:
             connection = endpoint.connection
@@ -338,10 +338,10 @@ class Session:
         """Return whether the client considers the session valid right now."""
         return not self.over and not (self._by_request and self._host.now() >= self._deadline)
 
-    def close(self) -> None:
-        """Stop, and revoke the lease. If that fails, the lease expires."""
+    def close(self, then: Callable[[], None] = lambda: None) -> None:
+        """Stop, revoke the lease, and call `then` when that is over. If it fails, the lease expires."""
         self._stop()
-        self._client.call(LeaseRevoke(self.lease), lambda response: None)
+        self._client.call(LeaseRevoke(self.lease), lambda response: then())
 
     def _stop(self) -> None:
         self.over = True
@@ -448,11 +448,15 @@ class Task:
 
     def run(self, script: Script) -> None:
         """Run a script up to its first wait."""
+        self.cancel()
+        self._script = script
+        self._resume(self._run, None)
+
+    def cancel(self) -> None:
+        """End the current script, if there is one."""
         self._run += 1
         self._timer.cancel()
         self._end_watch()
-        self._script = script
-        self._resume(self._run, None)
 
     def _resume(self, run: int, value: Any) -> None:
         if run != self._run or self._script is None:

@@ -1,35 +1,117 @@
-"""`etcd-cluster`: the election among the servers of etcd, which is Raft with the settings of etcd 3.5."""
+"""`etcd-cluster`: the election among the members of etcd, configured with the names of etcd's flags.
+
+Source: etcd `server/embed/config.go` (Validate, ElectionTicks).
+"""
 
 from __future__ import annotations
 
-from dataclasses import field, fields, make_dataclass, replace
+from collections.abc import Iterator
+from dataclasses import dataclass
 
-from protocols.raft import make_spec
-from protocols.raft.parameters import ETCD_3_4, ETCD_3_5, RaftParameters
+from protocols.api import MS, SECOND, Preset, parameter
+from protocols.lease.base import seconds
+from protocols.raft import product_spec
+from protocols.raft.parameters import ETCD_3_5, ETCD_RELEASES, RaftParameters, check_members, inherited
 
-_DEFAULTS = ETCD_3_5.values()
+HEARTBEATS_MIN = 5
+"""The fewest heartbeat intervals in an election timeout."""
+ELECTION_TIMEOUT_MAX = 50 * SECOND
 
-ClusterParameters = make_dataclass(
-    "ClusterParameters",
-    [
-        (
-            inherited.name,
-            inherited.type,
-            field(default=_DEFAULTS[inherited.name], metadata=inherited.metadata),
+
+@dataclass(frozen=True, slots=True)
+class ClusterParameters:
+    """The settings of etcd's members. The defaults are those of etcd 3.5."""
+
+    nodes: int = inherited("nodes", 3)
+    heartbeat_interval: int = parameter(
+        100 * MS,
+        "duration",
+        "etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.",
+        minimum=MS,
+        kind="heartbeat",
+    )
+    election_timeout: int = parameter(
+        SECOND,
+        "duration",
+        "etcd's --election-timeout: a follower starts an election after a silence of one to two times this. "
+        "At least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.",
+        minimum=MS,
+        kind="election_timeout",
+    )
+    pre_vote: bool = inherited("pre_vote", True)
+    snapshot_count: int = parameter(
+        100_000, "count", "etcd's --snapshot-count: the number of entries between snapshots.", minimum=1
+    )
+    membership: str = inherited("membership")
+    voters: int = inherited("voters")
+    learners: int = inherited("learners")
+
+    @property
+    def raft(self) -> RaftParameters:
+        """The settings of Raft that etcd derives from these."""
+        derived = {
+            "nodes": self.nodes,
+            "tick": self.heartbeat_interval,
+            "election_ticks": max(1, self.election_timeout // self.heartbeat_interval),
+            "pre_vote": self.pre_vote,
+            "snapshot_entries": self.snapshot_count,
+            "membership": self.membership,
+            "voters": self.voters,
+            "learners": self.learners,
+        }
+        return RaftParameters(**ETCD_3_5.values() | derived)
+
+    @property
+    def longest_timer(self) -> int:
+        """An upper bound on the election timer, in nanoseconds."""
+        return 2 * self.election_timeout
+
+
+def check_timers(heartbeat_ns: int, election_ns: int) -> Iterator[str]:
+    """Yield a message for each reason why etcd would not start with these timers."""
+    if election_ns < HEARTBEATS_MIN * heartbeat_ns:
+        yield (
+            f"etcd requires an election timeout of at least {HEARTBEATS_MIN} heartbeats, but it is "
+            f"{seconds(election_ns)} with a heartbeat every {seconds(heartbeat_ns)}"
         )
-        for inherited in fields(RaftParameters)
-        if inherited.name in _DEFAULTS
-    ],
-    bases=(RaftParameters,),
-    frozen=True,
-    slots=True,
-)
-"""The parameters of Raft, with the values of the preset `etcd-3.5` as their defaults."""
-ClusterParameters.__module__ = __name__  # so that worker processes can unpickle it
+    if election_ns > ELECTION_TIMEOUT_MAX:
+        limit = seconds(ELECTION_TIMEOUT_MAX)
+        yield f"etcd requires an election timeout of at most {limit}, but it is {seconds(election_ns)}"
 
-SPEC = replace(
-    make_spec("etcd-cluster"),
-    summary="Leader election among etcd servers: Raft with the defaults of etcd 3.5",
-    parameters=ClusterParameters,
-    presets=(ETCD_3_4, ETCD_3_5),
+
+def check(parameters: ClusterParameters) -> Iterator[str]:
+    """Yield a message for each rule that the parameters break."""
+    yield from check_timers(parameters.heartbeat_interval, parameters.election_timeout)
+    for name in ("heartbeat_interval", "election_timeout"):
+        if getattr(parameters, name) % MS:
+            yield f"{name} is a whole number of milliseconds in etcd, not {getattr(parameters, name) / MS:g}"
+    yield from check_members(parameters.raft)
+
+
+def notices(parameters: ClusterParameters) -> Iterator[str]:
+    """Yield a line if etcd rounds the election timeout."""
+    raft = parameters.raft
+    if (rounded := raft.election_ticks * raft.tick) != parameters.election_timeout:
+        yield (
+            "etcd counts whole heartbeats, so the election_timeout of "
+            f"{seconds(parameters.election_timeout)} runs as {seconds(rounded)}"
+        )
+
+
+def _release(preset: Preset) -> Preset:
+    """Return the settings in which the releases differ."""
+    settings = {
+        "pre_vote": preset.settings["pre_vote"],
+        "snapshot_count": preset.settings["snapshot_entries"],
+    }
+    return Preset(preset.name, preset.summary, settings)
+
+
+SPEC = product_spec(
+    "etcd-cluster",
+    "Leader election among the members of etcd 3.4 to 3.6, with etcd's own settings",
+    ClusterParameters,
+    check,
+    notices,
+    tuple(map(_release, ETCD_RELEASES)),
 )

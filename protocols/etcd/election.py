@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from protocols.api import MS, Group, Handler, Host
+from protocols.api import MS, Group, Handler, Host, NodeId, Stop
 from protocols.etcd.client import Changed, Deleted, Do, EtcdClient, Script, Session, Task
 from protocols.etcd.messages import (
     Compare,
@@ -186,7 +186,7 @@ class Contender:
         self.parameters = parameters
         self._number = group.contenders.index(host.id)
         self.client = EtcdClient(host, group.servers, self._number, parameters)
-        self.handlers: Mapping[type, Handler] = self.client.handlers
+        self.handlers: Mapping[type, Handler] = {**self.client.handlers, Stop: self._on_stop}
         self.session = Session(self.client, parameters, self._on_session_end)
         self.term: int | None = None  # None unless it is the leader
         self._lease = 0
@@ -278,6 +278,20 @@ class Contender:
         """Close the session, and start again after retry_interval."""
         self.session.close()
         self._again.set(self.parameters.retry_interval)
+
+    def _on_stop(self, source: NodeId, command: Stop) -> None:
+        """Give up the leadership or the place in the queue, and exit, as `etcdctl elect` and `lock` do.
+
+        They delete their key. Closing the session has the same effect, and also covers a key whose creation
+        is still in flight.
+        """
+        self._stop_leading("resigned")
+        self._task.cancel()
+        self._again.cancel()
+        if self.session.over:
+            command.done()
+        else:
+            self.session.close(command.done)
 
     def _stop_leading(self, reason: str) -> None:
         self._hold.cancel()

@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field, fields
-from typing import Any
+from dataclasses import dataclass, replace
 
 from protocols.api import MS, SECOND, Assumptions, Setting, parameter
+from protocols.etcd.cluster import check_timers
 from protocols.lease.base import check_rate_bound, one_of, seconds, shortened
 from protocols.raft.parameters import (
     ETCD_3_4,
     ETCD_3_5,
+    ETCD_3_6,
     RaftParameters,
     check_request_timeout,
     extended,
     heartbeat,
+    inherited,
     service_conditions,
     timeouts,
 )
@@ -24,14 +26,10 @@ RETRY_WAIT = 500 * MS
 """The shortest interval between keep-alives, and the delay before a session opens a new stream."""
 RENEWALS = 3
 """The number of keep-alives that a client sends per TTL."""
+PING_INTERVAL_MIN = 10 * SECOND
+"""grpc-go: `KeepaliveMinPingTime`."""
 RECIPES = ("election", "mutex")
 DEADLINES = ("reply", "request")
-
-
-def _raft(name: str, default: Any) -> Any:
-    """Return a setting of Raft with the default that etcd gives it."""
-    (inherited,) = (setting for setting in fields(RaftParameters) if setting.name == name)
-    return field(default=default, metadata=inherited.metadata)
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,12 +38,16 @@ class EtcdParameters(RaftParameters):
 
     nodes: int = parameter(3, "count", "Number of contenders, which are etcd clients.", minimum=1)
     servers: int = parameter(3, "count", "Number of members of the etcd cluster.", minimum=1)
-    # Members; their Raft is set as in `server/etcdserver/bootstrap.go`, raftConfig.
-    tick: int = _raft("tick", 100 * MS)
-    check_quorum: bool = _raft("check_quorum", True)
-    voter_stickiness: bool = _raft("voter_stickiness", True)
-    announce_commits: bool = _raft("announce_commits", True)
-    reads: str = _raft("reads", "read_index")
+    # Members, with the defaults of etcd 3.5. The preset of that name gives their sources.
+    tick: int = inherited("tick", 100 * MS)
+    check_quorum: bool = inherited("check_quorum", True)
+    voter_stickiness: bool = inherited("voter_stickiness", True)
+    announce_commits: bool = inherited("announce_commits", True)
+    reads: str = inherited("reads", "read_index")
+    pre_vote: bool = inherited("pre_vote", True)
+    leadership_transfer: bool = inherited("leadership_transfer", True)
+    on_stop: str = inherited("on_stop", "transfer_to_active")
+    snapshot_entries: int = inherited("snapshot_entries", 100_000)
     ensure_leadership: bool = parameter(
         True,
         "flag",
@@ -97,6 +99,7 @@ class EtcdParameters(RaftParameters):
         "Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). Used only with "
         "deadline: request.",
         minimum=0,
+        requires="deadline=request",
     )
     pause_bound: int = parameter(
         0,
@@ -105,6 +108,7 @@ class EtcdParameters(RaftParameters):
         "request.",
         minimum=0,
         kind="pause_bound",
+        requires="deadline=request",
     )
     hold_for: int = parameter(
         0,
@@ -127,16 +131,19 @@ class EtcdParameters(RaftParameters):
         minimum=1,
     )
     keep_alive_time: int = parameter(
-        10 * SECOND,
+        0,
         "duration",
-        "Idle time after which a client pings a connection (gRPC keepalive). 0 disables pings.",
+        "Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least "
+        "10s, which is what etcdctl uses. 0 disables pings, as in clientv3.",
         minimum=0,
     )
     keep_alive_timeout: int = parameter(
-        6 * SECOND,
+        20 * SECOND,
         "duration",
-        "How long a client waits for the reply to a ping before it closes the connection.",
+        "How long a client waits for the reply to a ping before it closes the connection "
+        "(DialKeepAliveTimeout). etcdctl uses 6s.",
         minimum=1,
+        requires="keep_alive_time",
     )
 
     @property
@@ -155,6 +162,11 @@ class EtcdParameters(RaftParameters):
     def granted(self, ttl: int) -> int:
         """Return the TTL that etcd grants for a requested `ttl`, in ns."""
         return max(ttl, self.minimum_ttl)
+
+    @property
+    def ping_interval(self) -> int:
+        """Return the idle time after which a client pings, in ns; 0 if it does not."""
+        return self.keep_alive_time and max(self.keep_alive_time, PING_INTERVAL_MIN)
 
     @property
     def member_timeout(self) -> int:
@@ -195,7 +207,7 @@ def _batches_end_sessions(parameters: EtcdParameters) -> bool:
 
 def check(parameters: EtcdParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    yield from check_raft(parameters)
+    yield from check_raft(replace(parameters, nodes=parameters.servers))
     yield from one_of("recipe", parameters.recipe, RECIPES)
     yield from one_of("deadline", parameters.deadline, DEADLINES)
     yield from check_rate_bound(parameters.rate_bound)
@@ -204,12 +216,25 @@ def check(parameters: EtcdParameters) -> Iterator[str]:
     if not parameters.obey_done:
         yield ("obey_done: a leader that ignores the end of its session causes split brain")
     yield from check_request_timeout(parameters, parameters.request_timeout)
-    # etcd refuses less than five (`server/embed/config.go`, Validate).
-    if 5 * heartbeat(parameters) > parameters.election:
+    yield from check_timers(heartbeat(parameters), parameters.election)
+
+
+def notices(parameters: EtcdParameters) -> Iterator[str]:
+    """Yield the values that etcd or gRPC change, and the defaults of clientv3 that are a risk."""
+    if parameters.ttl < parameters.minimum_ttl:
         yield (
-            "etcd requires an election timeout of at least 5 heartbeats, but it is "
-            f"{seconds(parameters.election)} with a heartbeat every {seconds(heartbeat(parameters))}"
+            f"etcd raises the ttl of {seconds(parameters.ttl)} to {seconds(parameters.minimum_ttl)}, "
+            "which is 1.5 election timeouts rounded up"
         )
+    if parameters.ping_interval != parameters.keep_alive_time:
+        yield (
+            f"gRPC raises the keep_alive_time of {seconds(parameters.keep_alive_time)} to "
+            f"{seconds(parameters.ping_interval)}"
+        )
+    if not parameters.keep_alive_time and parameters.servers > 1:
+        yield "without keep_alive_time, clientv3 sends no pings and keeps using a member that is unreachable"
+    if parameters.deadline == "reply":
+        yield "clientv3 may end a session later than etcd does, so two clients can lead at the same time"
 
 
 _CLIENT = {
@@ -219,8 +244,8 @@ _CLIENT = {
     ),
     "deadline": Setting("reply", "etcd client/v3/lease.go, recvKeepAlive"),
     "request_timeout": Setting(5 * SECOND, "etcdctl: --command-timeout 5s"),
-    "keep_alive_time": Setting(10 * SECOND, "etcdctl: --keepalive-time 2s, which gRPC raises to 10 s"),
-    "keep_alive_timeout": Setting(6 * SECOND, "etcdctl: --keepalive-timeout 6s"),
+    "keep_alive_time": Setting(0, "etcd client/v3/client.go, dialSetupOpts: DialKeepAliveTime is 0"),
+    "keep_alive_timeout": Setting(20 * SECOND, "grpc-go internal/transport: defaultClientKeepaliveTimeout"),
     "lease_checkpoint_interval": Setting(0, "etcd: --experimental-enable-lease-checkpoint false"),
 }
 _UNSURE = Setting(False, "etcd 15247, fixed in 3.4.28, after the measured releases")
@@ -228,4 +253,5 @@ _SURE = Setting(True, "etcd 15247, fixed in 3.5.10 (PR 16822)")
 PRESETS = (
     extended(ETCD_3_4, {**_CLIENT, "ensure_leadership": _UNSURE}),
     extended(ETCD_3_5, {**_CLIENT, "ensure_leadership": _SURE}),
+    extended(ETCD_3_6, {**_CLIENT, "ensure_leadership": _SURE}),
 )

@@ -6,11 +6,12 @@ function and test.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from protocols.api import ProtocolSpec, Role
+from protocols.api import Group, Host, Preset, ProtocolSpec, Role
 from protocols.client_sessions import KeyValue, StateMachine, with_sessions
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import PRESETS, RaftParameters, check, conditions
@@ -61,6 +62,34 @@ def make_spec(
         presets=PRESETS,
         guarantees=("term_origin", "answer_origin", "needless_truncation"),
         conditions=conditions,
+    )
+
+
+def product_spec(
+    name: str,
+    summary: str,
+    parameters: type,
+    check: Callable[[Any], Iterable[str]],
+    notices: Callable[[Any], Iterable[str]] = lambda parameters: (),
+    presets: tuple[Preset, ...] = (),
+) -> ProtocolSpec:
+    """Return the specification of a product that runs Raft, and has settings and rules of its own.
+
+    The dataclass `parameters` has a field `nodes`, and a property `raft` that returns the `RaftParameters`
+    which its settings amount to.
+    """
+
+    def create(host: Host, group: Group, settings: Any, storage: RaftStorage, **parts: Any) -> Raft:
+        return Raft(host, group, settings.raft, storage, **parts)
+
+    return replace(
+        make_spec(name, process=create),
+        summary=summary,
+        parameters=parameters,
+        check=check,
+        notices=notices,
+        presets=presets,
+        conditions=lambda settings: conditions(settings.raft),
     )
 
 

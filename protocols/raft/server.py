@@ -37,7 +37,7 @@ from protocols.raft.parameters import RaftParameters, heartbeat, priorities
 from protocols.raft.pipeline import Pipeline
 from protocols.raft.reads import Reads
 from protocols.raft.service import Member, NoService, Proposal, Propose, Proposed, Service
-from protocols.raft.timers import CheckQuorum, ElectionTimer
+from protocols.raft.timers import AsyncHeartbeats, CheckQuorum, ElectionTimer
 from protocols.raft.transfer import Transfer
 
 
@@ -64,6 +64,7 @@ class Raft:
         "_taken",
         "_tracks_replies",
         "accepted",
+        "async_heartbeats",
         "check_quorum",
         "commit_index",
         "configuration",
@@ -166,6 +167,9 @@ class Raft:
         self.transfer = Transfer(self, timer, self.reads) if parameters.leadership_transfer else None
         self.pipeline = Pipeline(self) if parameters.pipeline > 1 or parameters.batch_delay else None
         self.idle = IdleConnections(self) if parameters.idle_timeout else None
+        self.async_heartbeats = (
+            AsyncHeartbeats(self, timer, self.check_quorum) if parameters.async_heartbeat_interval else None
+        )
         self.handlers: dict[type, Handler] = {
             AppendEntries: self.on_append_entries,
             AppendEntriesReply: self.on_append_entries_reply,
@@ -179,14 +183,16 @@ class Raft:
             Request: self.on_request,
             Propose: self.on_propose,
         }
-        self._tracks_replies = self.check_quorum is not None or self.membership is not None
+        self._tracks_replies = any(
+            part is not None for part in (self.check_quorum, self.membership, self.transfer)
+        )
         self._has_ack_hooks = parameters.announce_commits or parameters.leadership_transfer
         commit_listeners = (self.reads, self.membership)
         self._has_commit_hooks = parameters.announce_commits or any(
             part is not None for part in commit_listeners
         )
         parts = (self.service, self.check_quorum, self.membership, self.reads, self.transfer, self.idle)
-        self._parts: list[Part] = [part for part in parts if part is not None]
+        self._parts: list[Part] = [part for part in (*parts, self.async_heartbeats) if part is not None]
         for part in self._parts:
             self.handlers.update(part.handlers)  # a service may override Raft's handlers
 
@@ -250,7 +256,7 @@ class Raft:
             # Two leaders in one term are possible only if a disk lost synced writes. Raft does not specify
             # this case. This leader ignores the other one, and the invariants report the violation.
             return False
-        self.role = "follower"
+        self._enter_follower_role()
         self.leader_id = source
         self.host.note("leader_known", source, term)
         self._give_up_proposals(source)
@@ -312,7 +318,7 @@ class Raft:
         """
         if message.term < self.current_term:
             return "TERM_STALE"
-        if (type(message) is PreVote or self._is_sticky(message)) and self._hears_leader():
+        if (type(message) is PreVote or self._is_sticky(message)) and self._hears_leader(message.candidate):
             return "HEARD_LEADER"
         if message.term == self.current_term and self.voted_for not in (None, message.candidate):
             return "LEADER" if self.role == "leader" else "VOTED"
@@ -333,17 +339,23 @@ class Raft:
         is_new = message.term > self.current_term or self.parameters.reads == "lease"
         return self.parameters.voter_stickiness and is_new and type(message) is not TransferRequestVote
 
-    def _hears_leader(self) -> bool:
+    def _hears_leader(self, candidate: NodeId) -> bool:
         """Return whether this server leads, or heard a leader within the shortest election timeout.
 
         A leader's lease relies on this. With `reads: lease` the result therefore stays true after a change of
         term, and is also true for one timeout after a restart.
+
+        With `polled_contact`, a server holds on to its leader until its own timer fires and finds the last
+        contact too old, unless that leader is the `candidate` (hashicorp/raft: `requestVote`,
+        `requestPreVote`). An election therefore needs the timers of a majority to expire, not only the first.
         """
         if self.role == "leader":
             return True
         heard = self.election_timer.has_heard_leader()
         if self.parameters.reads == "lease":
             return heard or self.host.now() - self.started_at < self.election_timer.shortest
+        if self.parameters.polled_contact:
+            return self.leader_id not in (None, candidate)
         return heard and self.leader_id is not None
 
     def on_request_vote(self, source: NodeId, message: RequestVote) -> None:
@@ -361,7 +373,7 @@ class Raft:
         if reason:
             self.host.note("vote_refused", message.candidate, message.term, reason)
         else:
-            self.election_timer.reset()
+            self.election_timer.vote_granted()
             self.host.note("vote_granted", message.candidate, message.term)
         self.host.send(source, RequestVoteReply(self.current_term, not reason))
 
@@ -463,7 +475,8 @@ class Raft:
 
     def _on_election_timer(self) -> None:
         """Start an election, because no leader was heard or no candidate won (followers 2, candidates 4)."""
-        if self.parameters.polled_contact and self.election_timer.has_heard_leader():
+        is_polling = self.parameters.polled_contact and self.role == "follower"
+        if is_polling and self.election_timer.has_heard_leader():
             self.election_timer.reset()
         elif self.priorities[self.id] > 0 and self.may_campaign():
             self._campaign()
@@ -480,12 +493,18 @@ class Raft:
         led = self.role == "leader"
         if led and self.pipeline is not None:
             self.pipeline.send_batch()  # save the pending batch before any later record
-        self.role = "follower"
+        self._enter_follower_role()
         if term > self.current_term:
             self._set_term(term, voted_for)
             self._save_hard_state()
         if led:
             self._stop_leading(reason)
+
+    def _enter_follower_role(self) -> None:
+        campaigned = self.role in ("pre_candidate", "candidate")
+        self.role = "follower"
+        if campaigned and self.parameters.polled_contact:
+            self.election_timer.reset()  # no contact will replace the candidate's timeout
 
     def _stop_leading(self, reason: str) -> None:
         self._heartbeat_timer.cancel()
@@ -508,7 +527,7 @@ class Raft:
 
         With `reads: lease` that is refused while a leader's lease may rely on this server.
         """
-        in_lease = self.parameters.reads == "lease" and self._hears_leader()
+        in_lease = self.parameters.reads == "lease" and self._hears_leader(self.id)
         if self.role != "leader" and self.may_campaign() and not in_lease:
             self._campaign()
 
@@ -612,6 +631,8 @@ class Raft:
         self.service.became_leader(self.current_term)
         if self.check_quorum is not None:
             self.check_quorum.became_leader()
+        if self.async_heartbeats is not None:
+            self.async_heartbeats.schedule()
 
     def begin_replication(self, peer: NodeId) -> None:
         """Initialize the replication state of a follower whose log is unknown."""
@@ -727,6 +748,8 @@ class Raft:
         """Note that `source` was heard, and return whether it is still a member."""
         if self.check_quorum is not None:
             self.check_quorum.hear(source)
+        if self.transfer is not None:
+            self.transfer.hear(source)
         return self.membership is None or source == self.id or source in self.peers
 
     def _on_ack(self, source: NodeId, match: int) -> None:

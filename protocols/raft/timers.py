@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 
 from protocols.api import Handler, Host, NodeId, Timer
 from protocols.raft.interfaces import Owner
+from protocols.raft.messages import AsyncHeartbeat, AsyncHeartbeatReply
 from protocols.raft.parameters import NO_RANGE, is_plain, timeouts
 
 NEVER = -(1 << 62)
@@ -83,8 +84,8 @@ class ElectionTimer:
         self.shortest, longest = timeouts(parameters)
         # A range of zero width is allowed, to show how elections livelock without randomization.
         self.longest = max(longest, self.shortest + 1)
-        highest = max(server.priorities.values())
-        self._delay_ns = (highest - server.priorities[server.id]) * self.shortest
+        higher = {other for other in server.priorities.values() if other > server.priorities[server.id]}
+        self._delay_ns = len(higher) * self.shortest
         self._heard_at = NEVER  # when a leader was last heard
         self._polled = parameters.polled_contact
         self._timer = self.in_ticks(host.timer("election", callback))
@@ -102,9 +103,19 @@ class ElectionTimer:
     def reset(self) -> None:
         """Restart the timer without recording a contact with the leader."""
         first, last = self.shortest, self.longest
-        if self._server.role == "candidate" and self._server.parameters.candidate_timeout != NO_RANGE:
+        role = self._server.role
+        # In hashicorp/raft, the pre-vote is a phase of the candidate's state.
+        is_candidate = role == "candidate" or (role == "pre_candidate" and self._polled)
+        if is_candidate and self._server.parameters.candidate_timeout != NO_RANGE:
             first, last = self._server.parameters.candidate_timeout
         self._timer.set(self.draw(first, max(last, first + 1)))
+
+    def vote_granted(self) -> None:
+        """Postpone this server's own candidacy. A polled timer counts the vote as a contact instead."""
+        if self._polled:
+            self._heard_at = self._now()
+        else:
+            self.reset()
 
     def has_heard_leader(self) -> bool:
         """Return whether a leader was heard within the shortest election timeout."""
@@ -130,7 +141,7 @@ class ElectionTimer:
     def _draw(self, first: int, last: int) -> int:
         """Return the next timeout: the term's if ticks are used, plus a delay for a lower priority.
 
-        The delay is one minimum timeout per priority step. It applies only to followers, because a server
+        The delay is one minimum timeout per higher rank. It applies only to followers, because a server
         that has already campaigned may be the only one that can win. (For the same reason, NuRaft and JRaft
         lower the priority that servers wait for: `decay_target_priority`, `decayTargetPriority`.)
         """
@@ -186,3 +197,48 @@ class CheckQuorum:
         else:
             self._heard_at = {}
             self._timer.set(self._interval_ns)
+
+
+class AsyncHeartbeats:
+    """Heartbeats that wait for no disk (hashicorp/raft: `heartbeat`, `processHeartbeat`).
+
+    They say nothing about the log. They only keep followers from campaigning and the leader from stepping
+    down, so a leader whose disk has stalled stays in office although it commits nothing.
+    """
+
+    __slots__ = ("_check_quorum", "_election_timer", "_server", "_timer", "handlers")
+
+    def __init__(
+        self, server: Owner, election_timer: ElectionTimer, check_quorum: CheckQuorum | None
+    ) -> None:
+        self._server, self._election_timer, self._check_quorum = server, election_timer, check_quorum
+        self._timer = server.host.timer("async heartbeat", self._beat)
+        self.handlers: Mapping[type, Handler] = {
+            AsyncHeartbeat: self._on_heartbeat,
+            AsyncHeartbeatReply: self._on_reply,
+        }
+
+    def schedule(self) -> None:
+        """Send the next heartbeats after one to two intervals."""
+        interval_ns = self._server.parameters.async_heartbeat_interval
+        self._timer.set(self._server.host.random.randrange(interval_ns, 2 * interval_ns))
+
+    def stopped_leading(self) -> None:
+        """Stop sending heartbeats."""
+        self._timer.cancel()
+
+    def _beat(self) -> None:
+        self.schedule()
+        for peer in self._server.peers:
+            self._server.host.send(peer, AsyncHeartbeat(self._server.current_term))
+
+    def _on_heartbeat(self, source: NodeId, message: AsyncHeartbeat) -> None:
+        if self._server.follow(source, message.term):
+            timer = self._election_timer
+            timer.contact(timer.draw(timer.shortest, timer.longest))
+            self._server.host.send(source, AsyncHeartbeatReply(message.term))
+
+    def _on_reply(self, source: NodeId, message: AsyncHeartbeatReply) -> None:
+        server = self._server
+        if self._check_quorum is not None and server.role == "leader" and message.term == server.current_term:
+            self._check_quorum.hear(source)

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 
 from protocols.api import Handler, NodeId, Stop, TransferLeadership
 from protocols.raft.interfaces import Owner
 from protocols.raft.messages import TimeoutNow, TransferRequestVote
+from protocols.raft.parameters import heartbeat
 from protocols.raft.reads import Reads
-from protocols.raft.timers import ElectionTimer
+from protocols.raft.timers import NEVER, ElectionTimer
 
 
 class Transfer:
@@ -17,20 +18,26 @@ class Transfer:
     While `Owner.transferee` is set, the leader accepts no client commands, so that the target can catch up.
     """
 
-    __slots__ = ("_done", "_reads", "_server", "_timeout_ns", "_timer", "handlers")
+    __slots__ = ("_done", "_heard_at", "_reads", "_server", "_timeout_ns", "_timer", "handlers")
 
     def __init__(self, server: Owner, election_timer: ElectionTimer, reads: Reads | None) -> None:
         self._server, self._reads = server, reads
         self._timeout_ns = election_timer.shortest  # how long a transfer may take
         self._timer = server.host.timer("transfer", self._abort)
         self._done: Callable[[], None] | None = None  # what to call when this server may stop
-        self.handlers: Mapping[type, Handler] = {
+        self._heard_at: dict[NodeId, int] = {}  # when each follower last answered this server
+        self.handlers: dict[type, Handler] = {
             TransferLeadership: self.on_transfer_leadership,
             TimeoutNow: self.on_timeout_now,
-            Stop: self.on_stop,
         }
+        if server.parameters.on_stop != "exit":
+            self.handlers[Stop] = self.on_stop
 
     # The leader ---------------------------------------------------------------------------------
+
+    def hear(self, source: NodeId) -> None:
+        """Record a reply from `source`."""
+        self._heard_at[source] = self._server.host.now()
 
     def on_transfer_leadership(self, source: NodeId, command: TransferLeadership) -> None:
         """Transfer leadership to the named server or the best follower. A follower forwards the command."""
@@ -78,9 +85,20 @@ class Transfer:
         self._abort()
 
     def _best_follower(self) -> NodeId | None:
-        """Return the voter with the highest match index, breaking ties by priority."""
-        match_index, priorities = self._server.match_index, self._server.priorities
-        return max(self._server.voting_peers(), key=lambda n: (match_index[n], priorities[n]), default=None)
+        """Return the voter with the highest match index, breaking ties by priority.
+
+        With `on_stop: transfer_to_active`, voters that have fallen silent come last. etcd chooses among the
+        members that it is connected to (`longestConnected`).
+        """
+        server = self._server
+        since = NEVER
+        if server.parameters.on_stop == "transfer_to_active":
+            since = server.host.now() - 2 * heartbeat(server.parameters)
+
+        def merit(node: NodeId) -> tuple[bool, int, int]:
+            return self._heard_at.get(node, NEVER) >= since, server.match_index[node], server.priorities[node]
+
+        return max(server.voting_peers(), key=merit, default=None)
 
     # The target ---------------------------------------------------------------------------------
 

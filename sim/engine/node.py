@@ -471,7 +471,7 @@ class NodeHost:
 
     def send(self, to: str, message: Any) -> None:
         """Send once everything saved before is durable."""
-        if self._outbox is not None:
+        if self._outbox is not None and not getattr(message, "overtakes_saves", False):
             self._outbox.append((to, message))
             return
         try:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from dataclasses import Field, dataclass, fields, replace
 from typing import Annotated, Any
 
 from protocols import registry as protocols
+from protocols.api import effective_fields
 from sim.renames import rename_hint
 from sim.schema import quantities
 from sim.schema.base import (
@@ -156,6 +157,7 @@ def _component(kind: str, written: Any, context: Context) -> Component:
             parameters = read_fields(
                 spec.parameters, parameter_values, _parameter, preset_values, option_keys
             )
+    _check_effects(parameters, parameter_values, preset_values)
     _check_intervals(parameters, context.duration_ns)
     # A component with its own `unsafe` parameter would skip its check, but the broken rules are needed here.
     checked = replace(parameters, unsafe=False) if getattr(parameters, "unsafe", False) else parameters
@@ -164,6 +166,29 @@ def _component(kind: str, written: Any, context: Context) -> Component:
         advice = "; `unsafe: true` in this block allows it"
         raise validation_error(((), sentence.rstrip(".") + advice) for sentence in broken)
     return Component(kind, name, parameters, unsafe, broken, block_options.get("preset", ""))
+
+
+def _check_effects(parameters: Any, written: Container[str], preset_values: Container[str]) -> None:
+    """Reject settings that would be ignored. `unsafe: true` does not allow them.
+
+    Switching off a feature that is off anyway is allowed, because the run then does what the scenario says.
+    """
+    effective = effective_fields(parameters)
+    with collect_errors() as at:
+        for field in fields(parameters):
+            is_off = getattr(parameters, field.name) in (0, (0, 0)) and field.default in (0, (0, 0))
+            if field.name not in written or field in effective or is_off:
+                continue
+            requires, kind = field.metadata["requires"], field.metadata["kind"]
+            name, _, value = requires.removeprefix("not ").partition("=")
+            reason = f"{'with' if requires.startswith('not ') else 'without'} {name}"
+            reason += f": {value}" if value else ""
+            if requires.startswith("not ") and name in preset_values and name not in written:
+                reason += ", which the preset sets"
+            instead = [other for other in effective if kind and other.metadata["kind"] == kind]
+            advice = f"; set {instead[0].name} instead" if instead else ""
+            with at(field.name):
+                raise ValueError(f"this setting has no effect {reason}{advice}")
 
 
 def _check_intervals(parameters: Any, duration_ns: int | None) -> None:

@@ -183,6 +183,7 @@ def nearest(name: str, known: Iterable[str]) -> str:
     names = list(known)
     matches = [synonym for synonym in synonyms(name) if synonym in names]
     matches = matches or difflib.get_close_matches(name, names, n=1, cutoff=0.6)
+    matches = matches or [known_name for known_name in names if known_name.startswith(f"{name}-")]
     if matches:
         return f"; did you mean '{matches[0]}'?"
     return f"; choose from {', '.join(names)}" if 0 < len(names) <= 24 else ""

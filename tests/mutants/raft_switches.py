@@ -376,7 +376,7 @@ def chained(spec: ProtocolSpec) -> Any:
 class PreVoteInSpiteOfLeader(Raft):
     """A pre-vote is granted by a server that hears a leader."""
 
-    def _hears_leader(self) -> bool:
+    def _hears_leader(self, candidate: NodeId) -> bool:
         return False
 
 

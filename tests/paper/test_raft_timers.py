@@ -135,9 +135,10 @@ def test_a_polled_timer_looks_at_the_age_of_the_last_contact() -> None:
     assert raft.role == "candidate"
 
 
-def test_a_server_of_lower_priority_waits_longer() -> None:
-    """By the shortest timeout per step, so that the preferred one comes first unless it is down."""
-    bench = RaftBench(3, priorities="3 2 1")
+@pytest.mark.parametrize("priorities", ["3 2 1", "100 10 1"])
+def test_a_server_of_lower_priority_waits_longer(priorities: str) -> None:
+    """By the shortest timeout per rank, so that the preferred one comes first unless it is down."""
+    bench = RaftBench(3, priorities=priorities)
 
     assert [bench.timers_set(node)[0] for node in bench.group.servers] == [150 * MS, 300 * MS, 450 * MS]
 

@@ -298,13 +298,17 @@ def _setting_rows(parameters: Iterable[Item]) -> list[Row]:
     return [(f"{setting['name']}: {_yaml(setting['default'])}", setting["doc"]) for setting in parameters]
 
 
+def _has_effect(setting: Item, parameters: Iterable[Item]) -> bool:
+    """Return whether a setting has an effect while the others have their defaults."""
+    defaults = {other["name"]: 0 if other["default"] == "0s" else other["default"] for other in parameters}
+    return has_effect(setting["requires"], defaults.get)
+
+
 def _protocol_details(protocol: Item, verbose: bool) -> str:
     """Describe the node counts and the parameters that have a kind and an effect, then list the rest."""
     name, parameters = protocol["name"], protocol["parameters"]
     counts = [setting for setting in parameters if setting["name"] in NODE_COUNTS]
-    disabled = {setting["name"] for setting in parameters if setting["default"] in (0, "0s")}  # False == 0
-    main = [setting for setting in parameters if setting["kind"]]
-    main = [setting for setting in main if has_effect(setting["requires"], lambda name: name not in disabled)]
+    main = [setting for setting in parameters if setting["kind"] and _has_effect(setting, parameters)]
     main.sort(key=lambda setting: get_args(ParameterKind).index(setting["kind"]))
     main = main or parameters  # without kinds, any setting may matter
     main = counts + [setting for setting in main if setting not in counts]

@@ -129,8 +129,8 @@ def test_contender_begins_anew_when_its_session_is_lost() -> None:
 
 
 def test_silent_member_is_given_up_after_a_ping() -> None:
-    """gRPC keepalive: 10 s of silence, then a ping, and 6 s for its answer."""
-    bench = led_by_n1(ttl=60 * S)
+    """gRPC keepalive: 10 s of silence, then a ping, and 6 s for its answer. etcdctl asks for 2 s and 6 s."""
+    bench = led_by_n1(ttl=60 * S, keep_alive_time=2 * S, keep_alive_timeout=6 * S)
     client = bench.contender("n1").client
     stream = client._stream
     assert stream is not None

@@ -3,24 +3,29 @@
 from __future__ import annotations
 
 import pickle
-from dataclasses import asdict
+from statistics import median
+from typing import Any
 
 import pytest
 
 from leadersim import run
 from leadersim.loading import from_dict
-from sim.scenario import ScenarioError
+from sim.scenario import Scenario, ScenarioError
 
 CRASH = {"duration": "8s", "faults": [{"at": "4s", "crash": "leader"}]}
 
 
-@pytest.mark.parametrize(("settings", "preset"), [({}, "etcd-3.5"), ({"preset": "etcd-3.4"}, "etcd-3.4")])
-def test_it_behaves_as_raft_with_the_etcd_preset(settings: dict[str, str], preset: str) -> None:
-    """The scenario is pickled first, as it is for a worker process."""
-    cluster = from_dict({**CRASH, "protocol": {"name": "etcd-cluster", **settings}})
-    raft = from_dict({**CRASH, "protocol": {"name": "raft", "preset": preset}})
+def cluster_of(**settings: Any) -> Scenario:
+    return from_dict({**CRASH, "protocol": {"name": "etcd-cluster", **settings}})
 
-    assert asdict(cluster.protocol.parameters) == asdict(raft.protocol.parameters)
+
+@pytest.mark.parametrize("preset", ["", "etcd-3.4", "etcd-3.5", "etcd-3.6"])
+def test_it_behaves_as_raft_with_the_etcd_preset(preset: str) -> None:
+    """The scenario is pickled first, as it is for a worker process."""
+    cluster = cluster_of(preset=preset) if preset else cluster_of()
+    raft = from_dict({**CRASH, "protocol": {"name": "raft", "nodes": 3, "preset": preset or "etcd-3.5"}})
+
+    assert cluster.protocol.parameters.raft == raft.protocol.parameters
     assert dict(run(pickle.loads(pickle.dumps(cluster))).metrics) == dict(run(raft).metrics)
 
 
@@ -35,3 +40,43 @@ def test_a_bare_product_name_offers_the_servers_and_the_client_recipe(product: s
 
     for written in (product, {"name": product}):
         assert from_dict({**CRASH, "schema": 1, "protocol": written}).protocol.name == f"{product}-election"
+
+
+def test_the_timers_of_kubespray_give_a_failover_of_five_to_ten_seconds() -> None:
+    """The first of two followers to time out wins. The median of that minimum is at 1 - sqrt(1/2)."""
+    protocol = {"name": "etcd-cluster", "heartbeat_interval": "250ms", "election_timeout": "5000ms"}
+    faults = [{"at": "20s..25s", "crash": "leader"}]
+    scenario = from_dict({"duration": "26s", "protocol": protocol, "faults": faults})
+    times = [run(scenario, seed=seed).metrics["downtime"] for seed in range(60)]
+
+    assert min(times) > 4.5
+    assert median(times) == pytest.approx(5 + 5 * (1 - 0.5**0.5) - 0.25, abs=0.6)
+    assert scenario.notices == ()
+
+
+def test_the_election_timeout_is_rounded_down_to_whole_heartbeats_with_a_notice() -> None:
+    """etcd 3.4.23 runs 150 ms and 1600 ms as ten ticks."""
+    scenario = cluster_of(heartbeat_interval="150ms", election_timeout="1600ms")
+
+    assert scenario.protocol.parameters.raft.election_ticks == 10
+    assert ["1.6 s runs as 1.5 s" in line for line in scenario.notices] == [True]
+
+
+@pytest.mark.parametrize(
+    ("heartbeat", "election", "complaint"),
+    [("250ms", "1249ms", "at least 5"), ("1s", "50001ms", "at most 50 s"), ("1500us", "1s", "whole number")],
+)
+def test_timers_are_refused_where_etcd_would_not_start(heartbeat: str, election: str, complaint: str) -> None:
+    """embed.Config, Validate."""
+    with pytest.raises(ScenarioError, match=complaint):
+        cluster_of(heartbeat_interval=heartbeat, election_timeout=election)
+
+
+def test_a_leader_that_stops_does_not_choose_a_dead_successor() -> None:
+    """In an idle cluster the dead member's log is as long as any. etcd chooses among connected members."""
+    faults = [{"at": "4s", "crash": "a follower"}, {"at": "6s", "stop": "leader"}]
+    scenario = from_dict(
+        {"duration": "8s", "protocol": {"name": "etcd-cluster", "nodes": 5}, "faults": faults}
+    )
+
+    assert max(run(scenario, seed=seed).metrics["downtime"] for seed in range(12)) < 0.1

@@ -1,0 +1,198 @@
+"""hashicorp/raft, and the servers of Consul, Vault and Nomad that run it, with the names of their settings.
+
+Sources: hashicorp/raft 1.7.3 and 1.8.0, `config.go`; Consul, `agent/config/builder.go`; Vault 1.20,
+`physical/raft/raft.go` and `vault/ha.go`; Nomad 1.10, `command/agent/agent.go` and `command.go`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from typing import Any
+
+from protocols.api import MS, SECOND, parameter
+from protocols.lease.base import seconds
+from protocols.raft import product_spec
+from protocols.raft.parameters import HASHICORP_1_7, RaftParameters, inherited
+
+TIMEOUT_MIN = 5 * MS
+MULTIPLIER_MAX = 10
+"""The limit in Consul and Nomad. Vault has none."""
+
+
+@dataclass(frozen=True, slots=True)
+class LibraryParameters:
+    """The fields of `raft.Config` that affect elections, with the values of `DefaultConfig`."""
+
+    nodes: int = inherited("nodes", 3)
+    heartbeat_timeout: int = parameter(
+        SECOND,
+        "duration",
+        "HeartbeatTimeout: a follower starts an election if its last contact with the leader is this old. It "
+        "checks that at one to two times this interval. Heartbeats are ten times as frequent.",
+        minimum=TIMEOUT_MIN,
+        kind="election_timeout",
+    )
+    election_timeout: int = parameter(
+        SECOND,
+        "duration",
+        "ElectionTimeout: a candidate tries again after one to two times this. At least heartbeat_timeout.",
+        minimum=TIMEOUT_MIN,
+        kind="election_timeout",
+    )
+    leader_lease_timeout: int = parameter(
+        500 * MS,
+        "duration",
+        "LeaderLeaseTimeout: the leader steps down if it has not heard from a majority for this long. At "
+        "most heartbeat_timeout.",
+        minimum=TIMEOUT_MIN,
+        kind="renew_deadline",
+    )
+    commit_timeout: int = parameter(
+        50 * MS,
+        "duration",
+        "CommitTimeout: an idle leader sends its commit index after one to two times this.",
+        minimum=MS,
+    )
+    pre_vote: bool = inherited("pre_vote", True)
+
+    @property
+    def raft(self) -> RaftParameters:
+        """The settings of the model that behave like these."""
+        derived = {
+            "nodes": self.nodes,
+            "election_timeout": (self.heartbeat_timeout, 2 * self.heartbeat_timeout),
+            "candidate_timeout": (self.election_timeout, 2 * self.election_timeout),
+            "heartbeat_interval": 3 * self.commit_timeout // 2,
+            "async_heartbeat_interval": self.heartbeat_timeout // 10,
+            "leader_lease_timeout": self.leader_lease_timeout,
+            "pre_vote": self.pre_vote,
+        }
+        return RaftParameters(**HASHICORP_1_7.values() | derived)
+
+    @property
+    def longest_timer(self) -> int:
+        """An upper bound on the election timer, in nanoseconds."""
+        return 2 * max(self.heartbeat_timeout, self.election_timeout)
+
+
+def _check_library(parameters: LibraryParameters) -> Iterator[str]:
+    """Yield the errors of `ValidateConfig`."""
+    heartbeat = f"heartbeat_timeout ({seconds(parameters.heartbeat_timeout)})"
+    if parameters.leader_lease_timeout > parameters.heartbeat_timeout:
+        yield f"hashicorp/raft refuses a leader_lease_timeout that is longer than {heartbeat}"
+    if parameters.election_timeout < parameters.heartbeat_timeout:
+        yield f"hashicorp/raft refuses an election_timeout that is shorter than {heartbeat}"
+
+
+LIBRARY = product_spec(
+    "hashicorp-raft",
+    "The Go library hashicorp/raft 1.7 and later, with the settings of raft.Config",
+    LibraryParameters,
+    _check_library,
+)
+
+# Products ---------------------------------------------------------------------------------------
+
+
+def _multiplier(default: int, key: str, limits: str) -> Any:
+    doc = f"{key}: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms"
+    return parameter(default, "count", f"{doc} for the leader. {limits}", minimum=1, kind="election_timeout")
+
+
+def _scaled(nodes: int, multiplier: int, **settings: Any) -> RaftParameters:
+    """Return the library's defaults with the three timeouts multiplied."""
+    default = LibraryParameters()
+    return LibraryParameters(
+        nodes,
+        multiplier * default.heartbeat_timeout,
+        multiplier * default.election_timeout,
+        multiplier * default.leader_lease_timeout,
+        **settings,
+    ).raft
+
+
+class _Product:
+    """What the parameters of the three products have in common."""
+
+    __slots__ = ()
+
+    @property
+    def raft(self) -> RaftParameters:
+        """The settings of the model that behave like these."""
+        raise NotImplementedError
+
+    @property
+    def longest_timer(self) -> int:
+        """An upper bound on the election timer, in nanoseconds."""
+        return self.raft.election_timeout[1]
+
+
+@dataclass(frozen=True, slots=True)
+class ConsulParameters(_Product):
+    """The settings of Consul's servers."""
+
+    nodes: int = inherited("nodes", 3)
+    raft_multiplier: int = _multiplier(5, "performance.raft_multiplier", f"At most {MULTIPLIER_MAX}.")
+
+    @property
+    def raft(self) -> RaftParameters:
+        """The settings of the model. A server does not leave on SIGTERM (`leave_on_terminate`)."""
+        return replace(_scaled(self.nodes, self.raft_multiplier), snapshot_entries=16384)
+
+
+@dataclass(frozen=True, slots=True)
+class NomadParameters(_Product):
+    """The settings of Nomad's servers."""
+
+    nodes: int = inherited("nodes", 3)
+    raft_multiplier: int = _multiplier(1, "server.raft_multiplier", f"At most {MULTIPLIER_MAX}.")
+
+    @property
+    def raft(self) -> RaftParameters:
+        """The settings of the model. Nomad scales CommitTimeout too, and does not leave on SIGTERM."""
+        commit_timeout = self.raft_multiplier * LibraryParameters().commit_timeout
+        return _scaled(self.nodes, self.raft_multiplier, commit_timeout=commit_timeout)
+
+
+@dataclass(frozen=True, slots=True)
+class VaultParameters(_Product):
+    """The settings of Vault's servers with integrated storage."""
+
+    nodes: int = inherited("nodes", 3)
+    performance_multiplier: int = _multiplier(
+        5, 'performance_multiplier in storage "raft"', "It has no limit."
+    )
+
+    @property
+    def raft(self) -> RaftParameters:
+        """The settings of the model. On SIGTERM, Vault releases its HA lock by a leadership transfer."""
+        return replace(_scaled(self.nodes, self.performance_multiplier), on_stop="transfer")
+
+
+def _check_multiplier(parameters: ConsulParameters | NomadParameters) -> Iterator[str]:
+    if parameters.raft_multiplier > MULTIPLIER_MAX:
+        yield f"the server does not start with a raft_multiplier above {MULTIPLIER_MAX}"
+
+
+def _timeouts(parameters: _Product) -> Iterator[str]:
+    raft = parameters.raft
+    yield (
+        f"the multiplier gives heartbeat and election timeouts of {seconds(raft.election_timeout[0])}, "
+        f"and a leader lease of {seconds(raft.leader_lease_timeout)}"
+    )
+
+
+CONSUL = product_spec(
+    "consul-cluster", "Leader election among Consul servers", ConsulParameters, _check_multiplier, _timeouts
+)
+NOMAD = product_spec(
+    "nomad-cluster", "Leader election among Nomad servers", NomadParameters, _check_multiplier, _timeouts
+)
+VAULT = product_spec(
+    "vault-cluster",
+    "Leader election among Vault servers with integrated storage (Raft)",
+    VaultParameters,
+    lambda parameters: (),
+    _timeouts,
+)

@@ -1,0 +1,56 @@
+"""`etcd-election` behaves as clientv3 does unless it is configured, and says what that means."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from leadersim import run
+from leadersim.loading import from_dict
+from protocols.etcd.parameters import EtcdParameters
+from protocols.raft.parameters import ETCD_3_5
+from sim.scenario import Scenario
+
+
+def scenario(*faults: dict[str, Any], duration: str = "20s", **settings: Any) -> Scenario:
+    protocol = {"name": "etcd-election", **settings}
+    return from_dict(
+        {"duration": duration, "protocol": protocol, "network": {"latency": "2ms"}, "faults": faults}
+    )
+
+
+def test_the_members_have_the_defaults_of_etcd() -> None:
+    """A scenario need not name a preset to get pre-vote, for example."""
+    assert EtcdParameters(**ETCD_3_5.values()) == EtcdParameters()
+
+
+@pytest.mark.parametrize(("settings", "is_down"), [({}, True), ({"keep_alive_time": "10s"}, False)])
+def test_a_client_without_pings_stays_with_an_unreachable_member(
+    settings: dict[str, str], is_down: bool
+) -> None:
+    """Its keep-alives go unanswered until the session ends. With pings it moves on after at most 30 s."""
+    faults = [{"at": "20s", "isolate": server, "for": "80s"} for server in ("s1", "s2", "s3")]
+    cuts = [scenario(fault, duration="100s", nodes=2, **settings) for fault in faults]
+
+    assert any(run(cut, seed=seed).metrics["downtime"] for cut in cuts for seed in range(4)) == is_down
+    assert any("no pings" in line for line in cuts[0].notices) == is_down
+
+
+@pytest.mark.parametrize("recipe", ["election", "mutex"])
+def test_a_contender_leaves_the_queue_on_sigterm(recipe: str) -> None:
+    """Neither the leader's key nor that of a waiting contender is left to expire, which takes a minute."""
+    stopped = scenario({"at": "8s", "stop": "a follower"}, {"at": "10s", "stop": "leader"}, recipe=recipe)
+
+    for seed in range(4):
+        metrics = run(stopped, seed=seed).metrics
+        assert 0 < metrics["downtime"] < 0.1
+        assert metrics["split_brain_time"] == 0
+
+
+def test_values_that_are_raised_have_a_notice() -> None:
+    """etcd grants at least 1.5 election timeouts, and gRPC pings at most every 10 s."""
+    ttl, pings = scenario(ttl="1s", keep_alive_time="2s", deadline="request").notices
+
+    assert "1 s to 2 s" in ttl
+    assert "2 s to 10 s" in pings

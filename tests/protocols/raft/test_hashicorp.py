@@ -1,0 +1,119 @@
+"""hashicorp/raft, and Consul, Vault and Nomad, which run it."""
+
+from __future__ import annotations
+
+from statistics import mean
+from typing import Any
+
+import pytest
+
+from leadersim import run
+from leadersim.loading import from_dict
+from protocols.api import MS, SECOND
+from protocols.raft.messages import PreVote, RequestVote
+from sim.scenario import Scenario, ScenarioError
+from sim.trace.records import Followed
+from tests.support.raft import append, server, tell
+
+HASHICORP: dict[str, Any] = {"polled_contact": True, "voter_stickiness": True}
+
+
+def scenario(
+    name: str, fault: dict[str, Any] | None = None, duration: str = "9s", **settings: Any
+) -> Scenario:
+    return from_dict(
+        {
+            "duration": duration,
+            "protocol": {"name": name, **settings},
+            "network": {"latency": "1ms"},
+            "faults": [fault] if fault else [],
+        }
+    )
+
+
+@pytest.mark.parametrize("request_class", [RequestVote, PreVote])
+def test_a_voter_refuses_until_its_own_timer_has_cleared_the_leader(request_class: type[RequestVote]) -> None:
+    """requestVote and requestPreVote look at the known leader, not at the age of the last contact."""
+    raft, host = server(pre_vote=True, **HASHICORP)
+    tell(raft, "n2", append(1, (0, 0)))
+    host.now_ns = 299 * MS
+
+    assert raft.reason_to_refuse(request_class(2, "n3", 0, 0)) == "HEARD_LEADER"
+    assert raft.reason_to_refuse(request_class(2, "n2", 0, 0)) == ""
+    host.timers["election"].fire()
+    assert raft.reason_to_refuse(request_class(2, "n3", 0, 0)) == ""
+
+
+def test_a_granted_vote_counts_as_a_contact() -> None:
+    """requestVote ends with setLastContact, and leaves the timer alone."""
+    raft, host = server(**HASHICORP)
+    host.now_ns = 100 * MS
+    tell(raft, "n2", RequestVote(1, "n2", 0, 0))
+    host.now_ns = 150 * MS
+    host.timers["election"].fire()
+
+    assert raft.role == "follower"
+
+
+def test_failover_without_pre_vote_takes_as_long_as_in_the_library() -> None:
+    """The mean of hashicorp/raft 1.5.0 is 2.97 s. The tolerance is three standard errors."""
+    crash = scenario("hashicorp-raft", {"at": "6s..8s", "crash": "leader"}, pre_vote=False)
+
+    assert mean(run(crash, seed=seed).metrics["downtime"] for seed in range(50)) == pytest.approx(
+        2.97, abs=0.3
+    )
+
+
+@pytest.mark.parametrize(("name", "changes"), [("hashicorp-raft", False), ("etcd-cluster", True)])
+@pytest.mark.parametrize("whose", ["leader", "followers"])
+def test_a_stalled_disk_starts_no_election(name: str, changes: bool, whose: str) -> None:
+    """Heartbeats have their own goroutine and skip the main loop of the receiver. In etcd they do not."""
+    stall = {"at": "5s", "disk": {"of": whose, "stall": True}, "for": "6s"}
+    busy = from_dict({**scenario(name, stall, "14s").written, "workload": {"name": "database-primary"}})
+
+    assert (any(type(record) is Followed for record in run(busy).records)) == changes
+
+
+@pytest.mark.parametrize(
+    ("name", "settings", "multiplier"),
+    [
+        ("consul-cluster", {}, 5),
+        ("consul-cluster", {"raft_multiplier": 1}, 1),
+        ("nomad-cluster", {}, 1),
+        ("vault-cluster", {}, 5),
+        ("vault-cluster", {"performance_multiplier": 12}, 12),
+    ],
+)
+def test_the_multiplier_scales_three_timeouts(name: str, settings: dict[str, int], multiplier: int) -> None:
+    """The run says what it derived."""
+    loaded = scenario(name, **settings)
+    raft, timeout = loaded.protocol.parameters.raft, multiplier * SECOND
+
+    assert raft.election_timeout == raft.candidate_timeout == (timeout, 2 * timeout)
+    assert raft.leader_lease_timeout == timeout // 2
+    assert f"timeouts of {multiplier} s" in loaded.notices[0]
+
+
+@pytest.mark.parametrize(
+    ("name", "settings"),
+    [
+        ("consul-cluster", {"raft_multiplier": 11}),
+        ("nomad-cluster", {"raft_multiplier": 11}),
+        ("hashicorp-raft", {"leader_lease_timeout": "1001ms"}),
+        ("hashicorp-raft", {"election_timeout": "999ms"}),
+    ],
+)
+def test_settings_are_refused_where_the_product_would_not_start(name: str, settings: dict[str, Any]) -> None:
+    """ValidateConfig, and the agents' limit of the multiplier."""
+    with pytest.raises(ScenarioError, match=next(iter(settings))):
+        scenario(name, **settings)
+
+
+@pytest.mark.parametrize(
+    ("name", "hands_over"), [("vault-cluster", True), ("consul-cluster", False), ("nomad-cluster", False)]
+)
+def test_only_vault_hands_over_on_sigterm(name: str, hands_over: bool) -> None:
+    """Servers of Consul and Nomad have `leave_on_terminate = false`."""
+    stopped = run(scenario(name, {"at": "25s", "stop": "leader"}, "26s"))
+
+    assert (stopped.metrics["downtime"] < 0.1) == hands_over

@@ -1,0 +1,60 @@
+"""A setting that would be ignored is an error, however it is given."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim.loading import from_dict
+from sim.errors import ScenarioError
+
+ETCD = {"name": "raft", "preset": "etcd-3.5"}
+
+
+@pytest.mark.parametrize("unsafe", [False, True])
+@pytest.mark.parametrize(
+    ("protocol", "key", "value", "reason"),
+    [
+        (
+            ETCD,
+            "heartbeat_interval",
+            "250ms",
+            "with tick, which the preset sets; set heartbeat_ticks instead",
+        ),
+        (
+            ETCD,
+            "election_timeout",
+            ["150ms", "300ms"],
+            "with tick, which the preset sets; set election_ticks",
+        ),
+        (ETCD, "candidate_timeout", ["1s", "2s"], "with tick"),
+        ({"name": "raft"}, "election_ticks", 20, "without tick; set election_timeout instead"),
+        ({"name": "raft"}, "leader_lease_timeout", "120ms", "without check_quorum"),
+        ({"name": "raft"}, "clock_drift_bound", 1.5, "without reads: lease"),
+        ({"name": "etcd-election"}, "pause_bound", "1s", "without deadline: request"),
+        ({"name": "etcd-election"}, "keep_alive_timeout", "6s", "without keep_alive_time"),
+    ],
+)
+def test_it_is_refused(protocol: dict[str, str], key: str, value: Any, reason: str, unsafe: bool) -> None:
+    """Also if the value is the default, and also with `unsafe: true`."""
+    with pytest.raises(ScenarioError, match=f"protocol.{key}: this setting has no effect {reason}"):
+        from_dict({"duration": "1s", "protocol": {**protocol, key: value, "unsafe": unsafe}})
+
+
+def test_a_feature_that_is_off_anyway_may_be_switched_off() -> None:
+    """The run then does what the scenario says."""
+    protocol = {"name": "raft", "leader_lease_timeout": "0s"}
+
+    assert from_dict({"duration": "1s", "protocol": protocol}).protocol.broken_rules == ()
+
+
+def test_it_cannot_be_varied(tmp_path: Path) -> None:
+    """Otherwise `tune` recommends one of several identical configurations."""
+    file = tmp_path / "etcd.yaml"
+    file.write_text("{schema: 2, duration: 5s, protocol: {name: raft, preset: etcd-3.5}}", "utf-8")
+
+    with pytest.raises(ScenarioError, match="no effect"):
+        leadersim.sweep(file, seeds=range(1), vary={"protocol.election_timeout": ["[150ms,300ms]", "[1s,2s]"]})
