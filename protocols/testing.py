@@ -7,7 +7,7 @@ that it wants to examine.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, TypeVar
@@ -372,6 +372,27 @@ class RecordingHost:
         return effects
 
 
+def group_of(spec: ProtocolSpec, parameters: Any) -> Group:
+    """Return the names of a protocol's nodes."""
+    names = {
+        role.name: tuple(f"{role.prefix}{number + 1}" for number in range(role.count(parameters)))
+        for role in spec.roles
+    }
+    contenders = names.get("contender", ())
+    return Group(contenders=contenders, servers=names.get("server", contenders))
+
+
+def samples(
+    spec: ProtocolSpec, parameters: Any, nodes: Collection[NodeId]
+) -> Iterator[tuple[Role, RecordingHost, Process]]:
+    """Yield one process, which is not started, for each role among `nodes`, to inspect its abilities."""
+    group = group_of(spec, parameters)
+    for role in spec.roles:
+        for name in [name for name in getattr(group, f"{role.name}s") if name in nodes][:1]:
+            host = RecordingHost(name)
+            yield role, host, role.create(host, group, parameters, role.storage())
+
+
 # Several processes ------------------------------------------------------------------------------
 
 
@@ -420,12 +441,7 @@ class Bench:
     """
 
     def __init__(self, spec: ProtocolSpec, parameters: Any) -> None:
-        names = {
-            role.name: tuple(f"{role.prefix}{number + 1}" for number in range(role.count(parameters)))
-            for role in spec.roles
-        }
-        contenders = names.get("contender", ())
-        self.group = Group(contenders=contenders, servers=names.get("server", contenders))
+        self.group = group_of(spec, parameters)
         self.parameters = parameters
         self.now_ns = 0  # what the clock of a process shows that starts
         self.network: list[Envelope] = []
@@ -438,7 +454,7 @@ class Bench:
         self._outboxes: dict[NodeId, deque[Effect]] = {}
         self._stalled: set[NodeId] = set()
         for role in spec.roles:
-            for name in names[role.name]:
+            for name in getattr(self.group, f"{role.name}s"):
                 self._roles[name] = role
                 self.storages[name] = role.storage()
         for name in self._roles:

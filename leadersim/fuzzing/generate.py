@@ -236,6 +236,7 @@ class CaseGenerator:
             config.probed.admin_commands,
             victims,
             has_service,
+            config.probed.uses_tcp,
         )
 
     def _cluster(
@@ -251,8 +252,13 @@ class CaseGenerator:
         fsync = 0 if quiescent or rng.chance(0.3) else config.latency_ns * log_uniform(rng, 0.1, 10)
         if within:  # no election succeeds if saving a vote takes longer than the election timeout
             fsync = min(fsync, 0.1 * min(config.timeouts))
+        # The kubelet's back-off of up to five minutes would outlast any recovery deadline.
+        supervisor = (
+            {"nodes": {"restart": us(min(config.timeouts))}} if self.spec.restart == "kubelet" else {}
+        )
         return {
             "protocol": {"name": self.name, **self.sampler.to_settings(config.parameters)},
+            **supervisor,
             "network": self._network(rng, context, quiescent, bool(within)),
             "clocks": self._clocks(rng, context, config.parameters),
             "disk": _disk(rng, fsync) if fsync else {},

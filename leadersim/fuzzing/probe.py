@@ -33,11 +33,13 @@ class ProbeResult:
         failover_ns: The time from the leader's crash to the next election, or 0 if no node took over.
         steps_per_ns: Engine steps per simulated nanosecond.
         admin_commands: The admin commands that the processes handle, such as "transfer leader".
+        uses_tcp: Whether all contenders and servers use TCP connections.
     """
 
     failover_ns: int = 0
     steps_per_ns: float = 0
     admin_commands: tuple[str, ...] = ()
+    uses_tcp: bool = False
 
 
 @quiet_collector()
@@ -54,10 +56,11 @@ def probe(
     try:
         cluster.start()
         admin_commands = _admin_commands(cluster)
+        uses_tcp = all(cluster.nodes[name].transports for name in cluster.roles)
         failover_ns, steps = _measure_failover(cluster, silent)
     except Exception:  # a bug in the protocol, which the test case itself will report
         return ProbeResult()
-    return ProbeResult(failover_ns, steps / max(1, cluster.now), admin_commands)
+    return ProbeResult(failover_ns, steps / max(1, cluster.now), admin_commands, uses_tcp)
 
 
 def _measure_failover(cluster: Cluster, silent: bool) -> tuple[int, int]:

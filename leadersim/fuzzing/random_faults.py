@@ -44,6 +44,7 @@ class FaultContext:
     admin_commands: tuple[str, ...]  # those that the processes handle, such as "transfer service leader"
     victims: tuple[str, ...]  # the only nodes that may crash; empty if any may
     has_service: bool  # whether the contenders are clients of separate servers
+    uses_tcp: bool = False  # whether contenders and servers have connections
 
     def duration(self, rng: Stream) -> str:
         """Return a random fault duration on the scale of the failover time or of one of the timeouts."""
@@ -86,8 +87,8 @@ Kind = Callable[[Stream, FaultContext, str], Entry]
 def _crash(rng: Stream, context: FaultContext, target: str) -> Entry:
     """Crash the target, sometimes so briefly that its peers do not notice."""
     duration = us(context.latency_ns) if rng.chance(0.4) else context.duration(rng)
-    host: Entry = {"host": "down"} if rng.chance(0.2) else {}
-    return {"crash": list(context.victims) or target, "restart_after": duration, **host}
+    action = "power_off" if rng.chance(0.2) else "crash"
+    return {action: list(context.victims) or target, "restart_after": duration}
 
 
 def _crash_all(rng: Stream, context: FaultContext, target: str) -> Entry:
@@ -100,7 +101,12 @@ def _stop(rng: Stream, context: FaultContext, target: str) -> Entry:
 
 def _pause(rng: Stream, context: FaultContext, target: str) -> Entry:
     limit_ns = context.tolerates.pause_ns
-    return {"pause": target, "for": context.duration(rng) if limit_ns is None else us(0.95 * limit_ns)}
+    action = "freeze" if context.uses_tcp and rng.chance(0.5) else "pause"  # without TCP they are the same
+    return {action: target, "for": context.duration(rng) if limit_ns is None else us(0.95 * limit_ns)}
+
+
+def _reset(rng: Stream, context: FaultContext, target: str) -> Entry:
+    return {"reset_connections": target}
 
 
 def _mode(rng: Stream, context: FaultContext) -> Entry:
@@ -221,6 +227,7 @@ def _kinds(context: FaultContext) -> list[Kind]:
         (_crash_all, 1, not context.victims),
         (_stop, 1, not context.victims),
         (_pause, 2, any_pause or (tolerates.pause_ns or 0) > SHORTEST_NS),
+        (_reset, 2, context.uses_tcp),
         (_isolate, 2, True),
         (_partition, 4, True),
         (_cut, 2, True),

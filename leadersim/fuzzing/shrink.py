@@ -71,7 +71,7 @@ PLAIN: Mapping[str, Any] = {"clients": 1, "keys": 1}
 DRAWN = ("latency", "for", "restart_after")
 NEEDLESS = (
     *("times", "nth", "delay", "jitter", "until", "stream", "description"),
-    *("direction", "mode", "host", "silent_after", "to", "fifo"),
+    *("direction", "mode", "silent_after", "to", "fifo"),
 )
 
 
@@ -193,7 +193,7 @@ def _three_nodes(case: Case) -> Iterator[Case]:
             fewer = {**case, "protocol": _valid_settings({**case["protocol"], key: FEW_NODES})}
             yield fewer
             for path, victims in walk(case):  # a minority of three is one node
-                if path[-1] == "crash" and isinstance(victims, list):
+                if path[-1] in ("crash", "power_off") and isinstance(victims, list):
                     fewer = put(fewer, path, victims[:1])
             yield fewer
 

@@ -5,7 +5,7 @@ README.md in this folder maps each rule to its source, function and test.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
 
@@ -13,6 +13,7 @@ from protocols.api import Process, ProtocolSpec, Role
 from protocols.lease.base import EmptyStorage
 from protocols.zookeeper.history import ZooKeeperStorage
 from protocols.zookeeper.parameters import (
+    CURATOR,
     ENSEMBLE_PRESETS,
     PRESETS,
     ZabParameters,
@@ -21,6 +22,7 @@ from protocols.zookeeper.parameters import (
     check_ensemble,
     conditions,
     ensemble_conditions,
+    notices,
 )
 from protocols.zookeeper.recipes import Contender, CreateWatch, NaiveCreate
 from protocols.zookeeper.server import QuorumPeer
@@ -56,24 +58,41 @@ def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> 
         presets=PRESETS,
         guarantees=("primary_order", "ephemeral_lifetime", "session_lifetime"),
         conditions=conditions,
+        notices=notices,
     )
 
 
-SPEC = with_clients(
-    "zookeeper-election",
-    "Leader election among ZooKeeper clients, using ephemeral sequential znodes",
-    Contender,
+SPEC = replace(
+    with_clients(
+        "zookeeper-election",
+        "Leader election among ZooKeeper clients, using ephemeral sequential znodes",
+        Contender,
+    ),
+    presets=(*PRESETS, CURATOR),
 )
-CREATE_WATCH = with_clients(
+
+
+def _with_recipe(name: str, summary: str, recipe: type[CreateWatch]) -> ProtocolSpec:
+    """Return the specification of a protocol whose recipe is fixed, so that `recipe` cannot be set."""
+
+    def check_without_recipe(parameters: ZooKeeperParameters) -> Iterator[str]:
+        yield from check(parameters)
+        if parameters.recipe != ZooKeeperParameters().recipe:
+            yield f"recipe has no effect in {name}; use zookeeper-election"
+
+    return replace(with_clients(name, summary, partial(Contender, recipe=recipe)), check=check_without_recipe)
+
+
+CREATE_WATCH = _with_recipe(
     "zk-create-watch",
     "ZooKeeper clients race to create one ephemeral znode, and retry when it is deleted",
-    partial(Contender, recipe=CreateWatch),
+    CreateWatch,
 )
 NAIVE_CREATE = replace(
-    with_clients(
+    _with_recipe(
         "zk-naive-create",
         "UNSAFE: like zk-create-watch, but every client that sees the deletion leads",
-        partial(Contender, recipe=NaiveCreate),
+        NaiveCreate,
     ),
     conditions=lambda parameters: {"exclusive_leadership": None, "token_order": None},
 )

@@ -30,10 +30,8 @@ from protocols.zookeeper.parameters import ZooKeeperParameters
 
 DISCONNECTED, CONNECTED, EXPIRED = "disconnected", "connected", "expired"
 CONNECTION_LOSS, SESSION_EXPIRED = "connection_loss", "session_expired"
-PING_EARLY_NS = 1_000 * MS
-"""Pings are sent this much earlier than they are due, to avoid missing one (ClientCnxn.run)."""
-PING_MAX_NS = 10_000 * MS
-"""MAX_SEND_PING_INTERVAL."""
+KAZOO_FIRST_DELAY_NS, KAZOO_MAX_DELAY_NS, KAZOO_JITTER = 100 * MS, 3_600_000 * MS, 0.4
+"""kazoo's back-off between rounds of attempts to connect (_RETRY_COMPAT_DEFAULTS, KazooRetry)."""
 
 Done = Callable[[str, Any], None]
 """Called with an error code ("" on success) and a value."""
@@ -65,6 +63,7 @@ class ZooKeeperClient:
         first = host.random.randrange(0, len(servers))
         self._servers = servers[first:] + servers[:first]
         self._next = 0
+        self._last_connected = 0  # the index of that server
         self.state = DISCONNECTED
         self.session = 0
         self.timeout = parameters.session_timeout
@@ -114,10 +113,16 @@ class ZooKeeperClient:
         self._silence_timer.cancel()
         self._ping_timer.cancel()
         self._pinged_at.clear()
-        low, high = self._parameters.reconnect_delay
-        self._connect_timer.set(self._host.random.randrange(low, max(high, low + 1)))
+        self._connect_timer.set(self._reconnect_delay())
         self._become(DISCONNECTED)
         self._fail_all(CONNECTION_LOSS)
+
+    def _reconnect_delay(self) -> int:
+        """Return a random delay, which is longer once all servers were tried (StaticHostProvider.next)."""
+        low, high = self._parameters.reconnect_delay
+        return self._host.random.randrange(low, max(high, low + 1)) + high * (
+            self._next == self._last_connected
+        )
 
     def _become(self, state: str) -> None:
         if state != self.state:
@@ -157,6 +162,7 @@ class ZooKeeperClient:
         """Adopt the session that the server granted, and register the watches again."""
         self.session, self._password = connected.session, connected.password
         self.timeout = connected.timeout
+        self._last_connected = (self._next - 1) % len(self._servers)
         self._silence_timer.set(self.read_timeout)
         if any(self._watched.values()):
             self._send(SetWatches(self.last_zxid, *map(tuple, self._watched.values())))
@@ -199,6 +205,7 @@ class ZooKeeperClient:
         self._xid += 1
         self._pending[self._xid] = operation, done, self._host.now()
         self._send(Call(self._xid, operation))
+        self._schedule_ping()
 
     def _send(self, packet: Any) -> None:
         assert self._connection is not None
@@ -206,9 +213,12 @@ class ZooKeeperClient:
         self._connection.send(packet)
 
     def _schedule_ping(self) -> None:
-        """Schedule a ping after a third of the session timeout (at most 10 s), less 1 s if over 2 s."""
-        gap = min(self.read_timeout // 2, PING_MAX_NS)
-        self._ping_timer.set(gap - PING_EARLY_NS if gap > 2 * PING_EARLY_NS else gap)
+        """Ping when nothing has been sent for a third of the session timeout.
+
+        ClientCnxn also has a limit of 10 s and a margin of 1 s, but applies them only if something else wakes
+        its thread. An idle 3.8.0 client with a session of 40 s was measured to ping every 13.3 s.
+        """
+        self._ping_timer.set(self.read_timeout // 2)
 
     def _on_ping_timer(self) -> None:
         self._ping()
@@ -226,6 +236,19 @@ class KazooClient(ZooKeeperClient):
     """
 
     _unanswered = False
+    _backoff_ns = KAZOO_FIRST_DELAY_NS
+
+    def _reconnect_delay(self) -> int:
+        """Try the next server at once, and back off exponentially after the last one (_connect_loop)."""
+        if self._next:
+            return 0
+        delay_ns = int(self._backoff_ns * (1 + KAZOO_JITTER * (2 * self._host.random.random() - 1)))
+        self._backoff_ns = min(2 * delay_ns, KAZOO_MAX_DELAY_NS)
+        return delay_ns
+
+    def _resume(self, connected: Connected) -> None:
+        self._backoff_ns, self._unanswered = KAZOO_FIRST_DELAY_NS, False
+        super()._resume(connected)
 
     def _delivered(self, connection: Connection, packet: Any) -> None:
         super()._delivered(connection, packet)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from protocols.api import MS, Assumptions, Preset, Setting, parameter
+from protocols.api import MS, SECOND, Assumptions, Preset, Setting, parameter
 
 RECIPES = ("sequential", "herd", "curator", "kazoo")
 
@@ -17,8 +17,8 @@ class EnsembleParameters:
     tick_time: int = parameter(
         3000 * MS,
         "duration",
-        "The basic time unit (tickTime). init_limit, sync_limit and the bounds on session timeouts are "
-        "multiples of it.",
+        "The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts "
+        "are multiples of it, and sessions expire only at ticks.",
         minimum=2,
         kind="tick",
     )
@@ -116,10 +116,22 @@ class ZooKeeperParameters(EnsembleParameters):
     session_timeout: int = parameter(
         10_000 * MS,
         "duration",
-        "The session timeout that clients request. Servers clamp it to between 2 and 20 ticks. A crashed "
-        "leader is replaced when its session expires.",
+        "The session timeout that clients request. Servers clamp it to between min_session_timeout and "
+        "max_session_timeout. A crashed leader is replaced when its session expires.",
         minimum=1,
         kind="lease",
+    )
+    min_session_timeout: int = parameter(
+        0, "duration", "The shortest session that servers grant (minSessionTimeout). 0 means 2 ticks.", 0
+    )
+    max_session_timeout: int = parameter(
+        0, "duration", "The longest session that servers grant (maxSessionTimeout). 0 means 20 ticks.", 0
+    )
+    close_on_stop: bool = parameter(
+        False,
+        "flag",
+        "On SIGTERM the application closes its client, which deletes its znode at once. ZooKeeper's client, "
+        "Curator and kazoo do not do that by themselves.",
     )
     sync_reads: bool = parameter(
         False,
@@ -131,8 +143,40 @@ class ZooKeeperParameters(EnsembleParameters):
     reconnect_delay: tuple[int, int] = parameter(
         (0, 1000 * MS),
         "duration_range",
-        "Delay before a client reconnects after losing its connection, drawn from this range.",
+        "Delay before each attempt of a client to reconnect, drawn from this range. The upper bound is added "
+        "once it has tried all servers. kazoo has its own exponential back-off instead.",
     )
+
+    @property
+    def session_bounds(self) -> tuple[int, int]:
+        """Return the shortest and the longest session timeout that servers grant, in ns."""
+        return self.min_session_timeout or 2 * self.tick_time, self.max_session_timeout or 20 * self.tick_time
+
+    def granted(self, requested: int) -> int:
+        """Return the session timeout that a client gets (ZooKeeperServer.processConnectRequest), in ns."""
+        shortest, longest = self.session_bounds
+        return min(max(requested, shortest), longest)
+
+
+def notices(parameters: ZooKeeperParameters) -> Iterator[str]:
+    """Yield a line if servers change the session timeout, or if a setting does not suit the recipe."""
+    requested, default = parameters.session_timeout, ZooKeeperParameters()
+    granted = parameters.granted(requested)
+    if granted != requested:
+        verb, name, ticks = (
+            ("cap it at", "max_session_timeout", 20)
+            if granted < requested
+            else ("raise it to", "min_session_timeout", 2)
+        )
+        origin = "" if getattr(parameters, name) else f", by default {ticks} ticks"
+        yield (
+            f"session_timeout: clients ask for {requested / SECOND:g}s, but the servers {verb} "
+            f"{granted / SECOND:g}s ({name}{origin})"
+        )
+    if parameters.recipe == "curator" and requested == default.session_timeout:
+        yield "session_timeout is 10s; Curator asks for 60s unless it is configured (preset: curator-5)"
+    if parameters.recipe == "kazoo" and parameters.reconnect_delay != default.reconnect_delay:
+        yield "reconnect_delay has no effect, because kazoo has its own exponential back-off"
 
 
 def ensemble_conditions(parameters: EnsembleParameters, servers: int) -> dict[str, Assumptions | None]:
@@ -162,9 +206,7 @@ def _client_conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions
     leaves a sixth as the longest safe reply delay. The leading contender reports any slower reply itself.
     """
     ticks = max(2 * parameters.sync_limit, parameters.init_limit) + 3
-    # Servers grant 2 to 20 ticks, whatever a client asks for.
-    session = min(max(parameters.session_timeout, 2 * parameters.tick_time), 20 * parameters.tick_time)
-    long_enough = session >= ticks * parameters.tick_time
+    long_enough = parameters.granted(parameters.session_timeout) >= ticks * parameters.tick_time
     bounds = Assumptions(pause_ns=0) if long_enough else None
     if parameters.recipe == "kazoo":
         # kazoo's leader continues until its function returns, even if the session is lost.
@@ -200,6 +242,12 @@ def check(parameters: ZooKeeperParameters) -> Iterator[str]:
     yield from check_ensemble(parameters)
     if parameters.recipe not in RECIPES:
         yield (f"recipe must be {', '.join(RECIPES[:-1])} or {RECIPES[-1]}, not {parameters.recipe!r}")
+    shortest, longest = parameters.session_bounds
+    if shortest > longest:  # a real server refuses to start (QuorumPeerConfig)
+        yield (
+            f"min_session_timeout ({shortest / SECOND:g}s) must not exceed max_session_timeout "
+            f"({longest / SECOND:g}s); they are 2 and 20 ticks unless they are set"
+        )
     low, high = parameters.reconnect_delay
     if high < low:
         yield (f"reconnect_delay: the upper bound ({high} ns) is less than the lower bound ({low} ns)")
@@ -240,4 +288,14 @@ PRESETS = (
         "The sample configuration of ZooKeeper 3.8, with client defaults",
         _SERVERS | _CLIENTS,
     ),
+)
+CURATOR = Preset(
+    "curator-5",
+    "Curator's LeaderLatch with its defaults, on the sample configuration of ZooKeeper 3.8",
+    _SERVERS
+    | _CLIENTS
+    | {
+        "recipe": Setting("curator", "LeaderLatch.java"),
+        "session_timeout": Setting(60 * SECOND, "CuratorFrameworkFactory.java: DEFAULT_SESSION_TIMEOUT_MS"),
+    },
 )

@@ -14,7 +14,7 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable, Mapping
 from typing import Any, Protocol
 
-from protocols.api import Group, Handler, Host
+from protocols.api import Group, Handler, Host, NodeId, Stop
 from protocols.zookeeper.client import (
     CONNECTED,
     CONNECTION_LOSS,
@@ -83,7 +83,10 @@ class Contender:
         self.client = self.recipe.client(
             host, group.servers, parameters, self._on_state, self._wake, self._on_late
         )
-        self.handlers: Mapping[type, Handler] = self.client.connections.handlers
+        self.handlers: dict[type, Handler] = dict(self.client.connections.handlers)
+        if parameters.close_on_stop:
+            self.handlers[Stop] = self._on_stop
+        self._closing = False
         self.leading: int | None = None
         self.resigned = False
         self._script: Script | None = None
@@ -94,6 +97,12 @@ class Contender:
     def start(self) -> None:
         """Connect. The recipe starts once the session is established."""
         self.client.connect()
+
+    def _on_stop(self, source: NodeId, stop: Stop) -> None:
+        """Step down and close the session (ClientCnxn.close). Without a connection, it is left to expire."""
+        self._closing, self._script = True, None
+        self.follow("released")
+        self.client.call(("close_session",), lambda error, value: stop.done())
 
     # Leading ------------------------------------------------------------------------------------
 
@@ -106,7 +115,7 @@ class Contender:
     def follow(self, reason: str) -> None:
         """Step down, if leading."""
         if self.leading is not None:
-            self.leading = None
+            self.leading, self.resigned = None, False
             self.host.follow(reason)
 
     def _on_late(self) -> None:
@@ -146,6 +155,12 @@ class Contender:
         while self.client.state != CONNECTED:
             yield WAIT
 
+    def lead_without_znode(self) -> Script:
+        """Wait until this contender no longer leads. If it resigns, it has nothing to delete."""
+        while self.leading is not None and not self.resigned:
+            yield WAIT
+        self.follow("released")
+
     def prepare(self) -> Script:
         """Make sure that the parent of all candidates' nodes exists."""
         yield from unless("node_exists", self.ask("create", ROOT, None, False, False))
@@ -153,6 +168,8 @@ class Contender:
     # Running the script -------------------------------------------------------------------------
 
     def _on_state(self, state: str) -> None:
+        if self._closing:
+            return
         if state != CONNECTED:
             self.recipe.interrupt(state)
         if state == EXPIRED:
@@ -252,8 +269,7 @@ class Sequential:
 
     def leave(self, own: str) -> Script:
         """Step down, then delete the znode, which notifies the next candidate."""
-        self.contender.resigned = False
-        self.contender.follow("resigned")
+        self.contender.follow("released")
         yield from self.contender.ask("delete", own, ANY_VERSION)
 
     def enter(self) -> Script:
@@ -342,8 +358,7 @@ class Kazoo(Sequential):
 
     def campaign(self) -> Script:
         """Wait for the lock, then run the function, which never ends."""
-        while self.contender.leading is not None:
-            yield WAIT
+        yield from self.contender.lead_without_znode()
         yield from super().campaign()
 
 
@@ -375,6 +390,9 @@ class CreateWatch:
             if epoch is not None:
                 contender.lead(epoch)
                 yield WAIT
+                if contender.resigned:
+                    contender.follow("released")
+                    yield from self.release()
             elif (yield from contender.read("exists", LEADER, True)) is not None:
                 event = yield WAIT
                 if event is not None and event.kind == "deleted":
@@ -390,6 +408,14 @@ class CreateWatch:
         node = yield from unless("no_node", contender.read("get_data", LEADER, False))
         return node[2] if node and node[1] == contender.client.session else None
 
+    def release(self) -> Script:
+        """Delete the znode. A delete whose reply is lost is not retried: it could hit a successor's znode."""
+        try:
+            yield ("delete", LEADER, ANY_VERSION)
+        except ZooKeeperError as error:
+            if error.code == SESSION_EXPIRED:
+                raise
+
     def on_deletion(self, zxid: int) -> Script:
         """Do nothing: `campaign` retries the create, which only one contender can win."""
         return
@@ -402,5 +428,4 @@ class NaiveCreate(CreateWatch):
     def on_deletion(self, zxid: int) -> Script:
         """Become the leader immediately, as every other watcher does too."""
         self.contender.lead(zxid)
-        while self.contender.leading is not None:
-            yield WAIT
+        yield from self.contender.lead_without_znode()

@@ -33,6 +33,7 @@ from protocols.zookeeper.messages import (
     WatchedEvent,
     watch_left_by,
 )
+from protocols.zookeeper.parameters import ZooKeeperParameters
 from protocols.zookeeper.server import Leader, QuorumPeer, Service
 from protocols.zookeeper.tree import Outcome, SessionTracker
 
@@ -83,6 +84,8 @@ class ClientService(Service):
     def __init__(self, peer: QuorumPeer) -> None:
         super().__init__(peer)
         self.tracker = SessionTracker(self.host, peer.parameters.tick_time, self._expire)
+        assert isinstance(peer.parameters, ZooKeeperParameters)
+        self._granted = peer.parameters.granted
         self.watches = Watches(self._notify)
         self.clients: dict[Connection, Client] = {}
         self.sessions: dict[int, Client] = {}  # the same clients, by session ID
@@ -140,8 +143,7 @@ class ClientService(Service):
         if connect.last_zxid > self.peer.history.committed_zxid:
             self._dismiss(client)
             return
-        tick = self.peer.parameters.tick_time
-        client.timeout = min(max(connect.timeout, 2 * tick), 20 * tick)
+        client.timeout = self._granted(connect.timeout)
         if not connect.session:
             number = self.host.random.randrange(1, 1 << 48)
             self._opening[number] = client

@@ -307,14 +307,11 @@ class ResetConnections(Fault):
         """
         if protocol.runner is not None:
             return True
-        from protocols.testing import Bench
+        from protocols.testing import group_of, samples
 
-        bench = Bench(protocol, parameters)
+        sides = (set(candidates(side, group_of(protocol, parameters))) for side in self.selectors)
         return all(
-            any(
-                node in bench.hosts and bench.hosts[node].transports for node in candidates(side, bench.group)
-            )
-            for side in self.selectors
+            any(host.transports for _, host, _ in samples(protocol, parameters, side)) for side in sides
         )
 
     def record(self, on: ActiveFault) -> FaultStarted:
@@ -322,7 +319,7 @@ class ResetConnections(Fault):
         record = super().record(on)
         if self._resets(on):
             return record
-        return replace(record, noun=f"{self.noun} (none was open)", past="had no connection to reset")  # type: ignore[type-var]
+        return replace(record, noun=f"{self.noun} (none was open)", past="had no connection to reset")
 
     def begin(self, on: ActiveFault) -> None:
         """Reset each target's end at once. The peer is told over the network, which may lose that."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import fields, replace
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -94,16 +94,25 @@ class Stop(Fault):
         """Yield a line for each kind of target that does nothing on SIGTERM."""
         if protocol.runner is not None:  # a hosted program sets its signal handlers while it runs
             return
-        from protocols.testing import Bench
+        from protocols.testing import group_of, samples
 
-        bench = Bench(protocol, parameters)
-        for node in candidates(self.stop, bench.group):
-            if node in bench.processes and api.Stop not in bench.processes[node].handlers:
-                role = "contender" if node in bench.group.contenders else "server"
-                yield (
-                    f"stop: with these settings, a {role} of {protocol.name} releases nothing and hands "
-                    "nothing over on SIGTERM, so stopping it is the same as killing it"
-                )
+        targets = set(candidates(self.stop, group_of(protocol, parameters)))
+
+        def ignoring(settings: Any) -> list[str]:
+            processes = samples(protocol, settings, targets)
+            return [role.name for role, _, process in processes if api.Stop not in process.handlers]
+
+        for role in ignoring(parameters):
+            flags = (f.name for f in fields(parameters) if getattr(parameters, f.name) is False)
+            changed = ((flag, replace(parameters, **{flag: True})) for flag in flags)
+            cure = next(
+                (flag for flag, new in changed if not any(protocol.check(new)) and role not in ignoring(new)),
+                "",
+            )
+            yield (
+                f"stop: a {role} of {protocol.name} hands nothing over on SIGTERM, so stopping it is the "
+                f"same as killing it{cure and f' (see {cure})'}"
+            )
 
     def record(self, on: ActiveFault) -> FaultStarted:
         """Return the trace event. It is not planned if the leader among the targets ignores SIGTERM."""
@@ -112,7 +121,7 @@ class Stop(Fault):
         if all(node.process is None or api.Stop in node.process.handlers for node in deciding):
             return record
         past = "was stopped and did not hand over"
-        return replace(record, noun="stop without handover", past=past, planned=False)  # type: ignore[type-var]
+        return replace(record, noun="stop without handover", past=past, planned=False)
 
     def begin(self, on: ActiveFault) -> None:
         """Ask the targets to exit. One that still runs after the grace period or at its restart is killed."""

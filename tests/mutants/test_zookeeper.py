@@ -244,7 +244,7 @@ JUMP: dict[str, Any] = {
     **SESSIONS,
     "name": "jump",
     "description": "Wall clocks jump, and nothing else happens.",
-    "faults": [{"at": "5s", "clock": {"of": "servers", "step": "60s"}}],
+    "faults": [{"at": "5.5s", "clock": {"of": "servers", "step": "60s"}}],
 }
 
 

@@ -110,12 +110,12 @@ def test_the_timeout_is_negotiated(asked: int, granted: int) -> None:
 
 
 def test_a_client_pings_at_a_third_and_gives_up_at_two_thirds() -> None:
-    """A second early where that is long enough (ClientCnxn.SendThread.run)."""
-    bench = Service(session_timeout=6 * TICK)
+    """A real client with a session of 40 s pings every 13.3 s (ClientCnxn.SendThread.run)."""
+    bench = Service(session_timeout=20 * TICK)
     timers = bench.hosts["n1"].timers
 
-    assert timers["ping"].after_ns == 6 * TICK // 3 - 1_000 * MS
-    assert timers["silence"].after_ns == 6 * TICK * 2 // 3
+    assert timers["ping"].after_ns == 20 * TICK // 3
+    assert timers["silence"].after_ns == 20 * TICK * 2 // 3
 
 
 def test_a_follower_touches_sessions_at_the_leader_with_its_pings() -> None:

@@ -1,0 +1,117 @@
+"""Session bounds, reconnection, resignation and shutdown, in whole runs.
+
+The figures for real clients were measured with ZooKeeper 3.8.0 and kazoo 2.11 behind a logging TCP proxy.
+"""
+
+from __future__ import annotations
+
+from itertools import pairwise
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim.errors import ScenarioError
+from leadersim.loading import from_dict
+from protocols.api import MS
+from sim.trace.records import Crashed, Followed, Led
+from tests.support.faults import at, of, scenario, world
+
+CAPPED = Path(__file__).parents[2] / "data" / "scenarios" / "regressions" / "zk-session-capped.yaml"
+
+
+def zookeeper(**settings: Any) -> dict[str, Any]:
+    return {"name": "zookeeper-election", "preset": "zookeeper-3.8", **settings}
+
+
+def test_a_capped_session_is_reported_and_the_cap_can_be_raised() -> None:
+    capped = leadersim.load(CAPPED)
+    raised = leadersim.load(CAPPED, ["protocol.max_session_timeout=90s"])
+
+    [notice] = capped.notices
+    assert all(part in notice for part in ("90s", "40s", "max_session_timeout", "20 ticks"))
+    assert raised.notices == ()
+    leaders = [{r.node for r in leadersim.run(case).records if type(r) is Led} for case in (capped, raised)]
+    assert list(map(len, leaders)) == [2, 1]
+
+
+@pytest.mark.parametrize(
+    ("settings", "part"),
+    [
+        ({"session_timeout": "1s"}, "raise it to 4s (min_session_timeout, by default 2 ticks)"),
+        ({"min_session_timeout": "15s"}, "raise it to 15s (min_session_timeout)"),
+        ({"preset": "curator-5"}, "ask for 60s, but the servers cap it at 40s"),
+        ({"recipe": "curator"}, "Curator asks for 60s"),
+        ({"recipe": "kazoo", "reconnect_delay": ["1s", "2s"]}, "reconnect_delay has no effect"),
+    ],
+)
+def test_notices(settings: dict[str, Any], part: str) -> None:
+    [notice] = from_dict(scenario(protocol=zookeeper(**settings))).notices
+
+    assert part in notice
+
+
+@pytest.mark.parametrize(
+    ("settings", "problem"),
+    [
+        ({"max_session_timeout": "3s"}, r"min_session_timeout \(4s\) must not exceed"),
+        ({"name": "zk-create-watch", "recipe": "kazoo"}, "recipe has no effect"),
+    ],
+)
+def test_settings_that_cannot_work_are_refused(settings: dict[str, Any], problem: str) -> None:
+    with pytest.raises(ScenarioError, match=problem):
+        from_dict(scenario(protocol=zookeeper(**settings)))
+
+
+def reconnect_gaps_s(recipe: str) -> list[float]:
+    """Return the times between a client's attempts to reach its only server, which was killed."""
+    protocol = zookeeper(recipe=recipe, nodes=1, servers=1)
+    case = from_dict(scenario([{"at": "10s", "crash": "s1"}], protocol=protocol, duration="60s"))
+    messages = leadersim.messages(leadersim.run(case, trace="full"))
+    opens = messages.query("type == 'Open' and outcome == 'down'")["at_s"]
+    return [later - earlier for earlier, later in pairwise(opens) if earlier > 10]
+
+
+def test_the_java_client_waits_an_extra_second_after_trying_all_servers() -> None:
+    """Measured: 1.35 to 2.01 s."""
+    gaps = reconnect_gaps_s("sequential")
+
+    assert 1 <= min(gaps) < max(gaps) <= 2.01
+
+
+def test_kazoo_backs_off_exponentially() -> None:
+    """Measured: 0.13, 0.17, 0.38, 0.52, 0.77, 2.07, 4.48 and 11.51 s. Each is 2 +- 40 % times the last."""
+    gaps = reconnect_gaps_s("kazoo")
+
+    assert gaps[0] < 0.4
+    assert gaps[-1] > 5
+    assert all(1.19 < later / earlier <= 2.8 for earlier, later in pairwise(gaps))
+
+
+@pytest.mark.parametrize("name", ["zookeeper-election", "zk-create-watch"])
+def test_a_leader_that_resigns_deletes_its_znode(name: str) -> None:
+    cluster = at(world(protocol=zookeeper(name=name)), 8000)
+    leader: Any = cluster.nodes[of(cluster, Led)[0].node].process
+    leader.resign()
+
+    first, second = of(at(cluster, 8100), Led)
+    assert [record.reason for record in of(cluster, Followed)] == ["released"]
+    assert second.term > first.term
+
+
+def test_a_disconnected_client_exits_at_once_and_leaves_its_session() -> None:
+    faults = [{"at": "8s", "crash": "servers"}, {"at": "9s", "stop": "n1"}]
+    cluster = at(world(faults, protocol=zookeeper(close_on_stop=True)), 9001)
+
+    assert [(end.node, end.at_ns) for end in of(cluster, Crashed)][-1] == ("n1", 9000 * MS)
+
+
+def test_a_reset_costs_a_leader_its_connection_but_not_its_session() -> None:
+    cluster = at(world([{"at": "8s", "reset_connections": "leader"}], protocol=zookeeper()), 9100)
+
+    first, second = of(cluster, Led)
+    assert (second.node, second.term) == (first.node, first.term)
+    assert [(record.at_ns, record.reason) for record in of(cluster, Followed)] == [
+        (8000 * MS, "disconnected")
+    ]

@@ -1,0 +1,59 @@
+"""`stop` in every registered protocol: it either hands over, or the user is told that it does not."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim.loading import from_dict
+from protocols import registry
+from protocols.api import SECOND
+from sim.cluster.end_of_run import longest_timer
+from sim.trace.records import Crashed, FaultStarted
+
+
+def hit(action: str, protocol: dict[str, Any]) -> tuple[list[str], Any]:
+    """Return the notices about `stop`, and the result of a run in which the first leader is hit."""
+    timer_ms = max(longest_timer(registry.get(protocol["name"]).parameters()) // 1_000_000, 500)
+    if "naive" in protocol["name"]:  # all contenders lead at once, and may poll without a pause
+        timer_ms = 1000
+    fault = {"when": {"event": "leader_elected"}, "delay": f"{timer_ms // 10}ms", action: "leader"}
+    case = from_dict({"duration": f"{3 * timer_ms}ms", "protocol": protocol, "faults": [fault]})
+    return [line for line in case.notices if line.startswith("stop:")], leadersim.run(case)
+
+
+@pytest.mark.parametrize("name", registry.BUILT_IN)
+def test_a_stop_hands_over_or_says_that_it_does_not(name: str) -> None:
+    protocol: dict[str, Any] = {"name": name}
+    notices, stopped = hit("stop", protocol)
+    failover_s = hit("crash", protocol)[1].metrics["failover_time"]
+    if notices:
+        assert not next(r for r in stopped.records if type(r) is FaultStarted).planned
+        assert not stopped.metrics["handover_time"]
+        assert stopped.metrics["failover_time"] == failover_s
+        setting = re.search(r"\(see (\w+)\)", notices[0])
+        if setting is None:
+            return
+        notices, stopped = hit("stop", protocol | {setting[1]: True})
+
+    start = next(r for r in stopped.records if type(r) is FaultStarted)
+    [end] = [r for r in stopped.records if type(r) is Crashed and r.cause == "stop"]
+    assert (notices, start.planned) == ([], True)
+    assert end.at_ns - start.at_ns < SECOND, "it exits by itself, long before it would be killed"
+    if "naive" not in name:  # several of those lead at once, so there is no gap
+        assert stopped.metrics["handover_time"] < failover_s
+
+
+def test_the_notice_is_about_the_role_of_the_targets() -> None:
+    protocol = {"name": "zookeeper-election", "close_on_stop": True}
+
+    def notices(target: str) -> tuple[str, ...]:
+        faults = [{"at": "1s", "stop": target}]
+        return from_dict({"duration": "2s", "protocol": protocol, "faults": faults}).notices
+
+    assert notices("leader") == notices("n1") == ()
+    assert notices("service leader") == notices("s1") == notices("all")
+    assert "a server of zookeeper-election" in notices("s1")[0]
