@@ -35,10 +35,11 @@ lint: .venv/.installed-dev ## check format, lint, types and imports; changes not
 verify: lint ## do that and run the fast unit tests
 	$(PYTEST) --quiet --numprocesses $(WORKERS) -m "not slow and not soak" tests/protocols tests/sim tests/analysis tests/leadersim
 
-fix: .venv/.installed-dev ## format, repair what can be repaired, and renew the schema of scenarios
+fix: .venv/.installed-dev ## format, repair what can be repaired, and renew the schema and the stubs of scenarios
 	$(BIN)/ruff check --fix .
 	$(BIN)/ruff format .
 	schema=$$($(BIN)/leadersim show schema) && printf '%s\n' "$$schema" > scenarios/scenario.schema.json
+	$(BIN)/python -m tests.tools.stubs
 
 browser: .venv/.installed-dev ## run the tests of pages; installs what they need: playwright, and Debian's chromium
 	$(PIP) --editable '.[browser]'

@@ -30,7 +30,7 @@ class OneName(BuildHookInterface[Any]):
         shutil.copytree(Path(self.root, "leadersim"), package, ignore=unwanted)
         for part in (*PARTS, "scenarios"):
             shutil.copytree(Path(self.root, part), package / part, ignore=unwanted)
-        for module in package.rglob("*.py"):
+        for module in [*package.rglob("*.py"), *package.rglob("*.pyi")]:
             module.write_bytes(moved_inside(module.read_bytes()))
         build_data["force_include"][str(package)] = "leadersim"
 

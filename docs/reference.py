@@ -207,7 +207,7 @@ def metrics() -> Iterator[str]:
 
 def python() -> Iterator[str]:
     """Yield the documentation of the public modules and of every name in their `__all__`."""
-    yield "# Python\n"
+    yield "# Python reference\n"
     for module in (leadersim, *(getattr(leadersim, name) for name in leadersim._SUBMODULES)):
         yield f"\n## {module.__name__}\n"
         yield _directive(f"automodule:: {module.__name__}")
@@ -222,7 +222,8 @@ def _documented(name: str, value: Any) -> str:
         text = str(GoogleDocstring(value.__doc__ or "", Config(napoleon_use_ivar=True)))
         return _directive(f"py:data:: {name}\n\n{indent(text, '   ')}")
     if isinstance(value, type) and value.__module__ != "builtins":
-        return _directive(f"autoclass:: {name}\n   :members:")
+        inherited = "\n   :inherited-members: Model" * (value is leadersim.Scenario)
+        return _directive(f"autoclass:: {name}\n   :members:{inherited}")
     # The module's docstring explains its constants and type aliases.
     return _directive(f"autofunction:: {name}" if isfunction(value) else f"py:data:: {name}")
 

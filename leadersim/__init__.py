@@ -2,11 +2,12 @@
 
 This module has the functions that mirror the commands (`run`, `sweep`, `year` ...), their result classes,
 the functions that turn results into tables, and `service` for running an unmodified program. The rest of the
-public API is in six submodules:
+public API is in these submodules:
 
+- `leadersim.config`: protocols, workloads and the other parts of a `Scenario`.
 - `leadersim.errors`: the exceptions.
 - `leadersim.plots`: matplotlib plots of results.
-- `leadersim.faults`: writing a fault.
+- `leadersim.faults`: the faults of a `Scenario`, and writing your own.
 - `leadersim.protocol`: writing a protocol or a workload.
 - `leadersim.testing`: unit-testing a protocol without a simulated cluster.
 - `leadersim.examples`: small hand-made results for trying out tables and plots.
@@ -52,6 +53,7 @@ if TYPE_CHECKING:
     from analysis.tables import phases as phases
     from analysis.tables import runs as runs
     from analysis.tables import split_brain_writes as split_brain_writes
+    from leadersim import config as config
     from leadersim import errors as errors
     from leadersim import examples as examples
     from leadersim import faults as faults
@@ -61,9 +63,12 @@ if TYPE_CHECKING:
     from leadersim.annual import Year as Year
     from leadersim.annual import year as year
     from leadersim.annual.estimator import Yearly as Yearly
+    from leadersim.config import Scenario as Scenario
     from leadersim.fuzzing import FuzzResult as FuzzResult
     from leadersim.fuzzing import fuzz as fuzz
+    from leadersim.loading import from_dict as from_dict
     from leadersim.loading import load as load
+    from leadersim.loading import loads as loads
     from leadersim.runner.single import Divergence as Divergence
     from leadersim.runner.single import run as run
     from leadersim.runner.single import verify_determinism as verify_determinism
@@ -73,7 +78,6 @@ if TYPE_CHECKING:
     from sim.hosted import servers as servers
     from sim.hosted import service as service
     from sim.hosted import synchronous as synchronous
-    from sim.scenario import Scenario as Scenario
     from sim.scenario import find as find
     from sim.trace.records import Violated as Violated
 
@@ -87,8 +91,9 @@ _EXPORTS = {
     "leadersim.annual.estimator": ("Yearly",),
     "leadersim.fuzzing": ("fuzz", "FuzzResult"),
     "leadersim.analysis.report": ("report",),
-    "leadersim.loading": ("load",),
-    "leadersim.sim.scenario": ("find", "Scenario"),
+    "leadersim.loading": ("load", "loads", "from_dict"),
+    "leadersim.config": ("Scenario",),
+    "leadersim.sim.scenario": ("find",),
     "leadersim.analysis.result": ("read", "Result"),
     "leadersim.sim.trace.records": ("Violated",),
     "leadersim.analysis.measures.verdict": ("Verdict",),
@@ -116,7 +121,7 @@ _EXPORTS = {
     "leadersim.sim.hosted": ("service", "leading", "node", "servers", "synchronous"),
 }
 _HOMES = {name: module for module, names in _EXPORTS.items() for name in names}
-_SUBMODULES = ("errors", "examples", "faults", "plots", "protocol", "testing")
+_SUBMODULES = ("config", "errors", "examples", "faults", "plots", "protocol", "testing")
 
 # Names that version 1 had in this module, by the submodule that has them now.
 _MOVED = {

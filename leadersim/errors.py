@@ -18,7 +18,7 @@ Example:
     >>> import leadersim
     >>> from leadersim.errors import UserError
     >>> try:
-    ...     leadersim.run("leader-crash", overrides=["duration=soon"])
+    ...     leadersim.run("leader-crash", overrides={"duration": "soon"})
     ... except UserError as error:
     ...     print(type(error))
     <class 'leadersim.errors.ScenarioError'>

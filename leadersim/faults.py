@@ -1,6 +1,7 @@
 """The built-in faults, and the base class and field types for writing your own.
 
-Subclass `Fault`, declare the fault's scenario keys as fields, and implement `begin`. A scenario refers to the
+A fault takes the keys of its entry in a scenario file, as in `Pause("leader", at="10s", for_="5s")`. For your
+own, subclass `Fault`, declare its keys as fields, and implement `begin`. A scenario file refers to the
 class as `name: "module:Class"`. The field types parse what a scenario file writes:
 
 - `Targets`: a node selector, such as `leader` or `[n1, n2]`.

@@ -9,7 +9,6 @@ imports the engine only when there is a scenario or a test requests `simulate`.
 
 from __future__ import annotations
 
-import json
 import re
 import sys
 from collections.abc import Callable, Iterator
@@ -263,15 +262,15 @@ def leadersim_seed() -> int | None:
 
 @pytest.fixture
 def simulate(leadersim_seed: int | None, request: pytest.FixtureRequest) -> Callable[..., leadersim.Result]:
-    """Return `simulate(scenario, seed=..., protocol=..., trace=..., check=True, **overrides) -> Result`.
+    """Return `simulate(scenario, seed=..., protocol=..., trace=..., check=True, overrides=...) -> Result`.
 
     The test fails unless the verdict of the run is "pass". With `check=False` the result is returned whatever
     its verdict, for tests that expect a violation. `trace="off"` checks no invariants, so it requires
     `check=False`.
 
     `scenario` is a file in the test's directory, or anything that `leadersim.run` accepts. `seed` defaults to
-    that of the `seeds` marker, or else to the scenario's own. Overrides are keyword arguments with `__` in
-    place of the dot: `protocol__nodes=5`. A failing test shows the command that replays each run.
+    that of the `seeds` marker, or else to the scenario's own. The other arguments are those of
+    `leadersim.run`. A failing test shows the command that replays each run.
     """
 
     def simulate(
@@ -281,19 +280,14 @@ def simulate(leadersim_seed: int | None, request: pytest.FixtureRequest) -> Call
         protocol: str | None = None,
         trace: Any = "digest",
         check: bool = True,
-        **overrides: Any,
+        **arguments: Any,
     ) -> leadersim.Result:
         __tracebackhide__ = True
         if check and trace == "off":
             pytest.fail('simulate(trace="off") checks no invariants; say check=False if that is intended')
         local_file = request.path.parent / scenario if isinstance(scenario, str | Path) else None
         source = local_file if local_file is not None and local_file.is_file() else scenario
-        settings = [
-            # Overrides are YAML text, and JSON is valid YAML.
-            f"{path.replace('__', '.')}={value if isinstance(value, str) else json.dumps(value)}"
-            for path, value in overrides.items()
-        ]
-        result = leadersim.run(source, seed=seed, protocol=protocol, trace=trace, overrides=settings)
+        result = leadersim.run(source, seed=seed, protocol=protocol, trace=trace, **arguments)
         outcome = f"{result.name} {result.protocol}, seed {result.seed}: {result.verdict.status}"
         request.node.add_report_section("call", "leadersim", f"{outcome}\nreplay: {result.replay}\n")
         if check and result.verdict.status != "pass":

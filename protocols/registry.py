@@ -172,14 +172,14 @@ def imported(target: str, what: str, fits: Callable[[Any], bool]) -> Any:
     """
     module_name, _, attribute = target.partition(":")
     module_name, attribute = module_name.strip(), attribute.split("[")[0].strip()
+    if module_name[:1] in ("", "."):
+        raise LookupError(f"there is no module {module_name!r}")
     try:
         module = import_module(module_name)
     except ModuleNotFoundError as error:
         # A missing import *inside* that module is its author's problem, and must not look like ours.
         if error.name is None or not f"{module_name}.".startswith(f"{error.name}."):
             raise
-        raise LookupError(f"there is no module {module_name!r}") from error
-    except ValueError as error:  # an empty module name
         raise LookupError(f"there is no module {module_name!r}") from error
     value = getattr(module, attribute, None)
     if not fits(value):

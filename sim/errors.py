@@ -47,7 +47,7 @@ class Problem:
     """One error in a scenario.
 
     Attributes:
-        file: The file, or the command-line argument that is wrong, such as `--set seed=x`.
+        file: The file, or the argument or constructor that is wrong, such as `--set seed=x` or `Crash()`.
         line: The line, counted from 1.
         column: The column, counted from 1.
         path: The dotted path of the key, such as "faults.2.crash". It is empty for the file as a whole.
@@ -66,7 +66,8 @@ class Problem:
     message: str
 
     def __str__(self) -> str:
-        where = self.file if self.file.startswith("--") else f"{self.file}:{self.line}:{self.column}"
+        has_no_lines = self.file.startswith(("--", "<mapping>")) or self.file.endswith("()")
+        where = self.file if has_no_lines else f"{self.file}:{self.line}:{self.column}"
         return f"{where}: {self.path}: {self.message}" if self.path else f"{where}: {self.message}"
 
 

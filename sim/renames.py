@@ -1,4 +1,4 @@
-"""The scenario keys, metrics, protocols and presets whose names changed between schema 1 and schema 2.
+"""The scenario keys, metrics, protocols, presets and Python arguments whose names changed since version 1.
 
 The loader uses this table to upgrade a scenario that declares `schema: 1`. Everywhere else an old name is an
 error, and the table supplies the new name for the message.
@@ -21,6 +21,7 @@ RENAMED: dict[str, dict[str, str]] = {
     },
     "protocol": {"etcd": "etcd-election", "zookeeper": "zookeeper-election"},
     "preset": {"kubernetes": "kube-controller-manager", "kubernetes-defaults": "kube-controller-manager"},
+    "argument": {"worlds": "cases", "within": "relative_error", "most": "max_incidents", "path": "scenario"},
 }
 """Old name -> new name, for each kind of name. The entry of a metric also covers the metrics below it."""
 

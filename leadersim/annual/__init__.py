@@ -11,14 +11,14 @@ import pickle
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, closing
 from functools import cached_property
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from leadersim.annual.estimator import Change, Sample, Yearly, change, needed, prediction_interval, yearly
 from leadersim.annual.strata import Incidents, measure
+from leadersim.arguments import Overrides, Source, checked
 from leadersim.diagnosis.mitigations import Mitigation, mitigations
+from leadersim.loading import load
 from leadersim.runner.notebook_progress import progress
-from leadersim.runner.single import loaded
 from leadersim.sweeps import pool_for
 from leadersim.sweeps.dispatch import Dispatch
 from leadersim.sweeps.grid import Span
@@ -45,11 +45,12 @@ PAIRS = 60
 ProgressBar = Callable[[str, Callable[[], float]], AbstractContextManager[None]]
 
 
+@checked
 def year(
-    scenario: Scenario | Path | str | dict[str, Any],
+    scenario: Source,
     *,
     relative_error: float = 0.1,
-    overrides: Sequence[str] = (),
+    overrides: Overrides = (),
     protocol: str | None = None,
     jobs: int | None = None,
     max_incidents: int = MAX_INCIDENTS,
@@ -62,11 +63,11 @@ def year(
     sampling with Neyman allocation (Neyman, 1934).
 
     Args:
-        scenario: A loaded `Scenario`, the path of a file, the name of a shipped scenario such as
-            "leader-crash", or a mapping with the keys of a scenario file.
+        scenario: A `Scenario`, the path of a file, the name of a shipped scenario such as "leader-crash",
+            or a mapping with the keys of a scenario file.
         relative_error: The target half-width of the 95 % confidence intervals, as a fraction of the mean. It
             applies to downtime, split-brain time, stale writes and lost writes.
-        overrides: Changes to the scenario such as "protocol.nodes=7", like `--set`.
+        overrides: Values to change, such as `{"protocol.nodes": 7}`, as for `load`.
         protocol: The name of a protocol to use instead of the scenario's, like `--protocol`.
         jobs: The number of worker processes. The default is one per core. It does not affect the results.
         max_incidents: Stop after about this many incidents even if the target is not reached. The first
@@ -93,7 +94,7 @@ def year(
         >>> round(estimate.figures["failovers"].mean)
         12
     """
-    estimate = Year(loaded(scenario, overrides, protocol), jobs, watched)
+    estimate = Year(load(scenario, overrides, protocol), jobs, watched)
     estimate.simulate(relative_error, max_incidents)
     return estimate
 

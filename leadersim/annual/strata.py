@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, replace
-from pathlib import Path
 from typing import Any
 
 from analysis.measures.facts import Facts
@@ -133,7 +132,7 @@ class Incidents:
         anomalies = tuple(
             name for name in declared if "." not in name and name not in ("stale_writes", "updates_lost")
         )
-        entries = {"faults": _absolute(scenario.written.get("faults", ()), Path(scenario.source).parent)}
+        entries = {"faults": scenario.as_dict().get("faults", ())}
         return cls(
             values | entries,
             arrivals,
@@ -250,19 +249,7 @@ def figures_of(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = (
 
 
 def _without_faults(scenario: Scenario) -> dict[str, Any]:
-    values = {key: value for key, value in scenario.written.items() if key not in PLAIN_RUN}
-    absolute: dict[str, Any] = _absolute(values, Path(scenario.source).parent)
-    return absolute
-
-
-def _absolute(value: Any, folder: Path, key: str = "") -> Any:
-    """Return scenario values with the paths of data files made absolute."""
-    if isinstance(value, Mapping):
-        return {name: _absolute(part, folder, name) for name, part in value.items()}
-    if isinstance(value, tuple):
-        return tuple(_absolute(part, folder) for part in value)
-    is_file = key in ("empirical", "file", "matrix") and isinstance(value, str)
-    return str((folder / value).resolve()) if is_file else value
+    return {key: value for key, value in scenario.as_dict().items() if key not in PLAIN_RUN}
 
 
 def _longest_timer(scenario: Scenario) -> int:

@@ -19,9 +19,8 @@ from dataclasses import dataclass, field, fields
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from analysis.linearizability.of_run import METRIC, PROPERTY
+from leadersim.arguments import checked
 from leadersim.fuzzing import shrink
 from leadersim.fuzzing.oracle import (
     DEADLINE_FACTOR,
@@ -46,6 +45,7 @@ from sim.errors import UserError
 from sim.files import write_text
 from sim.invariants import PROPERTIES
 from sim.schema.base import nearest
+from sim.schema.yaml_document import to_yaml as to_yaml
 
 SHRINK_S = 16.0
 """The shrinking budget, in seconds of `work_s`. With many clients the real CPU time is higher."""
@@ -99,6 +99,7 @@ class FuzzResult:
         write_text(Path(path), to_yaml(self.scenario))
 
 
+@checked
 def fuzz(
     protocol: str,
     *,
@@ -194,11 +195,3 @@ def annotate(case: dict[str, Any], violated: str, evidence: str) -> dict[str, An
 def _loops_at(case: dict[str, Any]) -> int | None:
     finding = check_case(case, step_budget(case), loops=True)
     return finding.at_ns if finding is not None and finding.is_loop() else None
-
-
-def to_yaml(scenario: dict[str, Any]) -> str:
-    """Return a scenario mapping as the text of a YAML file."""
-    text: str = yaml.safe_dump(
-        scenario, sort_keys=False, allow_unicode=True, width=100, default_flow_style=None
-    )
-    return text

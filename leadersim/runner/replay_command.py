@@ -8,6 +8,10 @@ import shlex
 import sys
 from collections.abc import Iterable
 from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from sim.scenario import Scenario
 
 
 def flags(protocol: str | None, overrides: Iterable[str], trust: bool = False) -> tuple[str, ...]:
@@ -18,6 +22,17 @@ def flags(protocol: str | None, overrides: Iterable[str], trust: bool = False) -
         *(part for override in overrides for part in ("--set", override)),
         *(["--trust"] if trust else []),
     )
+
+
+def origin(scenario: Scenario) -> tuple[str, tuple[str, ...]]:
+    """Return the source and the flags that give this scenario. Without a file, the flags have all of it."""
+    from sim.scenario.loading import BLANK  # late, so that the pytest plugin does not load the engine
+    from sim.schema.yaml_document import inline
+
+    if (file := scenario._file) is not None:
+        return shortest(file.path), flags(file.protocol, file.overrides, scenario.needs_trust)
+    settings = [f"{key}={inline(value)}" for key, value in scenario.as_dict().items()]
+    return BLANK, flags(None, settings, scenario.needs_trust)
 
 
 def command(source: Path | str, seed: int, changes: Iterable[str] = ()) -> str:

@@ -7,7 +7,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Collection, Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -15,9 +14,10 @@ from heapq import merge
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from leadersim.arguments import Overrides, Seeds, Source, checked, seed_list, settings, sources, varied
 from leadersim.runner.notebook_progress import progress
 from leadersim.sweeps.dispatch import TARGET_S, Dispatch, Finished
-from leadersim.sweeps.grid import Configuration, Refused, Source, Span, configurations
+from leadersim.sweeps.grid import Configuration, Refused, Span, configurations
 from leadersim.sweeps.pools import DaskPool, LocalPool, Pool, cores
 from leadersim.sweeps.store import Rows, Store, arrow, gaps
 from leadersim.sweeps.worker import ALL_METRICS, CODE, Done, Work, run_chunk
@@ -33,13 +33,14 @@ PROBE_S = 0.25
 """The CPU seconds for which the first seeds run in this process, to measure the cost of a run."""
 
 
+@checked
 def sweep(
     scenarios: Source | Sequence[Source],
     *,
-    seeds: Sequence[int] = range(100),
+    seeds: Seeds = 100,
     vary: Mapping[str, Sequence[Any]] | None = None,
     protocols: Sequence[str] = (),
-    overrides: Sequence[str] = (),
+    overrides: Overrides = (),
     out: Path | str | None = None,
     jobs: int | None = None,
     scheduler: str | None = None,
@@ -48,13 +49,13 @@ def sweep(
     """Run every combination of scenarios, protocols and settings with every seed.
 
     Args:
-        scenarios: One scenario or several. Each is the path of a file or a directory, the name of a shipped
-            scenario, or a mapping with the keys of a scenario file.
-        seeds: The seeds, each at most once. All configurations use the same ones, so their runs can be
-            compared in pairs.
+        scenarios: One scenario or several. Each is a `Scenario`, the path of a file or a directory, the name
+            of a shipped scenario, or a mapping with the keys of a scenario file.
+        seeds: The number of seeds, counted from 0, or a list of distinct seeds. All configurations use the
+            same ones, so their runs can be compared in pairs.
         vary: The values to try for each setting, such as `{"network.loss": ["0%", "5%"]}`.
         protocols: The names of the protocols to use. The default is each scenario's own.
-        overrides: Changes to all scenarios such as "protocol.nodes=7", like `--set`.
+        overrides: Values to change in all scenarios, such as `{"protocol.nodes": 7}`, as for `load`.
         out: A directory in which to save Parquet files. The table and plot functions can read it.
         jobs: The number of worker processes. The default is one per core. It does not affect the results.
         scheduler: The address or scheduler file of a Dask cluster to use instead of local processes.
@@ -75,17 +76,19 @@ def sweep(
 
     Raises:
         ScenarioError: A scenario or a combination of settings is invalid.
-        UserError: There is nothing to run, `out` cannot be used, or the scheduler cannot be reached.
+        UserError: An argument is invalid, `out` cannot be used, or the scheduler cannot be reached.
         SweepLost: The scheduler or all of its workers disappeared during the sweep.
 
     Example:
         >>> import leadersim
-        >>> runs = leadersim.sweep("leader-crash-stop", seeds=[0, 1], vary={"network.loss": ["0%", "1%"]})
+        >>> runs = leadersim.sweep("leader-crash-stop", seeds=2, vary={"network.loss": ["0%", "1%"]})
         >>> runs[["vary.network.loss", "seed"]].values.tolist()
         [['0%', 0], ['0%', 1], ['1%', 0], ['1%', 1]]
     """
     import pyarrow as pa
 
+    if resume and out is None:
+        raise UserError("sweep(): resume needs out, the directory of the sweep to continue")
     planned = plan(scenarios, seeds=seeds, vary=vary, protocols=protocols, overrides=overrides)
     store = None if out is None else planned.store(Path(out), resume)
     tables: list[pa.Table] = []
@@ -99,10 +102,10 @@ def sweep(
 def plan(
     scenarios: Source | Sequence[Source],
     *,
-    seeds: Sequence[int],
+    seeds: Seeds,
     vary: Mapping[str, Sequence[Any]] | None = None,
     protocols: Sequence[str] = (),
-    overrides: Sequence[str] = (),
+    overrides: Overrides = (),
     refused: list[Refused] | None = None,
     skipped: list[str] | None = None,
     trusted: Trusted = True,
@@ -112,21 +115,14 @@ def plan(
     `sweep` describes most arguments, `configurations` describes `refused` and `skipped`, and `leadersim.load`
     describes `trusted`.
     """
-    sources = [scenarios] if isinstance(scenarios, str | Path | Mapping) else list(scenarios)
-    if not seeds or (not isinstance(seeds, range) and len(set(seeds)) < len(seeds)):
-        raise UserError("expected seeds, each once")
-    # Overrides are YAML text, and JSON is valid YAML.
-    values = {
-        path: [value if isinstance(value, str) else json.dumps(value) for value in listed]
-        for path, listed in (vary or {}).items()
-    }
-    grid = configurations(sources, protocols, values, overrides, refused, skipped, trusted)
+    seeds, values, overrides = seed_list(seeds), varied(vary or {}), settings(overrides)
+    grid = configurations(sources(scenarios), protocols, values, overrides, refused, skipped, trusted)
     arguments = {
         "scenarios": list(dict.fromkeys(configuration.scenario for configuration in grid)),
         "protocols": list(protocols),
         "vary": values,
         "set": list(overrides),
-        "seeds": f"{seeds[0]}..{seeds[-1]}" if isinstance(seeds, range) else list(seeds),
+        "seeds": f"{seeds[0]}..{seeds[-1]}" if isinstance(seeds, range) and seeds.step == 1 else list(seeds),
     }
     return SweepPlan(grid, seeds, arguments)
 

@@ -8,8 +8,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import product
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
+from leadersim.arguments import Source
 from leadersim.runner import replay_command as replay
 from sim.errors import Problem, ScenarioError, UserError
 from sim.files import read_file
@@ -19,8 +20,6 @@ from sim.schema.yaml_document import SIZE_MAX, decode
 if TYPE_CHECKING:
     from sim.scenario import Scenario
 
-Source = str | Path | Mapping[str, Any]
-"""A path, the name of a shipped scenario, or a mapping with the keys of a scenario file."""
 Varied = dict[str, str]
 """The varied settings of a configuration, as text: {"network.loss": "5%"}."""
 Refused = tuple[str, Varied, str]
@@ -135,7 +134,7 @@ def configurations(
     grid: list[Configuration] = []
     problems: dict[Problem, None] = {}
     sources = [
-        file for entry in scenarios for file in ([entry] if isinstance(entry, Mapping) else find([entry]))
+        file for entry in scenarios for file in (find([entry]) if isinstance(entry, str | Path) else [entry])
     ]
     for source, protocol, varied in product(sources, protocols or (None,), _combinations(vary or {})):
         try:
@@ -177,16 +176,14 @@ def settings(varied: Varied) -> list[str]:
 def _configuration(
     source: Source, protocol: str | None, varied: Varied, overrides: Sequence[str], trusted: Trusted
 ) -> Configuration:
-    from leadersim.loading import from_dict, load
+    from leadersim.loading import load
 
-    changes = [*overrides, *settings(varied)]
-    if isinstance(source, Mapping):
-        scenario = from_dict(source, overrides=changes, protocol=protocol, trusted=trusted)
-        name, text = "<mapping>", json.dumps(source, sort_keys=True, default=str)
+    scenario = load(source, [*overrides, *settings(varied)], protocol, trusted=trusted)
+    name, flags = replay.origin(scenario)
+    if isinstance(source, str | Path):
+        text = decode(read_file(Path(source), SIZE_MAX), str(source))
     else:
-        scenario = load(source, changes, protocol, trusted=trusted)
-        name, text = replay.shortest(source), decode(read_file(Path(source), SIZE_MAX), str(source))
-    flags = replay.flags(protocol, changes, scenario.needs_trust)
+        text = json.dumps(scenario.written, sort_keys=True)
     return Configuration(
         scenario.name, scenario.protocol.name, varied, name, flags, pickle.dumps(scenario), text
     )

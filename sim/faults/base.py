@@ -6,14 +6,14 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from math import prod
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, get_args
 
 from pydantic import ConfigDict, Field
 
 from sim.faults.rates import FaultRate
 from sim.faults.triggers import Trigger
 from sim.rng.distributions import Distribution
-from sim.schema.base import Duration, Model, PositiveDuration
+from sim.schema.base import Duration, Model, PositiveDuration, constructor, keys_of
 from sim.schema.distributions import FaultDuration
 from sim.schema.quantities import ObservedCountField, Rate, Syntax, duration
 from sim.schema.selectors import EACH, Nodes, Selector, words_of
@@ -108,6 +108,9 @@ class Fault(Model):
     implement `begin`. Every fault inherits the timing keys (`at`, `every`, `rate`, `seen`, `when` and their
     options), `for`, `stream` and `description`. Times are stored as integer nanoseconds.
 
+    To use a fault in a `Scenario`, pass those keys to its class: `Pause("leader", at="10s", for_="5s")`. The
+    first of its own keys needs no name, and `for` and `from` are spelled `for_` and `from_`.
+
     The following class attributes are all optional.
 
     Attributes:
@@ -191,6 +194,21 @@ class Fault(Model):
         cls.noun = vars(cls).get("noun", kind_of(cls).replace("_", " "))
         cls.past = vars(cls).get("past", f"was hit by {with_article(cls.noun)}")
         cls.category = cls.category or cls.name
+
+    @constructor
+    def __init__(self, /, *args: Any, **keys: Any) -> None:
+        main = self.main_key()
+        if main and main not in keys and args:
+            keys, args = {main: args[0], **keys}, args[1:]
+        elif main and get_args(keys_of(type(self))[main].annotation) == (True,):  # as in `heal: true`
+            keys = {main: True, **keys}
+        super().__init__(*args, **keys)
+
+    def _as_written(self) -> dict[str, Any]:
+        cls = type(self)
+        is_built_in = cls.__module__.startswith(f"{__package__}.")
+        name = {} if is_built_in else {"name": f"{cls.__module__}:{cls.__qualname__}"}
+        return name | super()._as_written()
 
     @classmethod
     def main_key(cls) -> str:

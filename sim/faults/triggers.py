@@ -132,7 +132,13 @@ class Trigger(Model):
     # At run time --------------------------------------------------------------------------------
 
     def watch(self, world: World, stream: Stream, callback: Callable[[str], None]) -> None:
-        """Call `callback(node)` whenever the trigger fires. Random selectors draw from `stream`."""
+        """Call `callback(node)` whenever the trigger fires.
+
+        Args:
+            world: The running simulation.
+            stream: The source of randomness for random selectors.
+            callback: Called with the name of the node at which the event occurred.
+        """
         seen = 0
 
         def count(node: str) -> None:

@@ -5,10 +5,11 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import fields
+from functools import cache
 from pathlib import Path as FilePath
-from typing import Any
+from typing import Any, TypeVar
 
-from pydantic import ValidationError
+from pydantic import TypeAdapter, ValidationError
 
 from protocols import registry as protocols
 from sim.errors import Problem, ScenarioError
@@ -18,13 +19,17 @@ from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
 from sim.scenario.upgrade import upgrade, upgrade_machine_crashes
 from sim.schema import yaml_document as documents
-from sim.schema.base import Context, collect_errors, keys_of, nearest, synonyms
+from sim.schema.base import Context, block_context, collect_errors, keys_of, nearest, synonyms
 from sim.schema.links import Network
 from sim.schema.quantities import describe
 from sim.schema.trust import Trust
 from sim.schema.yaml_document import Document, Path, Place, parse_value
 from sim.trace.expectation import MetricInfo
 from sim.workloads import registry as workloads
+
+S = TypeVar("S", bound=Scenario)
+BLANK = "blank"
+"""The name of the shipped file without settings, from which `--set` can build any scenario."""
 
 
 def read_document(path: str | FilePath, trust: Trust) -> Document:
@@ -41,13 +46,14 @@ def read_document(path: str | FilePath, trust: Trust) -> Document:
 
 
 def build(
+    cls: type[S],
     document: Document,
     trust: Trust,
     overrides: Sequence[str],
     protocol: str | None,
     metrics: Mapping[str, MetricInfo],
-) -> Scenario:
-    """Validate a document, or raise ScenarioError. `leadersim.load` describes the arguments.
+) -> S:
+    """Validate a document as `cls`, or raise ScenarioError. `leadersim.load` describes the arguments.
 
     `metrics` are the metrics that `expect:` and `preconditions:` may name.
     """
@@ -64,7 +70,7 @@ def build(
     _expand_shorthand(document)
     upgrade_machine_crashes(document)
     try:
-        scenario = Scenario.model_validate(document.values, context=Context(document, trust, metrics))
+        scenario = cls.model_validate(document.values, context=Context(document, trust, metrics))
     except ValidationError as error:
         raise ScenarioError(_problems(error, document)) from None
     if document.problems:
@@ -73,8 +79,19 @@ def build(
     scenario._source = document.name
     scenario._needs_trust = trust.used
     scenario._upgraded = upgraded
-    scenario._written = document.values
+    scenario._folder = (trust.folder or FilePath()).absolute()
     return scenario
+
+
+def check_block(key: str, document: Document, metrics: Mapping[str, MetricInfo]) -> None:
+    """Validate a document as the value of one top-level key, or raise ScenarioError."""
+    with block_context(document, metrics) as context:
+        _validator(key).validate_python(document.values, context=context)
+
+
+@cache
+def _validator(key: str) -> TypeAdapter[Any]:
+    return TypeAdapter(keys_of(Scenario)[key].rebuild_annotation())
 
 
 def _default_name(source: str) -> str:
@@ -272,8 +289,8 @@ def find(paths: Sequence[str | FilePath]) -> list[FilePath]:
     for path in paths:
         try:
             files |= dict.fromkeys(_find(FilePath(path)))
-        except ValueError as error:
-            problems.append(Problem(str(path), 1, 1, "", str(error)))
+        except (OSError, ValueError) as error:
+            problems.append(Problem(str(path), 1, 1, "", getattr(error, "strerror", None) or str(error)))
     if problems:
         raise ScenarioError(problems)
     return list(files)
@@ -287,6 +304,8 @@ def _find(path: FilePath) -> list[FilePath]:
         return files
     if path.exists():
         return [path]
+    if path == FilePath(BLANK):
+        return [folder() / BLANK]
     shipped, wanted = names(), path.as_posix()
     matches = [name for name in shipped if f"/{name}".endswith(f"/{wanted}")]
     if len(matches) > 1:

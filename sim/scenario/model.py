@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Annotated, Any, Literal
+from pathlib import Path
+from typing import Annotated, Any, Literal, NamedTuple
 
 from pydantic import ConfigDict, Field, PrivateAttr, ValidationInfo, field_validator
 from pydantic.json_schema import GenerateJsonSchema
@@ -20,10 +21,12 @@ from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, 
 from sim.schema.links import Network
 from sim.schema.quantities import written_duration
 from sim.schema.selectors import TriggerTargets
+from sim.schema.yaml_document import to_yaml
 from sim.trace.expectation import MetricInfo
 
 DEFAULT_NAME = "scenario"
 NAME_MAX = 100
+SEED_MAX = (1 << 64) - 1
 INITIAL_ENTRIES_MAX = 10_000_000
 
 
@@ -78,11 +81,20 @@ class MustTolerate(Model):
     delay_ns: Duration | None = Field(None, alias="delay", description="maximum message delay")
 
 
+class File(NamedTuple):
+    """The arguments with which a scenario was loaded from a file."""
+
+    path: str
+    protocol: str | None
+    overrides: tuple[str, ...]
+
+
 class Scenario(Model):
     """A validated, immutable scenario: a cluster, the faults injected into it, and the expected outcome.
 
-    Create one with `leadersim.load`. Attributes are named after the keys of the file, and those that end in
-    `_ns` are in nanoseconds.
+    Load one with `leadersim.load`, or pass the keys of a scenario file to this class. Their values are those
+    of the file, or the objects of `leadersim.config` and `leadersim.faults`. An invalid one raises
+    `ScenarioError`. Attributes are named after the keys, and those that end in `_ns` are in nanoseconds.
 
     Attributes:
         schema_version: The version of the format. It is always the current one, also after an upgrade.
@@ -107,8 +119,10 @@ class Scenario(Model):
         expect: Conditions on metrics. If one does not hold, the run fails.
 
     Example:
-        >>> import leadersim
-        >>> scenario = leadersim.load(leadersim.find(["leader-crash"])[0], ["protocol.nodes=3"])
+        >>> from leadersim import Scenario
+        >>> from leadersim.config import Raft
+        >>> from leadersim.faults import Crash
+        >>> scenario = Scenario(duration="10s", protocol=Raft(nodes=3), faults=[Crash("leader", at="5s")])
         >>> scenario.protocol.name, scenario.protocol.parameters.nodes, scenario.duration_ns
         ('raft', 3, 10000000000)
     """
@@ -135,7 +149,7 @@ class Scenario(Model):
     )
     description: str = Field("", description="what happens in the scenario, and what it demonstrates")
     duration_ns: PositiveDuration = Field(alias="duration", description="simulated duration of the run")
-    seed: Annotated[int, Field(ge=0, lt=1 << 64)] = Field(
+    seed: Annotated[int, Field(ge=0, lt=SEED_MAX + 1)] = Field(
         1, description="seed of all random choices in the run"
     )
     protocol: Protocol = Field(description="the election protocol: a name and its parameters")
@@ -178,7 +192,8 @@ class Scenario(Model):
     _source: str = PrivateAttr("")
     _needs_trust: bool = PrivateAttr(False)
     _upgraded: bool = PrivateAttr(False)
-    _written: dict[str, Any] = PrivateAttr({})
+    _folder: Path = PrivateAttr(Path())  # what the paths of data files are relative to
+    _file: File | None = PrivateAttr(None)
 
     @field_validator("schema_version")
     @classmethod
@@ -273,7 +288,16 @@ class Scenario(Model):
     @property
     def written(self) -> dict[str, Any]:
         """The scenario as a mapping in the file format, with overrides applied. Lists are tuples."""
-        return self._written
+        return self._as_written()
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return a copy of `written` in which the paths of data files are absolute."""
+        values: dict[str, Any] = _absolute(self.written, self._folder)
+        return values
+
+    def to_yaml(self) -> str:
+        """Return the text of a scenario file that gives the same runs. Paths of data files are absolute."""
+        return to_yaml({"schema": VERSION, **self.as_dict()})
 
     @property
     def source(self) -> str:
@@ -289,6 +313,18 @@ class Scenario(Model):
     def needs_trust(self) -> bool:
         """Whether it imports a module or reads a file outside its folder, which requires `--trust`."""
         return self._needs_trust
+
+
+def _absolute(value: Any, folder: Path, key: str = "") -> Any:
+    """Return scenario values with the paths of data files made absolute."""
+    if isinstance(value, Mapping):
+        return {
+            name: _absolute(part, folder, key if name == "file" else name) for name, part in value.items()
+        }
+    if isinstance(value, tuple):
+        return tuple(_absolute(part, folder) for part in value)
+    is_file = key in ("empirical", "matrix") and isinstance(value, str)
+    return str((folder / value).resolve()) if is_file else value
 
 
 # JSON Schema ------------------------------------------------------------------------------------

@@ -8,10 +8,13 @@ several, each with its path.
 from __future__ import annotations
 
 import difflib
-from collections.abc import Callable, Iterable, Mapping, Sequence
+import keyword
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import MISSING, dataclass, field, fields
 from functools import cache
-from typing import Annotated, Any, NamedTuple, Self
+from typing import Annotated, Any, NamedTuple, Self, TypeVar
 
 from pydantic import (
     BaseModel,
@@ -26,12 +29,13 @@ from pydantic.fields import FieldInfo
 from pydantic.functional_validators import ModelWrapValidatorHandler
 from pydantic_core import CoreSchema, InitErrorDetails, PydanticCustomError, core_schema
 
+from sim.errors import Problem, ScenarioError
 from sim.renames import current_name, rename_hint
 from sim.schema import quantities
 from sim.schema.quantities import SHARED as SHARED
 from sim.schema.quantities import describe
 from sim.schema.trust import Trust
-from sim.schema.yaml_document import Document, Path
+from sim.schema.yaml_document import Document, Path, of_mapping
 from sim.trace.expectation import MetricInfo
 
 Duration = Annotated[int, quantities.duration]
@@ -192,12 +196,79 @@ def nearest(name: str, known: Iterable[str]) -> str:
 # Blocks -----------------------------------------------------------------------------------------
 
 
+_F = TypeVar("_F")
+
+
+def constructor(init: _F) -> _F:
+    """Mark an `__init__` that only users call. Otherwise pydantic would call it while it validates a file."""
+    init.__pydantic_base_init__ = True  # type: ignore[attr-defined]
+    return init
+
+
+def written_arguments(
+    cls: type, args: Sequence[Any], keys: Mapping[str, Any], fixed: Mapping[str, Any] | None = None
+) -> Document:
+    """Return the arguments of a constructor as a file has them: `for_` is `for`, and None is left out.
+
+    `fixed` has the keys that the class itself sets.
+
+    Raises:
+        ScenarioError: An argument is positional, or its key is given twice.
+    """
+    name, values = f"{cls.__name__}()", dict(fixed or {})
+    if args:
+        text = f"found {describe(args[0])} without a name, expected arguments of the form key=value"
+        raise ScenarioError([Problem(name, 1, 1, "", text)])
+    for argument, value in keys.items():
+        key = argument[:-1] if argument.endswith("_") and keyword.iskeyword(argument[:-1]) else argument
+        if value is not None and key in values:
+            raise ScenarioError([Problem(name, 1, 1, argument, f"this is already {describe(values[key])}")])
+        if value is not None:
+            values[key] = value
+    return of_mapping(values, name)
+
+
+@contextmanager
+def block_context(document: Document, metrics: Mapping[str, MetricInfo]) -> Iterator[Context]:
+    """Yield the context for validating a constructor's arguments, and raise their errors as ScenarioError.
+
+    The checks that depend on other blocks, such as those of node names, are left to the scenario.
+    """
+    errors: list[ErrorAt] = []
+    with _At(errors, ()):
+        yield Context(document, Trust(None, True), metrics)
+    problems = list(document.problems)
+    for path, text in errors:
+        steps = [str(step) for step in path if not str(step).startswith("<")]
+        if len(steps) == 1:  # name the argument, not the key
+            steps[0] += "_" * keyword.iskeyword(steps[0])
+            text = re.sub(r"mean '(for|from)'", r"mean '\1_'", text)
+        problems.append(Problem(document.name, 1, 1, ".".join(steps), text))
+    if problems:
+        raise ScenarioError(problems)
+
+
 class Model(BaseModel):
-    """The base class of every mapping in a scenario file: strictly typed, frozen, and without extra keys."""
+    """The base class of every mapping in a scenario file: strictly typed, frozen, and without extra keys.
+
+    The constructor takes the keys and values of the file. An instance remembers them, so that it can be part
+    of a new scenario.
+    """
 
     model_config = ConfigDict(
         strict=True, frozen=True, extra="forbid", defer_build=True, arbitrary_types_allowed=True
     )
+
+    @constructor
+    def __init__(self, /, *args: Any, **keys: Any) -> None:
+        document = written_arguments(type(self), args, keys)
+        with block_context(document, {}) as context:
+            self.__setstate__(self.model_validate(document.values, context=context).__getstate__())
+
+    def _as_written(self) -> dict[str, Any]:
+        """Return the mapping that this block was made from."""
+        written: dict[str, Any] = vars(self).get("_written", {})
+        return written
 
     @model_validator(mode="wrap")
     @classmethod
@@ -212,6 +283,8 @@ class Model(BaseModel):
             errors += [entry for entry in _reworded(cls, error) if not entry[0] or entry[0][0] not in empty]
         if errors:
             raise validation_error(errors)
+        if isinstance(data, Mapping):
+            vars(valid)["_written"] = data  # a private attribute would take part in comparisons
         return valid
 
 

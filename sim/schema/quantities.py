@@ -59,7 +59,11 @@ def describe(value: object) -> str:
         return str(value)
     if isinstance(value, str):
         return repr(value if len(value) <= 60 else value[:57] + "...")
-    return "a mapping" if isinstance(value, Mapping) else f"a list of {len(value)}"  # type: ignore[arg-type]
+    if isinstance(value, list | tuple):
+        return f"a list of {len(value)}"
+    if isinstance(value, type):
+        return f"the class {value.__name__} itself"
+    return "a mapping" if isinstance(value, Mapping) else f"an object of type {type(value).__name__}"
 
 
 class Syntax:

@@ -10,7 +10,9 @@ overflow the parser's stack.
 
 from __future__ import annotations
 
+import json
 import math
+import os
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -18,7 +20,7 @@ from typing import Any, NamedTuple
 
 import yaml
 
-from sim.errors import Problem, ScenarioError
+from sim.errors import Problem, ScenarioError, UserError
 
 SIZE_MAX = 1 << 20
 DEPTH_MAX = 20
@@ -136,6 +138,7 @@ def _frozen(value: Any, path: Path, document: Document) -> Any:
     """Return a deep copy with string keys and with tuples for lists, and report unprintable text."""
     if len(path) > DEPTH_MAX:
         raise ScenarioError([Problem(document.name, 1, 1, ".".join(map(str, path)), _TOO_DEEP)])
+    value = _as_in_a_file(value)
     if isinstance(value, Mapping):
         return {str(key): _frozen(item, (*path, str(key)), document) for key, item in value.items()}
     if isinstance(value, list | tuple):
@@ -144,6 +147,26 @@ def _frozen(value: Any, path: Path, document: Document) -> Any:
         document.refused.add(path)
         document.problems.append(Problem(document.name, 1, 1, ".".join(map(str, path)), _character(match)))
     return value
+
+
+def _as_in_a_file(value: Any) -> Any:
+    """Convert a block such as `Crash(...)`, a path, or a numpy value. Return others unchanged."""
+    for method in ("_as_written", "tolist"):
+        if hasattr(type(value), method):
+            return getattr(value, method)()
+    return os.fspath(value) if isinstance(value, os.PathLike) else value
+
+
+def inline(value: Any) -> str:
+    """Return a value as one line of YAML, in its subset JSON. Raise UserError if a file cannot have it."""
+    try:
+        return json.dumps(
+            of_mapping({"": value}, "<mapping>").values[""], ensure_ascii=False, allow_nan=False
+        )
+    except (TypeError, ValueError):
+        raise UserError(
+            f"found {value!r:.60}, expected a value of a scenario file, such as '5s' or 3"
+        ) from None
 
 
 def _unreadable(name: str, before: str, message: str, path: str = "") -> ScenarioError:
@@ -206,6 +229,21 @@ def plain(text: str) -> str | int | float | bool | None:
     if not math.isfinite(value):
         raise ValueError(f"found {text}, which is too large")
     return value
+
+
+class _Dumper(yaml.SafeDumper):
+    """A dumper that also quotes the text that only YAML 1.2 reads as a number, such as `1e3`."""
+
+
+for _pattern in (_NUMBER, *_REFUSED):
+    _Dumper.add_implicit_resolver("!number", re.compile(f"(?:{_pattern.pattern})$"), None)
+
+
+def to_yaml(values: Mapping[str, Any]) -> str:
+    """Return a scenario mapping as the text of a YAML file."""
+    return yaml.dump(
+        values, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=100, default_flow_style=None
+    )
 
 
 # Events -----------------------------------------------------------------------------------------

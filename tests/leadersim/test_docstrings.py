@@ -19,7 +19,7 @@ PRIVATE = re.compile(
     r"(?<![\w./-])(sim|analysis|protocols)\.(?!(py|md)\b)[A-Za-z_]\w*|from (sim|analysis|protocols) import"
     r"|\bleadersim\.(sim|analysis|annual|cli|diagnosis|fuzzing|play|runner|sweeps|protocols(?=\.\w))\b"
 )
-RECEIVED = {"ActiveFault", "Client", "Metrics", "RecordingTimer", "Scenario", "ScriptedRandom", "Year"}
+RECEIVED = {"ActiveFault", "Client", "Metrics", "RecordingTimer", "ScriptedRandom", "Year"}
 """Classes whose instances users receive and never construct. They need no example and no `Args`."""
 
 
@@ -80,10 +80,11 @@ def _class_omissions(cls: type, docstring: str, is_received: bool) -> Iterator[s
         fields = (field.name for field in dataclasses.fields(cls) if not field.name.startswith("_"))
         yield from (f"Attributes lacks {field}" for field in fields if field not in documented)
     elif not (is_received or issubclass(cls, Exception) or getattr(cls, "_is_protocol", False)):
-        if "__init__" in vars(cls):
+        # The arguments of a scenario's parts are its keys, which the reference of scenario files describes.
+        is_part = issubclass(cls, leadersim.faults.Fault) or cls in vars(leadersim.config).values()
+        if "__init__" in vars(cls) and not is_part:
             yield from _undocumented(vars(cls)["__init__"], docstring)
-        # The built-in faults are used in YAML; the reference of scenario files has an example of each.
-        if ">>>" not in docstring and leadersim.faults.Fault not in cls.__mro__[1:]:
+        if ">>>" not in docstring and not is_part:
             yield "no Example"
 
 

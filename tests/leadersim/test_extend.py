@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import runpy
 from pathlib import Path
 
 import pytest
@@ -103,3 +104,15 @@ def test_a_key_that_every_fault_has_cannot_be_redefined(scenario: str) -> None:
 def test_clients_need_a_log_to_write_to(scenario: str) -> None:
     with pytest.raises(UserError, match="count: the nodes of bully keep no log"):
         run(scenario, protocol="bully")
+
+
+def test_the_scenario_of_the_page_is_built_run_and_saved(
+    scenario: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The saved file gives the same run."""
+    monkeypatch.chdir(Path(scenario).parent)
+    names = runpy.run_path("build.py")
+
+    assert names["result"].verdict.status == "pass"
+    assert names["runs"]["seed"].tolist() == [0, 1, 2]
+    assert run("crash.yaml", seed=7).digest == names["result"].digest

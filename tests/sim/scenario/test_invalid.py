@@ -166,8 +166,12 @@ def test_a_file_is_read_with_its_name(tmp_path: Path) -> None:
     assert load(file).source == str(file)
 
 
-@pytest.mark.parametrize("name", ["missing.yaml", ".", "a\0b"])
-def test_an_unreadable_file_is_a_scenario_error(name: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    ("name", "complaint"),
+    [("missing.yaml", "is neither a file nor"), (".", "is a directory"), ("a" * 5000, "too long|is neither")],
+    ids=["missing", "directory", "long"],
+)
+def test_an_unreadable_file_is_a_scenario_error(name: str, complaint: str, tmp_path: Path) -> None:
     """A missing file, a directory and an impossible name are the user's mistakes."""
-    with pytest.raises(ScenarioError, match="cannot be read"):
+    with pytest.raises(ScenarioError, match=complaint):
         load(tmp_path / name)

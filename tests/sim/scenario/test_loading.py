@@ -90,7 +90,7 @@ def test_a_mapping_is_as_good_as_a_file() -> None:
     }
 
     assert from_dict(values).faults[0] == scenario("faults: [{at: 1s, crash: [n1, n2]}]").faults[0]
-    with pytest.raises(ScenarioError, match="<mapping>:1:1: seed: found 'x', expected an integer"):
+    with pytest.raises(ScenarioError, match="<mapping>: seed: found 'x', expected an integer"):
         from_dict({**values, "seed": "x"})
 
 

@@ -1,0 +1,215 @@
+"""Checks of the arguments of the public functions.
+
+An argument has the same name and meaning in every function, so there is one check for each name, in `CHECKS`.
+Decorate a function with `checked` to apply them. The function receives the values that the checks return.
+"""
+
+from __future__ import annotations
+
+import inspect
+import os
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from functools import partial, wraps
+from numbers import Integral, Real
+from pathlib import Path
+from types import FunctionType, MethodType
+from typing import Any, NoReturn, ParamSpec, TypeVar
+
+from sim.engine.recorder import LEVELS
+from sim.errors import UserError
+from sim.renames import current_name, rename_hint
+from sim.scenario.model import SEED_MAX, Scenario
+from sim.schema.base import keys_of, nearest
+from sim.schema.quantities import describe
+from sim.schema.yaml_document import inline
+
+P = ParamSpec("P")
+R = TypeVar("R")
+
+Source = Scenario | str | Path | Mapping[str, Any]
+"""A `Scenario`, the path of a file, the name of a shipped scenario, or a mapping with the keys of a file."""
+Overrides = Mapping[str, Any] | Sequence[str]
+"""Values by their path, as `{"protocol.nodes": 7}`, or the arguments of `--set`."""
+Seeds = int | Iterable[int]
+"""The number of seeds, counted from 0, or the seeds themselves."""
+
+
+def checked(function: Callable[P, R]) -> Callable[P, R]:
+    """Make a function raise `UserError` for a missing, unknown or invalid argument."""
+    signature = inspect.signature(function)
+
+    @wraps(function)
+    def call(*args: P.args, **kwargs: P.kwargs) -> R:
+        try:
+            bound = _bind(signature, args, kwargs)
+        except UserError as error:
+            raise UserError(f"{function.__name__}(): {error}") from None
+        return function(*bound.args, **bound.kwargs)
+
+    return call
+
+
+def _bind(signature: inspect.Signature, args: Any, kwargs: Mapping[str, Any]) -> inspect.BoundArguments:
+    known = signature.parameters
+    for name, value in kwargs.items():
+        if name not in known:
+            raise UserError(f"unknown argument '{name}'{_instead_of(name, value, known)}")
+    try:
+        bound = signature.bind(*args, **kwargs)
+    except TypeError as error:
+        named = [f"{name}=" for name, each in known.items() if each.kind is each.KEYWORD_ONLY]
+        hint = f"; give the others by name: {', '.join(named)}" if "too many" in str(error) else ""
+        raise UserError(f"{error}{hint}") from None
+    for name, value in bound.arguments.items():
+        if name in CHECKS and value is not known[name].default:
+            try:
+                bound.arguments[name] = CHECKS[name](value)
+            except UserError as error:
+                raise UserError(f"{name}: {error}") from None
+    return bound
+
+
+def _instead_of(name: str, value: Any, known: Collection[str]) -> str:
+    """Return the end of the error message for an unknown argument."""
+    if current_name("argument", name) in known:
+        return rename_hint("argument", name)
+    if name in ("seeds", "vary", "protocols") and "trace" in known:
+        return "; for several runs use leadersim.sweep"
+    path, is_plural = name.replace("__", "."), f"{name}s" in known
+    if "overrides" in known and not is_plural and path.partition(".")[0] in keys_of(Scenario):
+        path = "protocol.nodes" if path == "nodes" and isinstance(value, int) else path
+        return f"; to change the scenario, pass overrides={{'{path}': ...}}"
+    return nearest(name, known)
+
+
+def refuse(value: Any, expected: str) -> NoReturn:
+    """Raise the error for a value that is not what `expected` describes."""
+    raise UserError(f"found {'None' if value is None else describe(value)}, expected {expected}")
+
+
+def _instance(kind: Any, expected: str, value: Any) -> Any:
+    return value if isinstance(value, kind) else refuse(value, expected)
+
+
+def _integer(minimum: int, maximum: int, value: Any) -> int:
+    if isinstance(value, bool) or not isinstance(value, Integral) or not minimum <= int(value) <= maximum:
+        refuse(value, f"an integer from {minimum} to {maximum:,}")
+    return int(value)
+
+
+def _positive(limit: float, expected: str, value: Any) -> float:
+    if isinstance(value, bool) or not isinstance(value, Real) or value <= 0 or not value <= limit:
+        refuse(value, expected)
+    return float(value)
+
+
+def _items(value: Any, expected: str) -> list[Any]:
+    """Return the items of a list or a similar collection. A set is sorted, so that runs are repeatable."""
+    if isinstance(value, str | bytes | Mapping | Scenario) or not isinstance(value, Iterable):
+        refuse(value, expected)
+    return sorted(value, key=str) if isinstance(value, set | frozenset) else list(value)
+
+
+def _names(expected: str, value: Any) -> list[str]:
+    return [_instance(str, expected, item) for item in _items(value, expected)]
+
+
+def _trace(value: Any) -> str:
+    return (
+        value if isinstance(value, str) and value in LEVELS else refuse(value, f"one of {', '.join(LEVELS)}")
+    )
+
+
+def _path(expected: str, value: Any) -> str | Path:
+    if not isinstance(value, str | os.PathLike) or not (text := os.fsdecode(value)) or "\0" in text:
+        refuse(value, expected)
+    return value if isinstance(value, str) else Path(text)
+
+
+def source(value: Any) -> Source:
+    """Check one scenario."""
+    if isinstance(value, Scenario | Mapping):
+        return value
+    if isinstance(value, str) and ("\n" in value or value.startswith("{")):
+        refuse(value, "a path or a name; for the text of a scenario use leadersim.loads")
+    return _path("a Scenario, a mapping, a path, or the name of an example such as 'leader-crash'", value)
+
+
+def sources(value: Any) -> list[Source]:
+    """Return one scenario or several as a list."""
+    is_one = isinstance(value, str | bytes | Mapping | Scenario) or not isinstance(value, Iterable)
+    return [source(item) for item in ([value] if is_one else _items(value, "scenarios"))]
+
+
+def seed_list(value: Any) -> Sequence[int]:
+    """Return the seeds: `10` means 0 to 9, as `--seeds 10` does."""
+    expected = "seeds, each once: a number of runs such as 10, or a list such as range(5, 10)"
+    if isinstance(value, Integral):
+        return range(_integer(1, _COUNT_MAX, value))
+    seeds = value if isinstance(value, range) else [_seed(seed) for seed in _items(value, expected)]
+    if isinstance(seeds, range) and seeds:
+        _integer(1, _COUNT_MAX, abs(_seed(seeds[-1]) - _seed(seeds[0])) // abs(seeds.step) + 1)
+    elif not seeds or len(set(seeds)) < len(seeds):
+        refuse(seeds, expected)
+    return seeds
+
+
+def settings(value: Any) -> list[str]:
+    """Return overrides as the arguments of `--set`."""
+    if isinstance(value, Mapping):
+        return [f"{_key(path)}={_text(item)}" for path, item in value.items()]
+    return [] if value is None else _names("a mapping such as {'protocol.nodes': 7}", value)
+
+
+def varied(value: Any) -> dict[str, list[str]]:
+    """Return the values to try for each path, as `--set` writes them."""
+    _instance(Mapping, "a mapping such as {'network.loss': ['0%', '5%']}", value)
+    return {
+        _key(path): [_text(item) for item in _items(items, f"a list of values for {path}")]
+        for path, items in value.items()
+    }
+
+
+def _key(path: Any) -> str:
+    return (
+        path if isinstance(path, str) and "=" not in path else refuse(path, "a path such as 'network.loss'")
+    )
+
+
+def _text(value: Any) -> str:
+    """Return a value as YAML. Text is YAML already, as on the command line."""
+    return value if isinstance(value, str) else inline(value)
+
+
+_COUNT_MAX = 10**9
+_seed = partial(_integer, 0, SEED_MAX)
+_count = partial(_integer, 1, _COUNT_MAX)
+
+CHECKS: dict[str, Callable[[Any], Any]] = {
+    "scenario": source,
+    "scenarios": sources,
+    "overrides": settings,
+    "vary": varied,
+    "seed": _seed,
+    "seeds": seed_list,
+    "trace": _trace,
+    "protocol": partial(_instance, str, "the name of a protocol, such as 'raft' or 'my_module:SPEC'"),
+    "protocols": partial(_names, "a list of names such as ['raft', 'bully']"),
+    "trusted": lambda value: value if isinstance(value, bool) else _names("True, False or a list", value),
+    "text": partial(_instance, str, "the text of a scenario file; for a path use leadersim.load"),
+    "values": partial(_instance, Mapping, "a mapping with the keys of a scenario file"),
+    "name": partial(_instance, str, "text"),
+    "out": partial(_path, "the path of a directory"),
+    "path": partial(_path, "a path"),
+    "jobs": partial(_integer, 1, 1000),
+    "scheduler": lambda value: str(_path("the address or the file of a Dask scheduler", value)),
+    "resume": partial(_instance, bool, "True or False"),
+    "cases": _count,
+    "seconds": partial(_positive, _COUNT_MAX, "a positive number of seconds, such as 60"),
+    "keep": partial(_names, "a list of settings such as ['nodes']"),
+    "ignore": partial(_names, "a list of properties such as ['exception']"),
+    "relative_error": partial(_positive, 1, "a fraction between 0 and 1, such as 0.1"),
+    "max_incidents": _count,
+    "watched": partial(_instance, FunctionType | MethodType | partial, "a function"),
+}
+"""The check for each name of an argument. It returns the value, converted if necessary, or calls `refuse`."""

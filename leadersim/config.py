@@ -1,0 +1,96 @@
+"""The parts of a scenario as Python objects, which `leadersim.Scenario` accepts.
+
+There is a class for every built-in protocol and workload, named after it: `Raft`, `EtcdCluster`,
+`ExternalStore` and so on. The other classes are the blocks of a scenario file, and the faults are in
+`leadersim.faults`. Their arguments are the keys of the file, with the same values. A mapping can take the
+place of any of these objects.
+
+Example:
+    >>> from leadersim import Scenario
+    >>> from leadersim.config import Kubernetes, Network
+    >>> scenario = Scenario(duration="1min", protocol=Kubernetes(nodes=2), network=Network(loss="1%"))
+    >>> scenario.protocol.name, scenario.protocol.parameters.nodes
+    ('kubernetes', 2)
+"""
+
+# Editors and type checkers read config.pyi and faults.pyi, which tests/tools/stubs.py generates from the JSON
+# Schema. Nothing depends on them at run time.
+
+from __future__ import annotations
+
+from typing import Any, ClassVar
+
+from analysis.measures.metrics import METRICS
+from protocols import registry as protocols
+from sim.errors import UserError
+from sim.faults.triggers import Trigger
+from sim.scenario import model
+from sim.scenario.hardware import Clocks, Disk, Nodes
+from sim.scenario.loading import build, check_block
+from sim.scenario.model import Initial, Liveness, MustTolerate
+from sim.schema.base import constructor, written_arguments
+from sim.schema.links import Network
+from sim.schema.trust import Trust
+from sim.workloads import registry as workloads
+
+
+class Scenario(model.Scenario):
+    """The scenario of the public API. Unlike its base class it knows the metrics, which `expect` names."""
+
+    __doc__ = model.Scenario.__doc__
+
+    @constructor
+    def __init__(self, /, *args: Any, **keys: Any) -> None:
+        if args:
+            raise UserError("Scenario() takes arguments of the form key=value; leadersim.load reads a file")
+        document = written_arguments(type(self), args, keys)
+        self.__setstate__(build(type(self), document, Trust(None, True), (), None, METRICS).__getstate__())
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        if not name.startswith("_"):
+            raise UserError("a Scenario is immutable; load(scenario, overrides=...) returns a changed copy")
+        super().__setattr__(name, value)
+
+
+class _Block(dict[str, Any]):
+    """A mapping that is validated as the value of the top-level key `_key`."""
+
+    _key: ClassVar[str]
+    _fixed: ClassVar[dict[str, str]] = {}
+
+    def __init__(self, /, *args: Any, **keys: Any) -> None:
+        document = written_arguments(type(self), args, keys, self._fixed)
+        check_block(self._key, document, METRICS)
+        super().__init__(document.values)
+
+
+class Expect(_Block):
+    """Conditions on metrics that must hold, or the run fails.
+
+    The arguments are the metrics of `leadersim show metrics`. For names with a dot, pass a mapping to
+    `Scenario` instead.
+
+    Example:
+        >>> from leadersim.config import Expect
+        >>> Expect(failover_time="< 1s", leader_changes=1)
+        {'failover_time': '< 1s', 'leader_changes': 1}
+    """
+
+    _key = "expect"
+
+
+def _component(key: str, name: str) -> type[_Block]:
+    """Return the class of a protocol or workload. Its module is not imported until the class is called."""
+    doc = f"The {key} `{name}`. Its arguments are the settings that `leadersim show {key}s {name}` lists."
+    attributes = {"_key": key, "_fixed": {"name": name}, "__doc__": doc}
+    return type(name.title().replace("-", ""), (_Block,), attributes)
+
+
+_COMPONENTS = [
+    *(_component("protocol", name) for name in protocols.BUILT_IN),
+    *(_component("workload", name) for name in workloads.BUILT_IN),
+]
+globals().update({component.__name__: component for component in _COMPONENTS})
+
+__all__ = ["Clocks", "Disk", "Expect", "Initial", "Liveness", "MustTolerate", "Network", "Nodes", "Trigger"]
+__all__ += [component.__name__ for component in _COMPONENTS]
