@@ -76,6 +76,8 @@ def _instead_of(name: str, value: Any, known: Collection[str]) -> str:
     if name in ("seeds", "vary", "protocols") and "trace" in known:
         return "; for several runs use leadersim.sweep"
     path, is_plural = name.replace("__", "."), f"{name}s" in known
+    if name in ("set", "settings") and "overrides" in known:
+        return "; did you mean 'overrides'?"
     if "overrides" in known and not is_plural and path.partition(".")[0] in keys_of(Scenario):
         path = "protocol.nodes" if path == "nodes" and isinstance(value, int) else path
         return f"; to change the scenario, pass overrides={{'{path}': ...}}"

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from leadersim.annual.estimator import Change, Sample, Yearly, change, needed, prediction_interval, yearly
 from leadersim.annual.strata import Incidents, measure
-from leadersim.arguments import Overrides, Source, checked
+from leadersim.arguments import Overrides, Source, checked, settings
 from leadersim.diagnosis.mitigations import Mitigation, mitigations
 from leadersim.loading import load
 from leadersim.runner.notebook_progress import progress
@@ -237,11 +237,12 @@ class Year:
 
     # Other settings -------------------------------------------------------------------------------
 
-    def compare(self, settings: Sequence[str]) -> list[dict[str, Change | None]]:
+    @checked
+    def compare(self, overrides: Overrides) -> list[dict[str, Change | None]]:
         """Rerun the same incidents with each of these settings, and estimate how the figures change.
 
         Args:
-            settings: Overrides such as "protocol.ttl=10s". Each is tried on its own.
+            overrides: Values to change, such as `{"protocol.ttl": "10s"}`. Each is tried on its own.
 
         Returns:
             For each setting, a dictionary from the name of a figure to its change, or to None if the figure
@@ -249,7 +250,7 @@ class Year:
             half-width of its 95 % confidence interval.
         """
         changes = []
-        for setting in settings:
+        for setting in settings(overrides):
             other = Year(self.scenario, self._jobs, self._watched, self.incidents.under(setting))
             with closing(_IncidentRunner(other.incidents, self._jobs)) as runner:
                 other._take(runner, [min(sample.size, PAIRS) for sample in self.samples])

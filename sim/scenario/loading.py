@@ -266,12 +266,12 @@ def names() -> dict[str, FilePath]:
     return {path.relative_to(root).with_suffix("").as_posix(): path for path in library()}
 
 
-def find(paths: Sequence[str | FilePath]) -> list[FilePath]:
+def find(paths: str | FilePath | Sequence[str | FilePath]) -> list[FilePath]:
     """Resolve files, directories and names of shipped scenarios to scenario files.
 
     Args:
-        paths: Each is a file, a directory (searched recursively for `.yaml` and `.yml` files), or the name
-            of a shipped scenario or folder: `basics/leader-crash`, `leader-crash` or `basics`.
+        paths: One or several. Each is a file, a directory (searched recursively for `.yaml` and `.yml`
+            files), or a shipped scenario or folder: `basics/leader-crash`, `leader-crash` or `basics`.
 
     Returns:
         The files in the order of `paths`, without duplicates. Those of a directory are sorted.
@@ -281,12 +281,12 @@ def find(paths: Sequence[str | FilePath]) -> list[FilePath]:
 
     Example:
         >>> import leadersim
-        >>> [path.name for path in leadersim.find(["leader-crash"])]
+        >>> [path.name for path in leadersim.find("leader-crash")]
         ['leader-crash.yaml']
     """
     files: dict[FilePath, None] = {}
     problems: list[Problem] = []
-    for path in paths:
+    for path in [paths] if isinstance(paths, str | FilePath) else paths:
         try:
             files |= dict.fromkeys(_find(FilePath(path)))
         except (OSError, ValueError) as error:

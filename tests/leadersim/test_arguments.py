@@ -72,6 +72,7 @@ def test_no_key_of_a_constructor_raises_a_foreign_error() -> None:
         ("fuzz('raft', worlds=3)", "fuzz(): unknown argument 'worlds'; it was renamed to 'cases'"),
         ("year('x', within=0.1)", "it was renamed to 'relative_error'"),
         ("run('x', sed=1)", "did you mean 'seed'?"),
+        ("run('x', set=['seed=1'])", "did you mean 'overrides'?"),
         ("run('x', seeds=10)", "use leadersim.sweep"),
         ("run('x', protocol__nodes=3)", "pass overrides={'protocol.nodes': ...}"),
         ("run('x', 7)", "give the others by name: seed="),
@@ -96,7 +97,7 @@ def test_the_error_says_what_to_do(call: str, complaint: str) -> None:
 
 def test_every_form_of_a_scenario_takes_every_form_of_overrides() -> None:
     """A Scenario that came from a file is still replayed from that file."""
-    (path,) = leadersim.find(["leader-crash"])
+    (path,) = leadersim.find("leader-crash")
     loaded = leadersim.load("leader-crash")
     forms: list[Any] = ["leader-crash", path, loaded, loaded.written]
     mapping = {"protocol.nodes": np.int64(3), "protocol.election_timeout": ["1s", "2s"]}
