@@ -45,7 +45,7 @@ def quantile(runs: Sequence[Sequence[float]], probability: float) -> Estimate:
 
     ordered = sorted(duration for run in runs for duration in run)
     count = len(ordered)
-    value = ordered[max(1, math.ceil(probability * count - _TOLERANCE)) - 1]
+    value = ordered[rank(count, probability) - 1]
     independent = _independent(runs, count, probability, value)
     numbers = range(independent + 1)
     low, high = (
@@ -58,6 +58,11 @@ def quantile(runs: Sequence[Sequence[float]], probability: float) -> Estimate:
         ordered[math.floor(low * scale) - 1] if low else None,
         ordered[math.ceil((high + 1) * scale) - 1] if high < independent else None,
     )
+
+
+def rank(count: int, probability: float) -> int:
+    """Return the position, from 1, of the nearest-rank quantile among `count` sorted observations."""
+    return max(1, math.ceil(probability * count - _TOLERANCE))
 
 
 def _independent(runs: Sequence[Sequence[float]], count: int, probability: float, value: float) -> int:
@@ -125,6 +130,17 @@ def proportion(hits: int, runs: int) -> Estimate:
     low = float(betaincinv(hits, runs - hits + 1, _BELOW)) if hits else 0.0
     high = float(betaincinv(hits + 1, runs - hits, _ABOVE)) if hits < runs else 1.0
     return Estimate(hits / runs, low, high)
+
+
+def is_mostly_positive(differences: Sequence[float]) -> bool:
+    """Return whether significantly more differences are positive than negative.
+
+    This is the sign test, one-sided, at the 5 % level. It needs at least five differences that are not zero.
+    """
+    from scipy.special import bdtr
+
+    count, negative = sum(map(bool, differences)), sum(value < 0 for value in differences)
+    return bool(count and bdtr(negative, count, 0.5) < 2 * _BELOW)
 
 
 def is_rarer(hits: int, than: int, runs: int) -> bool:

@@ -87,7 +87,7 @@ def split_brain() -> Result:
         Message(8010 * MS, 8005 * MS, "n2", "n1", "AppendEntries", "delivered", {"term": 2}),
         Message(5300 * MS, 5300 * MS, "n2", "n1", "AppendEntries", "cut", {"term": 2}),
     ]
-    run = _run(*events, end=10_000)
+    run = _run(*events, end=10_000, stores=("store",))
     run.details, run.level, run.writes_accepted = [*accepted, *sent], "full", 3
     return run
 
@@ -106,9 +106,14 @@ def nothing_happened() -> Result:
     return _run(end=1000)
 
 
-def _run(*events: Record, end: int) -> Result:
-    start = RunStarted(0, "example", "raft", 1, end * MS, NODES, NODES, ("c1",), ("store",), 1000 * MS)
-    records = [start, *(Started(0, node, 0) for node in NODES), *events, RunEnded(end * MS, "duration")]
+def _run(*events: Record, end: int, stores: tuple[str, ...] = ()) -> Result:
+    start = RunStarted(0, "example", "raft", 1, end * MS, NODES, NODES, ("c1",), stores, 1000 * MS)
+    records = [
+        start,
+        *(Started(0, node, 0) for node in NODES + stores),
+        *events,
+        RunEnded(end * MS, "duration"),
+    ]
     return Result(records, [], OperationTally(1000 * MS), Costs(), 0, level="summary")
 
 

@@ -38,6 +38,8 @@ def format_duration(duration_ns: float, *, compact: bool = False) -> str:
                 return three_digits(duration_ns / unit_ns) + symbol
         return three_digits(duration_ns) + "ns" if duration_ns else "0s"
     seconds = duration_ns / SECOND
+    if not seconds:
+        return "0 s"
     if seconds < 0.0995:
         return f"{seconds * 1000:.0f} ms" if seconds >= 0.0095 else f"{seconds * 1000:.2g} ms"
     return f"{seconds:.{2 if seconds < 0.995 else 1 if seconds < 99.95 else 0}f} s"

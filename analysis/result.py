@@ -5,18 +5,19 @@ from __future__ import annotations
 import json
 from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass
-from functools import cached_property
+from functools import cached_property, partial
 from importlib.metadata import PackageNotFoundError, version
 from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.measures.columns import frame, with_columns
+from analysis.measures.columns import frame, rows_of, with_columns
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import started
 from analysis.measures.verdict import Verdict, bounds, judge
 from analysis.summary.lanes.element import Excerpt, close_up
 from analysis.summary.notebook_card import card
+from analysis.summary.summary import SUMMARY_METRICS, TABLES, Summary
 from sim.errors import TraceError
 from sim.files import write_text
 from sim.trace.client_stats import Costs, OperationTally
@@ -38,7 +39,7 @@ _ALWAYS_RECORDED = frozenset(TRACE_EVENTS)
 class Result(Run):
     """The result of one run, as returned by `leadersim.run` and `leadersim.read`.
 
-    Start with `verdict`, `metrics` and `failovers`. These and the other tables are computed on first access.
+    Start with `summary`, `metrics` and `outages`. These and the other tables are computed on first access.
     In a notebook, a result is displayed as a summary with a timeline.
 
     Attributes:
@@ -98,6 +99,12 @@ class Result(Run):
         """Whether the run passed, failed or was inconclusive, and why."""
         return judge(self, self.preconditions, self.expect, self.metrics)
 
+    @cached_property
+    def summary(self) -> Summary:
+        """The findings of the run in order of severity, which every output renders."""
+        summary = Summary(self.name, self.protocol, replay=partial(_constant, self.replay))
+        return summary.add(rows_of(self.metrics, self.verdict, SUMMARY_METRICS, TABLES))
+
     @property
     def violations(self) -> list[Violated]:
         """All violations, including those that are excused because the run broke a protocol assumption."""
@@ -127,7 +134,7 @@ class Result(Run):
     @cached_property
     @with_columns
     def failovers(self) -> pd.DataFrame:
-        """A DataFrame with one row per failover: the period from one working leader to the next.
+        """A DataFrame with one row per failover or handover: the outages that are not interruptions.
 
         See `leadersim.failovers` for details and an example. The columns are:
 
@@ -148,14 +155,14 @@ class Result(Run):
 
     @cached_property
     @with_columns
-    def incidents(self) -> pd.DataFrame:
+    def split_brain(self) -> pd.DataFrame:
         """A DataFrame with one row per split-brain incident.
 
-        See `leadersim.incidents` for details and an example. The columns are:
+        See `leadersim.split_brain` for details and an example. The columns are:
 
-        {columns of incidents}
+        {columns of split_brain}
         """
-        return frame(self.metrics.facts, "incidents")
+        return frame(self.metrics.facts, "split_brain")
 
     @cached_property
     @with_columns
@@ -182,7 +189,7 @@ class Result(Run):
     @cached_property
     @with_columns
     def outages(self) -> pd.DataFrame:
-        """A DataFrame with one row per interval without service, in each of three views.
+        """A DataFrame with one row per period without an effective leader, after the first one.
 
         See `leadersim.outages` for details and an example. The columns are:
 
@@ -231,7 +238,7 @@ class Result(Run):
 
     def _repr_html_(self) -> str:
         """Return the summary that a notebook displays."""
-        return card(self.metrics, self.verdict, self.close_up)
+        return card(self.metrics, self.summary, self.close_up)
 
     # Files --------------------------------------------------------------------------------------
 
@@ -240,7 +247,8 @@ class Result(Run):
 
         Returns:
             A JSON-serialisable dict. `scenario`, `protocol`, `seed`, `digest` and `verdict` are single
-            values, and `metrics` maps names to values. `expectations` (which includes the preconditions),
+            values, `summary` is as in `Summary.as_dict`, and `metrics` maps names to values.
+            `expectations` (which includes the preconditions),
             `violations` and `assumptions` are lists of dicts. Times are in seconds.
 
         Example:
@@ -255,15 +263,11 @@ class Result(Run):
             "seed": self.seed,
             "digest": self.digest,
             "verdict": verdict.status,
+            "reasons": list(verdict.reasons),
+            "summary": self.summary.as_dict(),
             "metrics": dict(self.metrics),
             "expectations": [
-                {
-                    "metric": outcome.condition.metric,
-                    "expected": outcome.condition.text,
-                    "measured": outcome.measured,
-                    "ok": outcome.ok,
-                }
-                for outcome in [*verdict.preconditions, *verdict.expectations]
+                outcome.as_dict() for outcome in (*verdict.preconditions, *verdict.expectations)
             ],
             "violations": [
                 {
@@ -313,6 +317,10 @@ class Result(Run):
         write_text(directory / CLOSE_UP, json.dumps(self.close_up, default=str) + "\n")
         write_jsonl(directory / "trace.jsonl", records)
         write_parquet(directory / "trace.parquet", records)
+
+
+def _constant(command: str, seed: int) -> str:
+    return command
 
 
 def _version() -> str:
@@ -443,7 +451,7 @@ def _level(details: Sequence[Record]) -> str:
 
 def tally_of(records: Sequence[Record], details: Sequence[Record]) -> OperationTally:
     """Compute the totals over the client commands in a trace, as the run itself would."""
-    tally = OperationTally(started(records).client_timeout_ns)
+    tally = OperationTally(started(records).client_timeout_ns, until_ns=started(records).duration_ns)
     operations = sorted((r for r in details if type(r) is Operation), key=attrgetter("at_ns"))
     for operation, slot in [(operation, tally.invoked(operation.at_ns)) for operation in operations]:
         tally.attempts += operation.attempts

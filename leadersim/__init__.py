@@ -35,16 +35,19 @@ if TYPE_CHECKING:
     from analysis.report import report as report
     from analysis.result import Result as Result
     from analysis.result import read as read
+    from analysis.summary.comparison import Comparison as Comparison
+    from analysis.summary.distribution import Distribution as Distribution
+    from analysis.summary.findings import Finding as Finding
+    from analysis.summary.summary import Summary as Summary
+    from analysis.sweep import Sweep as Sweep
     from analysis.tables import anomalies as anomalies
     from analysis.tables import availability as availability
-    from analysis.tables import compare as compare
+    from analysis.tables import differences as differences
     from analysis.tables import durations as durations
     from analysis.tables import elections as elections
     from analysis.tables import events as events
     from analysis.tables import failover_phases as failover_phases
-    from analysis.tables import failover_times as failover_times
     from analysis.tables import failovers as failovers
-    from analysis.tables import incidents as incidents
     from analysis.tables import leaderships as leaderships
     from analysis.tables import messages as messages
     from analysis.tables import nines as nines
@@ -52,7 +55,7 @@ if TYPE_CHECKING:
     from analysis.tables import outages as outages
     from analysis.tables import phases as phases
     from analysis.tables import runs as runs
-    from analysis.tables import split_brain_writes as split_brain_writes
+    from analysis.tables import split_brain as split_brain
     from leadersim import config as config
     from leadersim import errors as errors
     from leadersim import examples as examples
@@ -72,7 +75,9 @@ if TYPE_CHECKING:
     from leadersim.runner.single import Divergence as Divergence
     from leadersim.runner.single import run as run
     from leadersim.runner.single import verify_determinism as verify_determinism
+    from leadersim.sweeps import compare as compare
     from leadersim.sweeps import sweep as sweep
+    from leadersim.sweeps import tune as tune
     from sim.hosted import leading as leading
     from sim.hosted import node as node
     from sim.hosted import servers as servers
@@ -86,7 +91,12 @@ if TYPE_CHECKING:
 # Modules are named as in a wheel, which has `sim` and `analysis` inside this package (hatch_build.py).
 _EXPORTS = {
     "leadersim.runner.single": ("run", "verify_determinism", "Divergence"),
-    "leadersim.sweeps": ("sweep",),
+    "leadersim.sweeps": ("sweep", "compare", "tune"),
+    "leadersim.analysis.sweep": ("Sweep",),
+    "leadersim.analysis.summary.summary": ("Summary",),
+    "leadersim.analysis.summary.comparison": ("Comparison",),
+    "leadersim.analysis.summary.findings": ("Finding",),
+    "leadersim.analysis.summary.distribution": ("Distribution",),
     "leadersim.annual": ("year", "Year"),
     "leadersim.annual.estimator": ("Yearly",),
     "leadersim.fuzzing": ("fuzz", "FuzzResult"),
@@ -100,14 +110,12 @@ _EXPORTS = {
     "leadersim.analysis.measures.metrics": ("Metrics",),
     "leadersim.analysis.tables": (
         "availability",
-        "compare",
+        "differences",
         "anomalies",
         "elections",
         "events",
-        "failover_times",
-        "incidents",
         "leaderships",
-        "split_brain_writes",
+        "split_brain",
         "durations",
         "failovers",
         "messages",
@@ -140,7 +148,8 @@ _REPLACEMENTS = {
     "registry": "leadersim.protocol (register, get and names)",
     "hunt": "leadersim.fuzz (whose argument `worlds` is now `cases`)",
     "damage": "leadersim.anomalies",
-    "ledger": "leadersim.split_brain_writes",
+    "ledger": "leadersim.split_brain",
+    "incidents": "leadersim.split_brain",
     "lengths": "leadersim.durations",
     "losses": "leadersim.failovers",
     "waterfall": "leadersim.failover_phases",

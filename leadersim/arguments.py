@@ -15,6 +15,7 @@ from pathlib import Path
 from types import FunctionType, MethodType
 from typing import Any, NoReturn, ParamSpec, TypeVar
 
+from analysis.measures.metrics import METRICS
 from sim.engine.recorder import LEVELS
 from sim.errors import UserError
 from sim.renames import current_name, rename_hint
@@ -122,6 +123,12 @@ def _trace(value: Any) -> str:
     )
 
 
+def _metric(value: Any) -> str:
+    if _instance(str, "the name of a metric", value) not in METRICS:
+        raise UserError(f"unknown metric '{value}'{rename_hint('metric', value) or nearest(value, METRICS)}")
+    return str(value)
+
+
 def _path(expected: str, value: Any) -> str | Path:
     if not isinstance(value, str | os.PathLike) or not (text := os.fsdecode(value)) or "\0" in text:
         refuse(value, expected)
@@ -206,6 +213,7 @@ CHECKS: dict[str, Callable[[Any], Any]] = {
     "jobs": partial(_integer, 1, 1000),
     "scheduler": lambda value: str(_path("the address or the file of a Dask scheduler", value)),
     "resume": partial(_instance, bool, "True or False"),
+    "minimise": _metric,
     "cases": _count,
     "seconds": partial(_positive, _COUNT_MAX, "a positive number of seconds, such as 60"),
     "keep": partial(_names, "a list of settings such as ['nodes']"),

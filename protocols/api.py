@@ -229,7 +229,8 @@ class Host(Protocol):
         """Report that this node no longer considers itself the leader.
 
         Args:
-            reason: A short explanation for the trace, such as "lease expired".
+            reason: A short explanation for the trace, such as "lease expired". After "released" or
+                "resigned", the wait for the next holder counts as idle time and not as an outage.
         """
 
     def note(self, kind: str, *values: Any) -> None:
@@ -594,6 +595,12 @@ class Runner(Protocol):
         """Call `function(scenario, *args, **kwargs)` in the other process, and return its result."""
 
 
+Quorum = Literal["to_serve", "to_elect", "none"]
+"""What a protocol needs a majority of its servers for; see `ProtocolSpec`."""
+RELEASED = ("released", "resigned")
+"""The reasons for `Host.follow` that mean that a leader gave up its leadership on purpose."""
+
+
 @dataclass(frozen=True, slots=True)
 class ProtocolSpec:
     """The description of a protocol, from which scenarios are validated and clusters are built.
@@ -614,6 +621,10 @@ class ProtocolSpec:
             `acquiring` with the term before each attempt, and implement `SupportsResign`.
         independent_servers: Whether the servers are unaware of each other, so that a contender must reach a
             majority of them itself, as in Redlock.
+        quorum: What a majority of the servers is needed for. "to_serve": a leader can do nothing without one,
+            as in Paxos, so a replaced leader is harmless unless the workload writes to an external store.
+            "to_elect": only for becoming leader, as with a lease. "none": for neither, as in Bully. In the
+            last two cases, two running leaders are split brain. A replicated log implies "to_serve".
         times_ns: The time scales of the protocol in nanoseconds, used if no parameter is a duration.
         presets: The product defaults that a scenario can select with `preset:`.
         guarantees: The names of the invariants that are checked in addition to the generic ones.
@@ -647,6 +658,7 @@ class ProtocolSpec:
     exclusive_leadership: bool = False
     ordered_terms: bool = True
     independent_servers: bool = False
+    quorum: Quorum = "to_elect"
     times_ns: tuple[int, ...] = (100_000_000,)
     presets: tuple[Preset, ...] = ()
     guarantees: tuple[str, ...] = ()

@@ -9,16 +9,28 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from functools import cache
 from operator import attrgetter
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from analysis.measures.election_phases import ELECTED, PHASES
 from analysis.measures.facts import Facts
-from analysis.measures.metrics import METRICS
-from analysis.measures.verdict import bounds
+from analysis.measures.metrics import METRICS, Metrics
+from analysis.measures.verdict import Verdict, bounds
 from sim.errors import UserError
-from sim.trace.records import AnomalyDetected, Message, Operation, as_dict, kind_of
+from sim.trace.records import (
+    AnomalyDetected,
+    FaultStarted,
+    Message,
+    Operation,
+    ProcessRaised,
+    Record,
+    Violated,
+    as_dict,
+    kind_of,
+)
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -35,6 +47,9 @@ _INTERVAL = """
     from_s      float  start, counted from the start of the run
     to_s        float  end, or the end of the run
     duration_s  float  to_s - from_s"""
+_CAUSE = """
+    fault  int   index in the scenario's `faults:` of the most likely cause; <NA> if there is none
+    cause  text  action of that fault, such as "crash"; "none" if no fault had struck yet, else "unknown\""""
 
 # One line per column: name, kind, description. "key" and "outcome" are parts of other tables.
 _DEFINITIONS = {
@@ -48,23 +63,26 @@ _DEFINITIONS = {
     reason      text   the most serious reason why the run did not pass
     violated    text   the violated properties, separated by commas
     error       text   the exception of a crashed run
-    duration_s  float  simulated duration of the run""",
+    system      text   the protocol, its main timers and the workload
+    fencing     text   "fenced" or "unfenced" if leaders write to an external store, and otherwise empty
+    duration_s  float  simulated duration of the run, including any extension
+    period_s    float  the period to which `downtime` and `availability` refer""",
     "elections": f"""
     fault_at_s       float  when a new leader became necessary; the other times count from here
-    cause            text   "start", "crash", "pause", "partition", "quorum", "unforced" or another fault
+    cause            text   "start", or as in the table of outages
     old_leader       text   the previous leader; empty at the start of the run
     old_term         int    its term; 0 at the start of the run
-    new_leader       text   the first node to become leader in a higher term
+    new_leader       text   the first node to be elected
     new_term         int    its term
-    serving_leader   text   the first new leader to commit a command
+    serving_leader   text   the first new leader to be effective
     serving_term     int    its term
     elected_s        float  {ELECTED["elected"]}
     announced_s      float  {ELECTED["announced"]}
     served_s         float  {ELECTED["served"]}
     answered_s       float  {ELECTED["answered"]}
     end_s            float  until the end of the run; a time that is NaN was not reached by then
-    not_recovered    bool   whether the run ended before a new leader was elected
-    led_on_s         float  until the old leader stopped working
+    not_recovered    bool   whether the run ended before a new leader was effective
+    until_outage_s   float  until the old leader stopped being effective
     detection_s      float  {PHASES["detection"]}
     candidacy_s      float  {PHASES["candidacy"]}
     failed_rounds_s  float  the part of candidacy_s before the first candidacy in the winning term
@@ -72,26 +90,44 @@ _DEFINITIONS = {
     votes_s          float  {PHASES["votes"]}
     first_service_s  float  {PHASES["first_service"]}
     split_rounds     int    terms with a candidate but no winner""",
-    "failovers": f"""{_INTERVAL}
-    planned     bool   whether the old leader resigned, or was asked to stop or to hand over
-    fault       int    index in the scenario's `faults:` of the fault that caused it; <NA> if none did
-    cause       text   action of that fault, such as "crash"
-    old_leader  text   the last working leader before it
-    new_leader  text   the next working leader, possibly the same node; <NA> if the run ended first
-    led_on_s    float  how long the old leader kept working after the fault
-    election_s  float  until the next leader was elected; NaN if there was no successful election
-    down_s      float  time without a working leader; below duration_s if one worked briefly in between
-    recovery_s  float  the part of down_s in which a majority was up and connected""",
+    "outages": f"""{_INTERVAL}; only a lower bound unless `recovered`
+    kind            text   "failover", "handover" (planned) or "interruption" (the same leadership resumed)
+    recovered       bool   whether there was an effective leader again before the run ended{_CAUSE}
+    old_leader      text   the last effective leader before it
+    new_leader      text   the next effective leader, possibly the same node; <NA> if the run ended first
+    until_outage_s  float  how long the old leader remained effective after the fault
+    election_s      float  until the next leader was elected; NaN if none was
+    recovery_s      float  the part of duration_s in which a leader could be elected
+    downtime_s      float  the part of duration_s before the scenario's `duration`""",
     "leaderships": f"""
     node      text  the leader
     term      int   its term{_INTERVAL}
     ended_by  text  "crash", "new term", "end" (of the run), or the protocol's reason for stepping down""",
-    "incidents": f"""
-    kind    text   "overlap", "same_term", "stale_write" or "lost_write"{_INTERVAL}
-    nodes   texts  the nodes involved
-    terms   ints   the term of each of these nodes; empty for a lost write
-    cause   text   the most likely cause, such as "partition (fault 0)"
-    detail  text   further evidence, if any""",
+    "split_brain": f"""{_INTERVAL}
+    nodes            texts  the leaders, the oldest first
+    terms            ints   the term of each of these nodes{_CAUSE}
+    stale_writes     int    writes of the older leaders that the store accepted after a successor's
+    rejected_writes  int    writes that the store rejected because of their fencing token""",
+    "faults": """
+    fault        int   index in the scenario's `faults:`
+    name         text  the fault in words, such as "crash of the leader"
+    action       text  its key, such as "crash"; empty if it never struck
+    occurrences  int   how often it struck
+    hits         int   how often it hit a node""",
+    "violations": """
+    property           text   the violated invariant
+    at_s               float  its first violation, counted from the start of the run
+    count              int    the number of violations
+    evidence           text   the values of the first one
+    broken_assumption  text   the assumption of the protocol that the run had broken before; empty if none""",
+    "exceptions": """
+    exception  text   the class of an exception that a hosted program did not catch
+    at_s       float  its first occurrence, counted from the start of the run
+    count      int    the number of occurrences with this traceback
+    node       text   the node of the first one
+    message    text   its message
+    traceback  text   its traceback
+    fatal      bool   whether it is a programming error, which fails the run""",
     "anomalies": """
     at_s      float  when it occurred, counted from the start of the run
     anomaly   text   its kind, such as "jobs_run_twice"
@@ -108,11 +144,6 @@ _DEFINITIONS = {
     measured       float  the worst value in the run
     worst_of       text   the node or link with that value
     exceeded_by    float  measured - assumed; NaN if the assumption held""",
-    "outages": f"""
-    view             text   "system" (no working leader), "leadership" (no leader) or "client"{_INTERVAL}
-    no_majority_s    float  the part in which no majority was up and connected
-    with_majority_s  float  the rest, in which a leader could have been elected
-    cause            text   the most likely cause, such as "start" or "crash (fault 0)\"""",
     "operations": """
     invoked_at_s    float  when the client first sent it, counted from the start of the run
     completed_at_s  float  when it completed; NaN if it was pending at the end of the run
@@ -145,7 +176,8 @@ _DEFINITIONS = {
 
 
 def _definitions(table: str) -> list[list[str]]:
-    return [line.split(maxsplit=2) for line in _DEFINITIONS[table].strip().splitlines()]
+    lines = _DEFINITIONS["outages" if table == "failovers" else table].strip().splitlines()
+    return [line.split(maxsplit=2) for line in lines]
 
 
 TABLES: dict[str, Columns] = {
@@ -155,9 +187,18 @@ TABLES: dict[str, Columns] = {
 KEY = TABLES.pop("key")
 """The first columns of every table that can hold several runs."""
 OUTCOME = TABLES.pop("outcome")
-TABLES["runs"] = OUTCOME | {
-    name: "int" if metric.unit in ("count", "bytes") else "float" for name, metric in METRICS.items()
-}
+AT_LEAST = ".at_least"
+"""The suffix of the column with the lower bound of a metric that the end of the run has censored."""
+TABLES["failovers"] = TABLES["outages"]
+TABLES["runs"] = (
+    OUTCOME
+    | {name: "int" if metric.unit in ("count", "bytes") else "float" for name, metric in METRICS.items()}
+    | {name + AT_LEAST: "float" for name, metric in METRICS.items() if metric.censored}
+)
+Row = dict[str, Any]
+"""Values by column name: the seed, and data about a run or about one event in it."""
+Rows = dict[str, list[Row]]
+"""Rows by table."""
 
 
 def with_columns(function: _Function) -> _Function:
@@ -168,6 +209,7 @@ def with_columns(function: _Function) -> _Function:
         columns: list[tuple[str, str, str]]
         if table == "metrics":
             columns = [(name, metric.unit, metric.doc) for name, metric in METRICS.items()]
+            columns.append((f"<metric>{AT_LEAST}", "seconds", "the lower bound of a duration that is NaN"))
         else:
             columns = [
                 (name, "seconds" if name.endswith("_s") else _KIND_NAMES[kind], doc)
@@ -194,8 +236,10 @@ def reader(name: str) -> Callable[[Any], Any]:
     return seconds
 
 
+@cache
 def readers(table: str) -> dict[str, Callable[[Any], Any]]:
     """Return the reader of each column of a table."""
+    table = "outages" if table == "failovers" else table
     return {name: _READERS.get((table, name)) or reader(name) for name in TABLES[table]}
 
 
@@ -205,8 +249,10 @@ def _values(row: Any) -> dict[str, Any]:
 
 
 _READERS: dict[tuple[str, str], Callable[[Any], Any]] = {
-    ("failovers", "fault"): lambda failover: failover.fault and failover.fault.fault,
-    ("failovers", "cause"): lambda failover: failover.fault and failover.fault.action,
+    ("outages", "fault"): lambda outage: outage.fault and outage.fault.fault,
+    ("outages", "old_leader"): attrgetter("old.node"),
+    ("outages", "new_leader"): lambda outage: outage.new and outage.new.node,
+    ("split_brain", "fault"): lambda incident: incident.fault and incident.fault.fault,
     ("operations", "invoked_at_s"): reader("at_s"),
     ("operations", "completed_at_s"): lambda row: (
         row.completed_at_ns / 1e9 if row.completed_at_ns >= 0 else None
@@ -231,11 +277,35 @@ _DTYPES = {"float": "float64", "int": "Int64", "bool": "bool", "text": "string"}
 LEVELS = {"operations": ("summary", "full"), "messages": ("full",)}
 """The tables that only some trace levels record, and those levels."""
 
+
+def _faults(facts: Facts) -> Iterator[SimpleNamespace]:
+    struck: dict[int, list[FaultStarted]] = {index: [] for index in range(len(facts.start.faults))}
+    for record in facts.of(FaultStarted):
+        struck.setdefault(record.fault, []).append(record)
+    for index, records in struck.items():
+        name = facts.start.faults[index] if index < len(facts.start.faults) else records[0].noun
+        action, hits = records[0].action if records else "", sum(not record.missed for record in records)
+        yield SimpleNamespace(fault=index, name=name, action=action, occurrences=len(records), hits=hits)
+
+
+def _distinct(records: Iterable[Record], key: Callable[[Record], Hashable]) -> Iterable[SimpleNamespace]:
+    """Return the fields of the first record for each key, with the `count` of records that have that key."""
+    rows: dict[Hashable, SimpleNamespace] = {}
+    for record in records:
+        rows.setdefault(key(record), SimpleNamespace(**as_dict(record), count=0)).count += 1
+    return rows.values()
+
+
 _ROWS: dict[str, Callable[[Facts], Iterable[Any]]] = {
     "elections": lambda facts: facts.elections,
     "failovers": lambda facts: facts.failovers,
     "leaderships": lambda facts: facts.leaderships,
-    "incidents": lambda facts: facts.incidents,
+    "split_brain": lambda facts: facts.split_brain,
+    "faults": _faults,
+    "violations": lambda facts: _distinct(
+        facts.of(Violated), lambda r: (r.property, not r.broken_assumption)
+    ),
+    "exceptions": lambda facts: _distinct(facts.of(ProcessRaised), attrgetter("exception", "traceback")),
     "anomalies": lambda facts: facts.of(AnomalyDetected),
     "assumptions": lambda facts: bounds(facts.run.records),
     "outages": lambda facts: facts.outages,
@@ -245,6 +315,36 @@ _ROWS: dict[str, Callable[[Facts], Iterable[Any]]] = {
     "messages": lambda facts: (record for record in facts.run.details if type(record) is Message),
     "events": lambda facts: sorted([*facts.run.records, *facts.run.details], key=attrgetter("at_ns")),
 }
+
+
+def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: Iterable[str]) -> Rows:
+    """Return the row of `runs` with the metrics `names`, and the rows of other `tables`, for one run."""
+    facts = metrics.facts
+    start = facts.start
+    run: Row = {
+        "seed": start.seed,
+        "digest": facts.run.digest,
+        "verdict": verdict.status,
+        "reason": next(iter(verdict.reasons), ""),
+        "violated": ", ".join(sorted({violation.property for violation in verdict.violations})),
+        "error": "",
+        "system": start.system or start.protocol,
+        "fencing": ("fenced" if start.fenced else "unfenced") if start.resources else "",
+        "duration_s": facts.duration_ns / 1e9,
+        "period_s": facts.period_ns / 1e9,
+    }
+    for name in names:
+        run[name] = metrics[name]
+        if name in METRICS and METRICS[name].censored:
+            run[name + AT_LEAST] = metrics.at_least(name)
+    rows = {"runs": [run]}
+    for table in tables:
+        read = readers(table).items()
+        rows[table] = [
+            {"seed": start.seed, **{name: column(item) for name, column in read}}
+            for item in _ROWS[table](facts)
+        ]
+    return rows
 
 
 def frame(facts: Facts, name: str) -> pd.DataFrame:

@@ -2,23 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import cached_property
 
-from analysis.measures.availability import Outage, Timeline, outages, timeline
 from analysis.measures.election_phases import Election, elections
-from analysis.measures.failovers import Failover, failovers
-from analysis.measures.split_brain import (
-    Incident,
-    Leadership,
-    incidents,
-    leaderships,
-    lost_writes,
-    overlaps,
-    same_terms,
-    stale_writes,
-)
-from sim.trace.records import Record
+from analysis.measures.outages import Transition, transitions
+from analysis.measures.split_brain import Leadership, SplitBrain, leaderships, split_brain
+from analysis.measures.state_history import Band, bands, started
+from analysis.measures.timeline import Timeline, timeline
+from sim.trace.records import Record, WriteJudged
 from sim.trace.run_data import Run
 
 
@@ -27,6 +18,7 @@ class Facts:
 
     def __init__(self, run: Run) -> None:
         self.run = run
+        self.start = started(run.records)
 
     def of(self, kind: type) -> list[Record]:
         """Return the trace events of one record class, in time order."""
@@ -41,17 +33,58 @@ class Facts:
 
     @property
     def duration_ns(self) -> int:
-        """The simulated duration of the run."""
-        return int(self.run.records[-1].at_ns - self.run.records[0].at_ns)
+        """The simulated duration of the run, including any extension."""
+        return int(self.run.records[-1].at_ns)
+
+    @property
+    def was_stopped(self) -> bool:
+        """Whether the run was ended early, as by `stop_when`, and so had no chance to recover."""
+        return getattr(self.run.records[-1], "reason", "") in ("stop_when", "violation", "exception")
+
+    @cached_property
+    def timeline(self) -> Timeline:
+        """When there was an effective leader, a stale leader or split brain."""
+        return timeline(self.run.records)
+
+    @property
+    def first_leader_ns(self) -> int | None:
+        """When the first leader became effective, or None if none ever did."""
+        changes = self.timeline.changes
+        return changes[1].at_ns if len(changes) > 1 else None
+
+    @property
+    def period_ns(self) -> int:
+        """The period of `availability`: from the first effective leader to the scenario's `duration`.
+
+        If no leader became effective by then, it is the whole of that duration.
+        """
+        end_ns, first_ns = min(self.duration_ns, self.start.duration_ns), self.first_leader_ns
+        return end_ns if first_ns is None or first_ns > end_ns else end_ns - first_ns
+
+    @cached_property
+    def faults(self) -> list[Band]:
+        """The occurrences of faults."""
+        return bands(self.run.records)
+
+    @cached_property
+    def transitions(self) -> list[Transition]:
+        """The changes from one effective leader to the next, with or without an outage."""
+        return list(transitions(self.run.records, self.timeline, self.faults))
+
+    @cached_property
+    def outages(self) -> list[Transition]:
+        """The periods without an effective leader after the first one, except for idle locks."""
+        return [t for t in self.transitions if t.kind != "idle" and (t.duration_ns or not t.recovered)]
+
+    @property
+    def failovers(self) -> list[Transition]:
+        """The outages that are failovers or handovers."""
+        return [outage for outage in self.outages if outage.kind != "interruption"]
 
     @cached_property
     def elections(self) -> list[Election]:
         """The elections, starting with the initial one."""
-        led_on = {failover.fault.at_ns: failover.led_on_ns for failover in self.failovers if failover.fault}
-        return [
-            replace(election, led_on_ns=led_on.get(election.fault_at_ns, 0))
-            for election in elections(self.run.records)
-        ]
+        return elections(self.run.records, self.timeline, self.transitions)
 
     @cached_property
     def leaderships(self) -> list[Leadership]:
@@ -59,37 +92,11 @@ class Facts:
         return leaderships(self.run.records)
 
     @cached_property
-    def incidents(self) -> list[Incident]:
-        """All split-brain incidents, with their causes."""
-        return incidents(self.run.records, self.leaderships)
-
-    def incidents_of(self, kind: str) -> list[Incident]:
-        """Return the incidents of one kind. Their causes are left empty, because finding them is slow."""
-        if kind in ("overlap", "same_term"):
-            return {"overlap": overlaps, "same_term": same_terms}[kind](self.leaderships)
-        return {"stale_write": stale_writes, "lost_write": lost_writes}[kind](self.run.records)
+    def split_brain(self) -> list[SplitBrain]:
+        """The split-brain incidents."""
+        return list(split_brain(self.start, self.timeline, self.faults, self.of(WriteJudged)))
 
     @cached_property
-    def timeline(self) -> Timeline:
-        """When there was a working leader, a quorum, or split brain."""
-        return timeline(self.run.records)
-
-    @cached_property
-    def failovers(self) -> list[Failover]:
-        """All failovers, including planned handovers."""
-        return failovers(self.run.records, self.timeline)
-
-    @property
-    def unplanned_failovers(self) -> list[Failover]:
-        """The failovers that were not planned handovers."""
-        return [failover for failover in self.failovers if not failover.planned]
-
-    @property
-    def first_worked_ns(self) -> int | None:
-        """When the first leader started working, or None if none ever did."""
-        return next((at_ns for at_ns, leader in self.timeline.leaders if leader), None)
-
-    @cached_property
-    def outages(self) -> list[Outage]:
-        """The outages in all three views."""
-        return outages(self.run.records, self.run.tally, self.timeline)
+    def stale_writes(self) -> list[WriteJudged]:
+        """The writes that a store accepted from an old leader after an operation of a successor."""
+        return [write for write in self.of(WriteJudged) if write.is_stale]

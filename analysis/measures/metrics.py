@@ -6,12 +6,12 @@ To add a metric, write one function in this module and decorate it with `metric`
 Headline metrics have short names. All other names start with `detail.` and are shown with `--verbose`. A
 metric is None if the run had nothing to measure, such as `failover_time` in a run without a failover.
 
-The descriptions use the term *working leader*, which `analysis.measures.availability` defines.
+The descriptions use the terms that `analysis.measures.timeline` and `analysis.measures.outages` define.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_right
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -19,16 +19,16 @@ from itertools import pairwise
 from typing import Any, TypeVar
 
 from analysis.formatting import format_value
-from analysis.measures.availability import VIEWS, Interval, overlaps_ns, total_ns
 from analysis.measures.election_phases import ELECTED, PHASES
 from analysis.measures.facts import Facts
-from analysis.measures.failovers import Failover
+from analysis.measures.outages import Kind, recovery_timeouts
 from analysis.measures.split_brain import Leadership
-from analysis.measures.state_history import started
+from analysis.measures.timeline import Interval, overlaps_ns, total_ns
 from protocols.api import SECOND
 from sim.renames import rename_hint
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, MetricInfo, MetricUnit
 from sim.trace.records import (
+    LOST_STATE,
     AnomalyDetected,
     AnomalyTotal,
     Campaigned,
@@ -61,19 +61,23 @@ class Metric(MetricInfo):
     """The unit and description of a metric, and the function that computes it."""
 
     compute: Callable[[Facts], Measurement]
+    censored: bool = False  # whether the function may return `AtLeast`
 
 
 METRICS: dict[str, Metric] = {}
 """All metrics by name, as registered by `metric`."""
 
 
-def metric(name: str, *, unit: MetricUnit, doc: str = "") -> Callable[[_Compute], _Compute]:
+def metric(
+    name: str, *, unit: MetricUnit, doc: str = "", censored: bool = False
+) -> Callable[[_Compute], _Compute]:
     """Return a decorator that registers a function of `Facts` as a metric.
 
     Args:
         name: The name in `expect:` and in tables.
         unit: The unit of the value that the function returns.
         doc: The description for users. The default is the first paragraph of the function's docstring.
+        censored: Whether the function may return `AtLeast`. The table of runs then has a column for the bound.
 
     Raises:
         ValueError: A metric of that name already exists.
@@ -84,7 +88,7 @@ def metric(name: str, *, unit: MetricUnit, doc: str = "") -> Callable[[_Compute]
             raise ValueError(f"the metric {name} is declared twice")
         summary = (compute.__doc__ or "").partition("\n\n")[0]
         summary = " ".join(summary.split()).removesuffix(".")
-        METRICS[name] = Metric(unit, doc or summary[:1].lower() + summary[1:], compute)
+        METRICS[name] = Metric(unit, doc or summary[:1].lower() + summary[1:], compute, censored)
         return compute
 
     return register
@@ -180,76 +184,116 @@ Observation = tuple[int, bool]
 
 
 def _longest(observations: Iterable[Observation]) -> Measurement:
-    duration_ns, censored = max(observations, default=(None, False))
-    if duration_ns is None:
+    """Return the maximum. It is censored if any observation is, since that one may have been the longest."""
+    listed = list(observations)
+    if not listed:
         return None
-    return AtLeast(duration_ns / SECOND) if censored else duration_ns / SECOND
+    seconds = max(listed)[0] / SECOND
+    return AtLeast(seconds) if any(censored for _, censored in listed) else seconds
 
 
-def _longest_failover(failovers: Iterable[Failover]) -> Measurement:
-    return _longest((failover.duration_ns, failover.new_leader is None) for failover in failovers)
+def _longest_of(kind: Kind, facts: Facts) -> Measurement:
+    transitions = facts.transitions if kind == "idle" else facts.outages
+    return _longest((t.duration_ns, not t.recovered) for t in transitions if t.kind == kind)
 
 
 # Headline metrics --------------------------------------------------------------------------------
 
 
-@metric("failover_time", unit="seconds")
+@metric("failover_time", unit="seconds", censored=True)
 def failover_time(facts: Facts) -> Measurement:
-    """Longest unplanned time from one working leader to the next."""
-    return _longest_failover(facts.unplanned_failovers)
+    """Longest unplanned outage that ended with a new leadership, or did not end."""
+    return _longest_of("failover", facts)
 
 
-@metric("election_time", unit="seconds")
+@metric("election_time", unit="seconds", censored=True)
 def election_time(facts: Facts) -> Measurement:
     """Longest time from the start of an unplanned failover until the next leader was elected."""
     return _longest(
-        (failover.duration_ns, True) if failover.election_ns is None else (failover.election_ns, False)
-        for failover in facts.unplanned_failovers
-        if failover.election_ns is not None or failover.new_leader is None
+        (outage.duration_ns, True) if outage.election_ns is None else (outage.election_ns, False)
+        for outage in facts.outages
+        if outage.kind == "failover"
     )
 
 
-@metric("recovery_time", unit="seconds")
+@metric("recovery_time", unit="seconds", censored=True)
 def recovery_time(facts: Facts) -> Measurement:
-    """Longest unplanned failover, counting only the time in which a majority was up and connected."""
-    failovers = facts.unplanned_failovers
-    return _longest((failover.recovery_ns, failover.new_leader is None) for failover in failovers)
+    """Longest unplanned failover, counting only the time in which a leader could be elected."""
+    return _longest((o.recovery_ns, not o.recovered) for o in facts.outages if o.kind == "failover")
 
 
-@metric("handover_time", unit="seconds")
+@metric("handover_time", unit="seconds", censored=True)
 def handover_time(facts: Facts) -> Measurement:
-    """Longest planned time from one working leader to the next."""
-    return _longest_failover(failover for failover in facts.failovers if failover.planned)
+    """Longest failover that a graceful stop or a leadership transfer began."""
+    return _longest_of("handover", facts)
 
 
-@metric("startup_time", unit="seconds")
+@metric("acquire_time", unit="seconds")
+def acquire_time(facts: Facts) -> Measurement:
+    """Longest time from the deliberate release of a lock to its next holder; this is not an outage."""
+    return _longest_of("idle", facts)
+
+
+@metric("startup_time", unit="seconds", censored=True)
 def startup_time(facts: Facts) -> Measurement:
-    """Time from the start of the run to the first working leader."""
-    return _longest([_startup(facts)])
+    """Time from the start of the run to the first effective leader."""
+    first_ns = facts.first_leader_ns
+    return AtLeast(facts.duration_ns / SECOND) if first_ns is None else first_ns / SECOND
 
 
-def _startup(facts: Facts) -> Observation:
-    first_ns = facts.first_worked_ns
-    return (facts.duration_ns, True) if first_ns is None else (first_ns - facts.timeline.from_ns, False)
+@metric("outages", unit="count")
+def outages(facts: Facts) -> Value:
+    """Periods without an effective leader, after the first one."""
+    return len(facts.outages)
+
+
+@metric("longest_outage", unit="seconds", censored=True)
+def longest_outage(facts: Facts) -> Measurement:
+    """Duration of the longest outage, whether or not the leader changed; 0 if there was none."""
+    if facts.first_leader_ns is None:
+        return startup_time(facts)
+    return _longest((outage.duration_ns, not outage.recovered) for outage in facts.outages) or 0.0
 
 
 @metric("downtime", unit="seconds")
 def downtime(facts: Facts) -> Value:
-    """Total time without a working leader, after the first one (the whole run if there never was one)."""
-    return _downtime_ns(facts) / SECOND
-
-
-def _downtime_ns(facts: Facts) -> int:
-    startup_ns, censored = _startup(facts)
-    return startup_ns if censored else total_ns(facts.timeline.system_gaps) - startup_ns
+    """Total time of the outages up to the scenario's duration (all of it if no leader came by then)."""
+    first_ns = facts.first_leader_ns
+    if first_ns is None and facts.was_stopped:
+        return None
+    if first_ns is None or first_ns > facts.start.duration_ns:
+        return facts.period_ns / SECOND
+    return sum(outage.downtime_ns for outage in facts.outages) / SECOND
 
 
 @metric("availability", unit="fraction")
 def availability(facts: Facts) -> Value:
-    """Fraction of the time with a working leader, counted from the first one."""
-    startup_ns, censored = _startup(facts)
-    period_ns = facts.duration_ns - (0 if censored else startup_ns)
-    return 1 - _downtime_ns(facts) / period_ns if period_ns else None
+    """Fraction of the time with an effective leader, from the first one to the scenario's duration."""
+    down_s = downtime(facts)
+    return 1 - down_s / (facts.period_ns / SECOND) if down_s is not None and facts.period_ns else None
+
+
+@metric("not_recovered", unit="count")
+def not_recovered(facts: Facts) -> Value:
+    """1 if the run ended without an effective leader even after its extension, and otherwise 0."""
+    return int(facts.timeline.changes[-1].leader is None and not facts.was_stopped)
+
+
+@metric("recovery_timeouts", unit="count")
+def recoveries_timed_out(facts: Facts) -> Value:
+    """Times that no leader became effective within the recovery bound, although no fault prevented one."""
+    return sum(1 for _ in recovery_timeouts(facts.start, facts.timeline, facts.faults))
+
+
+@metric("leadership_lost", unit="count")
+def leadership_lost(facts: Facts) -> Value:
+    """Times that a leader lost its leadership, even if it regained it; releasing a lock does not count."""
+    led = facts.leaderships
+    ended = sum(leadership.ended_by != "end" for leadership in led)
+    stale_at_end = (
+        bool(facts.timeline.stale_leader) and facts.timeline.stale_leader[-1][1] == facts.duration_ns
+    )
+    return ended + stale_at_end - sum(transition.kind == "idle" for transition in facts.transitions)
 
 
 @metric("leader_changes", unit="count")
@@ -268,7 +312,7 @@ def _leader_changes(facts: Facts) -> list[Leadership]:
 
 @metric("split_brain_time", unit="seconds")
 def split_brain_time(facts: Facts) -> Value:
-    """Time in which two leaders were running and could both write; a replicated log does not count."""
+    """Time in which two running nodes were leader, and the older could act without anyone's consent."""
     return total_ns(facts.timeline.split_brain) / SECOND
 
 
@@ -278,10 +322,16 @@ def split_brain_incidents(facts: Facts) -> Value:
     return len(facts.timeline.split_brain)
 
 
+@metric("stale_leader_time", unit="seconds")
+def stale_leader_time(facts: Facts) -> Value:
+    """Time in which a node, paused or not, still considered itself leader after a successor was elected."""
+    return total_ns(facts.timeline.stale_leader) / SECOND
+
+
 @metric("stale_writes", unit="count")
 def stale_writes(facts: Facts) -> Value:
     """Writes that a store accepted from a replaced leader after its successor had written or read there."""
-    return len(facts.incidents_of("stale_write")) if started(facts.run.records).resources else None
+    return len(facts.stale_writes) if facts.start.resources else None
 
 
 @metric("lost_writes", unit="count")
@@ -291,21 +341,22 @@ def lost_writes(facts: Facts) -> Value:
     The value is None if the run had no client or workload that could have lost a write.
     """
     totals = [total.value for total in facts.of(AnomalyTotal) if total.metric == "updates_lost"]
-    count = len(facts.incidents_of("lost_write")) + sum(totals)
+    count = sum(violation.property in LOST_STATE for violation in facts.of(Violated)) + sum(totals)
     return count if count or totals or facts.run.tally.ended else None
 
 
 @metric("same_term", unit="count")
 def same_term(facts: Facts) -> Value:
     """Terms with two leaders, simultaneous or not; always a bug."""
-    return len(facts.incidents_of("same_term"))
+    leaders = Counter(term for term, _ in {(led.term, led.node) for led in facts.of(Led)})
+    return sum(count > 1 for count in leaders.values())
 
 
 @metric("failed_writes", unit="fraction")
 def failed_writes(facts: Facts) -> Value:
-    """Fraction of client commands that were not acknowledged within client_timeout."""
+    """Fraction of client commands that were not acknowledged within client_timeout, or were lost later."""
     tally = facts.run.tally
-    return 1 - tally.good / tally.ended if tally.ended else None
+    return 1 - max(0, tally.good - (lost_writes(facts) or 0)) / tally.ended if tally.ended else None
 
 
 @metric("messages_per_second", unit="per_second")
@@ -341,7 +392,10 @@ def _mean_phase(phase: str, facts: Facts) -> Value:
 for _stage, _doc in ELECTED.items():
     for _extreme, _compute in (("shortest", _shortest_election), ("longest", _longest_election)):
         metric(
-            f"detail.election.{_stage}.{_extreme}", unit="seconds", doc=f"{_extreme} time from a fault {_doc}"
+            f"detail.election.{_stage}.{_extreme}",
+            unit="seconds",
+            doc=f"{_extreme} time from a fault {_doc}",
+            censored=_extreme == "longest",
         )(partial(_compute, _stage))
 for _phase, _doc in PHASES.items():
     metric(f"detail.election.{_phase}", unit="seconds", doc=f"mean time {_doc}")(partial(_mean_phase, _phase))
@@ -353,16 +407,17 @@ def elections(facts: Facts) -> Value:
     return len(facts.elections)
 
 
-@metric("detail.elections.not_recovered", unit="count")
-def elections_not_recovered(facts: Facts) -> Value:
-    """Elections without a new leader by the end of the run."""
-    return sum(election.not_recovered for election in facts.elections)
+@metric("detail.missed_faults", unit="count")
+def missed_faults(facts: Facts) -> Value:
+    """Entries of `faults:` that struck but never hit a node, such as `crash: leader` without a leader."""
+    struck = facts.of(FaultStarted)
+    return len({fault.fault for fault in struck} - {fault.fault for fault in struck if not fault.missed})
 
 
 @metric("detail.early_faults", unit="count")
 def early_faults(facts: Facts) -> Value:
-    """Faults that started before the first working leader, except those at 0s."""
-    first_ns = facts.first_worked_ns
+    """Faults that started before the first effective leader, except those at 0s."""
+    first_ns = facts.first_leader_ns
     starts = [fault.at_ns for fault in facts.of(FaultStarted) if fault.at_ns > 0]
     return len(starts) if first_ns is None else sum(at_ns < first_ns for at_ns in starts)
 
@@ -375,11 +430,11 @@ def split_votes(facts: Facts) -> Value:
 
 @metric("detail.unforced_changes", unit="count")
 def unforced_changes(facts: Facts) -> Value:
-    """Leader changes without a fault on the old leader."""
-    won = [(row.new_term, row.cause) for row in facts.elections if row.new_term is not None]
-    terms = [term for term, _ in won]  # sorted, since each election is for a higher term
-    latest_elections = [bisect_right(terms, change.term) - 1 for change in _leader_changes(facts)]
-    return sum(i >= 0 and won[i][1] == "unforced" for i in latest_elections)
+    """Leader changes that no fault caused."""
+    return sum(
+        row.cause in ("none", "unknown") and row.serving_leader not in (None, row.old_leader)
+        for row in facts.elections
+    )
 
 
 @metric("detail.leaderships", unit="count")
@@ -398,7 +453,7 @@ def highest_term(facts: Facts) -> Value:
 
 
 def _interval_metrics(
-    name: str, doc: str, intervals_of: Callable[[Facts], Sequence[Interval] | None]
+    name: str, doc: str, intervals_of: Callable[[Facts], Sequence[Interval] | None], total: bool = True
 ) -> None:
     """Declare `name`, `name.longest` and `name.total`. `intervals_of` returns None if it cannot measure."""
 
@@ -411,16 +466,16 @@ def _interval_metrics(
         intervals = intervals_of(facts)
         return None if intervals is None else max((to - since for since, to in intervals), default=0) / SECOND
 
-    @metric(f"{name}.total", unit="seconds", doc="total duration of these intervals")
-    def total(facts: Facts) -> Value:
+    def summed(facts: Facts) -> Value:
         intervals = intervals_of(facts)
         return None if intervals is None else total_ns(intervals) / SECOND
 
+    if total:
+        metric(f"{name}.total", unit="seconds", doc="total duration of these intervals")(summed)
+
 
 _interval_metrics(
-    "detail.overlaps",
-    "two nodes, paused or not, considered themselves leader in different terms",
-    lambda facts: [(overlap.from_ns, overlap.to_ns) for overlap in facts.incidents_of("overlap")],
+    "detail.stale_leaders", "there was a stale leader", lambda facts: facts.timeline.stale_leader, total=False
 )
 
 
@@ -467,31 +522,35 @@ for _name, _info in ANOMALIES.items():
         metric(anomaly_metric(_name), unit=_info.unit, doc=_info.doc)(partial(_anomaly_total, _name))
 
 
-# Outages -----------------------------------------------------------------------------------------
+# Gaps --------------------------------------------------------------------------------------------
 
 
 def _client_gaps(facts: Facts) -> Sequence[Interval] | None:
     return facts.run.tally.outages if facts.run.tally.ended else None
 
 
-_interval_metrics("detail.outages.system", VIEWS["system"], lambda facts: facts.timeline.system_gaps)
 _interval_metrics(
-    "detail.outages.leadership", VIEWS["leadership"], lambda facts: facts.timeline.leadership_gaps
+    "detail.gaps.effective",
+    "there was no effective leader: outages, the start of the run and idle locks",
+    lambda facts: facts.timeline.gaps,
 )
-_interval_metrics("detail.outages.client", VIEWS["client"], _client_gaps)
+_interval_metrics(
+    "detail.gaps.claimed", "no running node considered itself leader", lambda facts: facts.timeline.unclaimed
+)
+_interval_metrics("detail.gaps.client", "client commands were not answered in time", _client_gaps)
 
 
-@metric("detail.outages.with_majority", unit="seconds")
-def outages_with_majority(facts: Facts) -> Value:
-    """Time without a working leader while a majority was up and connected."""
-    return sum(overlaps_ns(facts.timeline.system_gaps, facts.timeline.quorum)) / SECOND
+@metric("detail.gaps.with_majority", unit="seconds")
+def gaps_with_majority(facts: Facts) -> Value:
+    """Time without an effective leader in which one could be elected."""
+    return sum(overlaps_ns(facts.timeline.gaps, facts.timeline.electable)) / SECOND
 
 
-@metric("detail.outages.no_majority", unit="seconds")
-def outages_without_majority(facts: Facts) -> Value:
-    """Time without a working leader while no majority was up and connected."""
-    gaps = facts.timeline.system_gaps
-    return (total_ns(gaps) - sum(overlaps_ns(gaps, facts.timeline.quorum))) / SECOND
+@metric("detail.gaps.no_majority", unit="seconds")
+def gaps_without_majority(facts: Facts) -> Value:
+    """Time without an effective leader in which none could be elected."""
+    gaps = facts.timeline.gaps
+    return (total_ns(gaps) - sum(overlaps_ns(gaps, facts.timeline.electable))) / SECOND
 
 
 # Clients -----------------------------------------------------------------------------------------

@@ -1,15 +1,16 @@
-"""Find when each node considered itself leader, and the split-brain incidents that follow from that.
-
-The public function `incidents` in `analysis.tables.per_run` defines the four kinds of incident.
-"""
+"""Find when each node considered itself leader, and describe the split-brain incidents of a timeline."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from bisect import bisect_right
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from analysis.measures.state_history import causes_at
-from sim.trace.records import LOST_STATE, Crashed, Followed, Led, Record, Violated, WriteJudged
+from analysis.measures.outages import Causes
+from analysis.measures.state_history import Band
+from analysis.measures.timeline import Timeline
+from sim.trace.records import Crashed, FaultStarted, Followed, Led, Record, RunStarted, WriteJudged
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,19 +87,17 @@ class _LeadershipTracker:
 
 
 @dataclass(frozen=True, slots=True)
-class Incident:
-    """A split-brain incident. An instantaneous one has `from_ns == to_ns`.
+class SplitBrain:
+    """A maximal interval of split brain. `analysis.measures.columns` describes the attributes."""
 
-    `terms` has the term of each of `nodes`, and is empty for a lost write. `detail` has further evidence.
-    """
-
-    kind: str
     from_ns: int
     to_ns: int
     nodes: tuple[str, ...]
     terms: tuple[int, ...]
-    cause: str = ""
-    detail: str = ""
+    fault: FaultStarted | None
+    cause: str
+    stale_writes: int
+    rejected_writes: int
 
     @property
     def duration_ns(self) -> int:
@@ -106,104 +105,21 @@ class Incident:
         return self.to_ns - self.from_ns
 
 
-def incidents(records: Sequence[Record], led: Sequence[Leadership] | None = None) -> list[Incident]:
-    """Return all incidents, ordered by their start, each with its cause (see `causes_at`).
+def split_brain(
+    start: RunStarted, line: Timeline, faults: Sequence[Band], writes: Sequence[WriteJudged]
+) -> Iterator[SplitBrain]:
+    """Yield the incidents in time order. `writes` are the stale and the rejected writes of the run.
 
-    A stale write takes the cause of the overlap that its leader was part of, if any. Pass the leaderships as
-    `led` to avoid recomputing them.
+    A write may arrive after its incident has ended, so it belongs to the latest one that its leader was in.
     """
-    led = leaderships(records) if led is None else led
-    result = [*overlaps(led), *same_terms(led), *stale_writes(records), *lost_writes(records)]
-    result.sort(key=lambda incident: incident.from_ns)
-    causes = causes_at(records, [incident.from_ns for incident in result])
-    deposed: dict[tuple[str, int], str] = {}
-    for i, (incident, cause) in enumerate(zip(result, causes, strict=True)):
-        leaders = list(zip(incident.nodes, incident.terms, strict=False))
-        if incident.kind == "overlap":
-            deposed |= dict.fromkeys(leaders, cause)
-        elif incident.kind == "stale_write":
-            cause = deposed.get(leaders[0], cause)
-        result[i] = replace(incident, cause=cause)
-    return result
-
-
-def overlaps(led: Sequence[Leadership]) -> list[Incident]:
-    """Return each maximal interval in which several nodes considered themselves leader in different terms.
-
-    Raft allows this: an old leader continues until it hears of the new one. `nodes` and `terms` list all
-    leaders during the interval, ordered by term.
-    """
-    led = [leadership for leadership in led if leadership.from_ns < leadership.to_ns]
-    if not _overlap(led):
-        return []
-    result: list[Incident] = []
-    edges = sorted({at_ns for leadership in led for at_ns in (leadership.from_ns, leadership.to_ns)})
-    leading: list[Leadership] = []
-    waiting = list(reversed(led))
-    open_since, involved = -1, dict[Leadership, None]()
-    for at_ns in edges:
-        leading = [leadership for leadership in leading if leadership.to_ns > at_ns]
-        while waiting and waiting[-1].from_ns == at_ns:
-            leading.append(waiting.pop())
-        if len({leadership.term for leadership in leading}) > 1:
-            open_since = at_ns if open_since < 0 else open_since
-            involved |= dict.fromkeys(leading)
-        elif open_since >= 0:
-            result.append(_incident("overlap", open_since, at_ns, involved))
-            open_since, involved = -1, {}
-    return result
-
-
-def _overlap(led: Sequence[Leadership]) -> bool:
-    busy_until = -1
-    for leadership in led:
-        if leadership.from_ns < busy_until:
-            return True
-        busy_until = max(busy_until, leadership.to_ns)
-    return False
-
-
-def same_terms(led: Sequence[Leadership]) -> list[Incident]:
-    """Return one incident for each term with two or more leaders, simultaneous or not.
-
-    The incident starts with the second node's leadership and ends with the last leadership in that term.
-    """
-    by_term: dict[int, list[Leadership]] = {}
-    for leadership in led:
-        by_term.setdefault(leadership.term, []).append(leadership)
-    result: list[Incident] = []
-    for in_term in by_term.values():
-        second = next((leadership for leadership in in_term if leadership.node != in_term[0].node), None)
-        if second is not None:
-            to_ns = max(leadership.to_ns for leadership in in_term)
-            result.append(_incident("same_term", second.from_ns, to_ns, in_term))
-    return result
-
-
-def _incident(kind: str, from_ns: int, to_ns: int, involved: Iterable[Leadership]) -> Incident:
-    pairs = sorted({(leadership.term, leadership.node) for leadership in involved})
-    return Incident(kind, from_ns, to_ns, tuple(n for _, n in pairs), tuple(e for e, _ in pairs))
-
-
-def stale_writes(records: Sequence[Record]) -> list[Incident]:
-    """Return the writes that a resource accepted although it had already seen a higher term."""
-    return [
-        Incident(
-            "stale_write", record.at_ns, record.at_ns, (record.node,), (record.term,),
-            detail=f"{record.resource} had seen term {record.highest}",
-        )
-        for record in records
-        if type(record) is WriteJudged and record.accepted and record.term < record.highest
-    ]  # fmt: skip
-
-
-def lost_writes(records: Sequence[Record]) -> list[Incident]:
-    """Return each violation of a property in `LOST_STATE`, even after an assumption was broken."""
-    return [
-        Incident(
-            "lost_write", record.at_ns, record.at_ns, record.nodes, (),
-            detail=f"{record.property}: {record.evidence}",
-        )
-        for record in records
-        if type(record) is Violated and record.property in LOST_STATE
-    ]  # fmt: skip
+    starts = [since for since, _ in line.split_brain]
+    counts: Counter[tuple[int, bool]] = Counter()
+    for write in writes:
+        earlier = range(bisect_right(starts, write.at_ns) - 1, -1, -1)
+        index = next((i for i in earlier if (write.term, write.node) in line.rivals[starts[i]]), -1)
+        counts[index, write.accepted] += 1
+    causes = Causes(start, faults)
+    for index, (since, to) in enumerate(line.split_brain):
+        terms, nodes = zip(*sorted(line.rivals[since]), strict=True)
+        cause = causes.at(since, nodes[0])
+        yield SplitBrain(since, to, nodes, terms, *cause, counts[index, True], counts[index, False])

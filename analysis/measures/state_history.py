@@ -1,8 +1,8 @@
-"""Replay a trace to find each node's state over time, the active faults, and the likely causes of events."""
+"""Replay a trace to find each node's state over time, and the occurrences of faults."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from sim.trace.cluster_state import State
@@ -12,19 +12,11 @@ from sim.trace.records import (
     Crashed,
     FaultEnded,
     FaultStarted,
-    Followed,
     LeaderKnown,
     Led,
-    LinksCut,
-    Paused,
     Record,
-    Resumed,
     RunEnded,
     RunStarted,
-    Served,
-    ServiceFollowed,
-    ServiceLed,
-    Started,
 )
 
 
@@ -171,123 +163,38 @@ class _Nodes:
 # Faults ------------------------------------------------------------------------------------------
 
 
-class ActiveFaults:
-    """The active faults, newest last.
-
-    A repeating fault can be active several times at once, with different targets.
-    """
-
-    __slots__ = ("on",)
-
-    def __init__(self) -> None:
-        self.on: dict[tuple[int, tuple[str, ...]], FaultStarted] = {}
-
-    def apply(self, record: Record) -> None:
-        """Apply one trace event. Events that do not concern faults are ignored."""
-        if type(record) is FaultStarted:
-            if not record.at_once:
-                self.on.pop((record.fault, record.targets), None)
-                self.on[record.fault, record.targets] = record
-        elif type(record) is FaultEnded:
-            self.on.pop((record.fault, record.targets), None)
-        elif type(record) is ClockChanged and record.step_ns:
-            # A clock step has no FaultEnded event, so it would otherwise stay active forever.
-            self.on = {key: fault for key, fault in self.on.items() if not _stepped(fault, record)}
-
-    def latest(self) -> FaultStarted | None:
-        """Return the newest fault."""
-        return self.on[next(reversed(self.on))] if self.on else None
-
-    def latest_on(self, node: str) -> FaultStarted | None:
-        """Return the newest fault on that node."""
-        return next((fault for fault in reversed(self.on.values()) if node in fault.targets), None)
-
-
-def _stepped(fault: FaultStarted, change: ClockChanged) -> bool:
-    return fault.category == "clock" and fault.at_ns == change.at_ns and change.node in fault.targets
-
-
 @dataclass(frozen=True, slots=True)
 class Band:
     """One occurrence of a fault, from its start to its end or the end of the run."""
 
-    number: int
-    action: str
-    description: str
-    targets: tuple[str, ...]
-    from_ns: int
+    start: FaultStarted
     to_ns: int
-    past: str
-    category: str
+
+    @property
+    def from_ns(self) -> int:
+        """When the fault began."""
+        return self.start.at_ns
+
+    @property
+    def description(self) -> str:
+        """The fault's note in the scenario, or else its action and targets."""
+        return self.start.description or " ".join([self.start.action, *self.start.targets])
 
 
 def bands(records: Sequence[Record]) -> list[Band]:
     """Return every occurrence of a fault, ordered by its start. An instantaneous fault has no duration."""
     occurrences: list[Band] = []
-    on: dict[tuple[int, tuple[str, ...]], FaultStarted] = {}
+    active: dict[tuple[int, tuple[str, ...]], list[FaultStarted]] = {}
+    # A clock step has no FaultEnded event.
+    steps = {(r.at_ns, r.node) for r in records if type(r) is ClockChanged and r.step_ns}
     for record in records:
-        if type(record) is FaultStarted and record.at_once:
-            occurrences.append(_band(record, record.at_ns))
-        elif type(record) is FaultStarted:
-            on[record.fault, record.targets] = record
-        elif type(record) is FaultEnded and (record.fault, record.targets) in on:
-            occurrences.append(_band(on.pop((record.fault, record.targets)), record.at_ns))
-    occurrences += [_band(start, records[-1].at_ns) for start in on.values()]
-    return sorted(occurrences, key=lambda band: (band.from_ns, band.number))
-
-
-def _band(start: FaultStarted, to_ns: int) -> Band:
-    description = start.description or " ".join([start.action, *start.targets])
-    return Band(
-        start.fault, start.action, description, start.targets, start.at_ns, to_ns, start.past, start.category
-    )
-
-
-# Causes ------------------------------------------------------------------------------------------
-
-_EVENTS: dict[type, Callable[[Record], str]] = {
-    RunStarted: lambda record: "start",
-    Crashed: lambda record: f"crash of {record.node}",
-    Paused: lambda record: f"pause of {record.node}",
-    LinksCut: lambda record: "partition",
-    Started: lambda record: f"start of {record.node}",
-    Resumed: lambda record: f"resumption of {record.node}",
-    Followed: lambda record: f"{record.node} stepped down: {record.reason}",
-    Led: lambda record: f"{record.node} led",
-    ServiceFollowed: lambda record: f"{record.node} stopped leading the service: {record.reason}",
-    ServiceLed: lambda record: f"{record.node} led the service",
-    Served: lambda record: f"{record.node} served",
-}
-
-
-def causes_at(records: Sequence[Record], at: Sequence[int], otherwise: str = "unknown") -> list[str]:
-    """Return the most likely cause of something that began at each of the sorted times `at`.
-
-    The cause is the first that applies: "start" at the start of the run, a fault that started at that
-    instant, the newest active fault, another event at that instant, and finally `otherwise`.
-    """
-    if not at:
-        return []
-    faults = ActiveFaults()
-    causes: list[str] = []
-    for at_ns, simultaneous in instants(records):
-        while len(causes) < len(at) and at[len(causes)] < at_ns:
-            causes.append(named(faults.latest()) or otherwise)
-        for record in simultaneous:
-            faults.apply(record)
-        while len(causes) < len(at) and at[len(causes)] == at_ns:
-            causes.append(_cause(faults, simultaneous) or otherwise)
-    return causes + [named(faults.latest()) or otherwise] * (len(at) - len(causes))
-
-
-def named(fault: FaultStarted | None) -> str:
-    """Format a fault as a cause, such as "partition (fault 1)". Return "" for None."""
-    return "" if fault is None else f"{fault.action} (fault {fault.fault})"
-
-
-def _cause(faults: ActiveFaults, simultaneous: Sequence[Record]) -> str:
-    if type(simultaneous[0]) is RunStarted:
-        return "start"
-    started_fault = next((record for record in reversed(simultaneous) if type(record) is FaultStarted), None)
-    events = (_EVENTS[type(record)](record) for record in simultaneous if type(record) in _EVENTS)
-    return named(started_fault or faults.latest()) or next(events, "")
+        if type(record) is FaultStarted:
+            is_step = record.category == "clock" and any((record.at_ns, n) in steps for n in record.targets)
+            if record.at_once or is_step:
+                occurrences.append(Band(record, record.at_ns))
+            else:
+                active.setdefault((record.fault, record.targets), []).append(record)
+        elif type(record) is FaultEnded and active.get((record.fault, record.targets)):
+            occurrences.append(Band(active[record.fault, record.targets].pop(0), record.at_ns))
+    occurrences += [Band(start, records[-1].at_ns) for starts in active.values() for start in starts]
+    return sorted(occurrences, key=lambda band: (band.from_ns, band.start.fault))

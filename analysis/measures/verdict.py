@@ -1,43 +1,41 @@
 """Decide whether a run passes, fails or is inconclusive.
 
-A run that checked nothing does not pass. It is inconclusive if a precondition does not hold, or if an
-expectation had nothing to measure.
+A run that checked nothing does not pass. `Verdict` lists the rules.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Literal
+from typing import Any, Literal
 
-from analysis.measures.metrics import Metrics
-from sim.trace.expectation import VIOLATION_PREFIX, Condition
+from analysis.formatting import format_duration
+from analysis.measures.metrics import Metrics, format_metric
+from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX, Condition
 from sim.trace.records import LOST_STATE, BoundMeasured, Record, Violated
 from sim.trace.run_data import Run
 
 Status = Literal["pass", "fail", "inconclusive"]
 
-_ALWAYS_FAILING: dict[str, tuple[str, ...]] = {
-    "stale_writes": ("stale_write", "fencing"),
-    "lost_writes": tuple(sorted(LOST_STATE)),
-    "same_term": ("election_safety",),
-}
-"""The metrics that fail a run whatever the protocol guarantees, and the properties that each reflects."""
-ALWAYS = tuple(_ALWAYS_FAILING)
-"""The metrics that are checked in every run that measures them."""
-
-_SHOWN_BY: dict[str, tuple[str, ...]] = {
+_REVEALED_BY: dict[str, tuple[str, ...]] = {
     "exclusive_leadership": (
-        "split_brain_time",
-        "split_brain_incidents",
-        "detail.overlaps",
-        "detail.overlaps.total",
-        "detail.overlaps.longest",
+        "split_brain_time", "split_brain_incidents", "stale_leader_time",
+        "detail.stale_leaders", "detail.stale_leaders.longest",
     ),
-    **{name: (metric,) for metric, violated in _ALWAYS_FAILING.items() for name in violated},
-}
+    "stale_write": ("stale_writes",),
+    "fencing": ("stale_writes",),
+    "election_safety": ("same_term",),
+    "convergence": ("recovery_timeouts", "not_recovered"),
+    **dict.fromkeys(sorted(LOST_STATE), ("lost_writes",)),
+}  # fmt: skip
 """For each property, the metrics that reveal its violation, in addition to the counts of violations."""
+_IMPLIED_BY = {
+    "split_brain_incidents": ("same_term", VIOLATION_PREFIX + "election_safety"),
+    "recovery_timeouts": ("not_recovered",),
+    "not_recovered": ("recovery_timeouts",),
+}
+"""Further metrics that a scenario may demand in order to allow each of these."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,23 +56,42 @@ class Outcome:
     at_least: float | None = None
 
     def __str__(self) -> str:
+        condition = self.condition
+        return f"{condition.name} is {self.result}, expected {condition.text}"
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the outcome as JSON values."""
+        condition = self.condition
+        values = {"measured": self.measured, "at_least": self.at_least, "ok": self.ok}
+        return {"metric": condition.name, "expected": condition.text, **values}
+
+    @property
+    def result(self) -> str:
+        """The measured value, its lower bound, or why there is none."""
+        condition = self.condition
         if self.measured is not None:
-            result = f"measured {self.measured:g}"
-        elif self.at_least is not None:
-            result = f"not reached by the end of the run, at least {self.at_least:g}"
-        else:
-            result = "nothing was measured"
-        return f"{self.condition.metric} {self.condition.text}: {result}"
+            return format_metric(condition.metric, self.measured)
+        if self.at_least is not None:
+            return f"> {format_metric(condition.metric, self.at_least)} (not recovered)"
+        needed = PERCENTILES[condition.percentile][1] if condition.percentile else 1
+        return "not measured" + (f" (it needs {needed} runs with a value)" if needed > 1 else "")
 
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
     """Whether a run passed, and why. `Result.verdict` returns it.
 
-    A run fails if an expectation does not hold, or if a property was violated while the protocol's
-    assumptions held. It also fails on stale writes, lost writes or two leaders in one term. `expect:` can
-    allow any of these. Otherwise the run is inconclusive if a precondition does not hold or an expectation
-    had nothing to measure.
+    Unless `expect:` names the metric, a run fails on any of these:
+
+    - an invariant that was violated while the protocol's assumptions held;
+    - a stale write, a lost write, or two leaders in one term;
+    - split brain, unless the store checks fencing tokens;
+    - no effective leader within the recovery bound, although no fault prevented one (`recovery_timeouts`).
+      The bound is ten times the protocol's longest timer, or the deadline of `liveness:`.
+
+    It also fails if an expectation does not hold. Otherwise it is inconclusive if a fault struck but never hit
+    a node, if it ends without a leader (`not_recovered`), if a precondition does not hold, or if an
+    expectation had nothing to measure.
 
     Attributes:
         status: "pass", "fail" or "inconclusive".
@@ -88,7 +105,7 @@ class Verdict:
         >>> from leadersim import examples
         >>> verdict = examples.split_brain().verdict
         >>> verdict.status, verdict.reasons
-        ('fail', ('stale_writes is 1, expected 0',))
+        ('fail', ('stale_writes is 1, expected 0', 'split brain for 2.8 s without fencing'))
     """
 
     status: Status
@@ -103,33 +120,98 @@ def judge(
     preconditions: Sequence[Condition],
     expect: Sequence[Condition] | None,
     measured: Metrics | None = None,
+    among_many: bool = False,
 ) -> Verdict:
     """Apply the rules described in `Verdict`. Pass the metrics as `measured` to avoid recomputing them.
 
     A right-censored duration can still decide an expectation: "< 1s" is false for a run that ended after 20 s
-    without a leader. If `expect` is None, the expectations are unknown and the run cannot pass.
+    without a leader. If `expect` is None, the expectations are unknown and the run cannot pass. If the run is
+    `among_many`, conditions on percentiles are left to their `Summary`.
 
     Raises:
         KeyError: A condition names an unknown metric.
     """
     values = Metrics(run) if measured is None else measured
-    reached = tuple(_outcome(condition, values) for condition in preconditions)
-    expected = tuple(_outcome(condition, values) for condition in expect or ())
-    violations = tuple(record for record in run.records if type(record) is Violated)
-    failures = [*_unexpected(violations, expect or ()), *_unexpected_anomalies(values, expect or ())]
-    failures += [f"expected {outcome}" for outcome in expected if outcome.ok is False]
+    conditions = [condition for condition in expect or () if not (among_many and condition.percentile)]
+    reached = tuple(_outcome_in(values, condition) for condition in preconditions)
+    expected = tuple(_outcome_in(values, condition) for condition in conditions)
+    violations = tuple(values.facts.of(Violated))
+    stated = expect or ()
+    failures = [*_violated(violations, stated), *_unexpected(stated, _failures(values))]
+    failures += [str(outcome) for outcome in expected if outcome.ok is False]
     doubts = ["the expectations of this run are unknown"] if expect is None else []
-    doubts += [f"never reached {outcome}" for outcome in reached if not outcome.ok]
-    doubts += [f"compared nothing: {outcome}" for outcome in expected if outcome.ok is None]
+    doubts += _unexpected(stated, _doubts(values))
+    doubts += [f"precondition not met: {outcome}" for outcome in reached if not outcome.ok]
+    doubts += [str(outcome) for outcome in expected if outcome.ok is None]
     status: Status = "fail" if failures else "inconclusive" if doubts else "pass"
     return Verdict(status, expected, reached, violations, (*failures, *doubts))
 
 
-def _outcome(condition: Condition, values: Metrics) -> Outcome:
-    measured = values[condition.metric]
+def _failures(values: Metrics) -> Iterator[tuple[tuple[str, ...], str]]:
+    """Yield what fails a run unless it is expected: the metrics that state it, and the reason."""
+    for name in ("same_term", "stale_writes", "lost_writes"):
+        if values[name]:
+            yield (name,), f"{name} is {values[name]:,}, expected 0"
+    start = values.facts.start
+    if values["split_brain_incidents"] and not (start.fenced and start.resources):
+        lasted = format_duration((values["split_brain_time"] or 0) * 1e9)
+        yield ("split_brain_incidents", "split_brain_time"), f"split brain for {lasted} without fencing"
+    if values["recovery_timeouts"]:
+        bound = format_duration(start.recovery_bound_ns)
+        yield ("recovery_timeouts",), f"no leader within {bound}, although no fault prevented one"
+
+
+def _doubts(values: Metrics) -> Iterator[tuple[tuple[str, ...], str]]:
+    """Yield what makes a run inconclusive unless it is expected, as `_failures` does."""
+    first_ns = values.facts.first_leader_ns
+    if values["not_recovered"]:
+        yield ("not_recovered",), "the run ended without a leader"
+    elif first_ns is not None and first_ns > values.facts.start.duration_ns:
+        yield ("not_recovered", "startup_time"), "the first leader came after the scenario's duration"
+    if values["detail.missed_faults"]:
+        yield ("detail.missed_faults",), "a fault hit no node"
+
+
+def _unexpected(
+    stated: Sequence[Condition], problems: Iterable[tuple[tuple[str, ...], str]]
+) -> Iterator[str]:
+    """Yield the reasons of the problems that the conditions neither name nor demand in another form."""
+    named = {condition.metric for condition in stated}
+    demanded = {condition.metric for condition in stated if condition.demands_presence}
+    for metrics, reason in problems:
+        violations = [VIOLATION_PREFIX + name for name, shown in _REVEALED_BY.items() if metrics[0] in shown]
+        if named.isdisjoint(metrics) and demanded.isdisjoint([*violations, *_IMPLIED_BY.get(metrics[0], ())]):
+            yield reason
+
+
+def _violated(violations: Sequence[Violated], stated: Sequence[Condition]) -> Iterator[str]:
+    """Describe each violated property that the conditions neither demand nor allow by its name."""
+    demanded = {condition.metric for condition in stated if condition.demands_presence}
+    allowed = {condition.metric for condition in stated if condition.allows_any}
+    by_property: dict[str, list[Violated]] = {}
+    for violation in violations:
+        if not violation.broken_assumption:
+            by_property.setdefault(violation.property, []).append(violation)
+    for name, (first, *others) in by_property.items():
+        own = VIOLATION_PREFIX + name
+        if own not in allowed and demanded.isdisjoint(
+            ("detail.violations", own, *_REVEALED_BY.get(name, ()))
+        ):
+            times = f"{len(others) + 1} times, first " if others else ""
+            by = f" by {', '.join(first.nodes)}" if first.nodes else ""
+            yield f"{name} violated {times}at {first.at_ns / 1e9:.1f} s{by}: {first.evidence}"
+
+
+def _outcome_in(values: Metrics, condition: Condition) -> Outcome:
+    if condition.percentile and PERCENTILES[condition.percentile][1] > 1:
+        return Outcome(condition, None, None)
+    return outcome_of(condition, values[condition.metric], values.at_least(condition.metric))
+
+
+def outcome_of(condition: Condition, measured: float | None, at_least: float | None) -> Outcome:
+    """Check a condition against a value or, if that is None, against its lower bound."""
     if measured is not None:
         return Outcome(condition, measured, condition.holds(measured))
-    at_least = values.at_least(condition.metric)
     decided = condition.allows_any or (None if at_least is None else _decided(condition, at_least))
     return Outcome(condition, None, decided, at_least)
 
@@ -140,35 +222,6 @@ def _decided(condition: Condition, at_least: float) -> bool | None:
         return None
     lowest = condition.holds(at_least)
     return lowest if lowest == condition.holds(math.inf) else None
-
-
-def _unexpected(violations: Sequence[Violated], expect: Sequence[Condition]) -> list[str]:
-    """Describe each violation that `expect` neither demands nor allows by the name of its property."""
-    demanded = {condition.metric for condition in expect if condition.demands_presence}
-    allowed = {condition.metric for condition in expect if condition.allows_any}
-    return [
-        f"{violation.property} violated at {violation.at_ns / 1e9:.6f} s"
-        + (f" ({', '.join(violation.nodes)})" if violation.nodes else "")
-        + f": {violation.evidence}"
-        for violation in violations
-        if not violation.broken_assumption
-        and demanded.isdisjoint(_shown_by(violation.property))
-        and VIOLATION_PREFIX + violation.property not in allowed
-    ]
-
-
-def _unexpected_anomalies(values: Metrics, expect: Sequence[Condition]) -> Iterator[str]:
-    """Describe each metric of `ALWAYS` that is above zero although `expect` does not mention it."""
-    named = {condition.metric for condition in expect}
-    demanded = {condition.metric for condition in expect if condition.demands_presence}
-    for metric, violated in _ALWAYS_FAILING.items():
-        shown_by = [VIOLATION_PREFIX + name for name in violated]
-        if metric not in named and demanded.isdisjoint(shown_by) and values[metric]:
-            yield f"{metric} is {values[metric]:g}, expected 0"
-
-
-def _shown_by(name: str) -> tuple[str, ...]:
-    return ("detail.violations", VIOLATION_PREFIX + name, *_SHOWN_BY.get(name, ()))
 
 
 # Assumptions -------------------------------------------------------------------------------------

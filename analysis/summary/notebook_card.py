@@ -9,13 +9,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis.measures.metrics import Metrics, format_metric, headlines
-from analysis.measures.state_history import nodes_of, started
-from analysis.measures.verdict import Verdict
+from analysis.measures.state_history import nodes_of
 from analysis.summary.lanes.element import asset, element
-from analysis.summary.narrative import answer
 
 if TYPE_CHECKING:
     from jinja2 import Template
+
+    from analysis.summary.summary import Summary
 
 FITTED = """
 if (frameElement) {
@@ -30,13 +30,11 @@ if (frameElement) {
 """A script that fits the iframe's height to its content and copies the colour scheme of the page."""
 
 
-def card(metrics: Metrics, verdict: Verdict, close_up: Sequence[Any]) -> str:
-    """Return HTML with the summary sentences, the verdict, the lanes and the headline metrics."""
+def card(metrics: Metrics, summary: Summary, close_up: Sequence[Any]) -> str:
+    """Return HTML with the summary, the lanes and the headline metrics."""
     measured = ((name, metrics[name]) for name in headlines())
     return template(Path(__file__).with_name("notebook_card.html")).render(
-        start=started(metrics.facts.run.records),
-        verdict=verdict,
-        answer=answer(metrics),
+        summary=summary._repr_html_(),
         lanes=framed(metrics, close_up),
         metrics=[(name, format_metric(name, value)) for name, value in measured if value is not None],
     )

@@ -10,9 +10,8 @@ import pandas as pd
 
 from analysis.confidence import Estimate, difference, mean
 from analysis.measures.columns import OUTCOME, with_columns
-from analysis.measures.failovers import FailoverGroup, by_fault
 from analysis.measures.metrics import METRICS
-from analysis.tables.per_run import Source, run_columns, runs, table
+from analysis.tables.per_run import Source, runs, table
 from sim.errors import UserError
 
 
@@ -101,63 +100,9 @@ def durations(source: Source, metric: str = "failover_time") -> pd.DataFrame:
     if metric not in _FAILOVER_METRICS:
         raise UserError(f"metric {metric!r} is not one of {', '.join(_FAILOVER_METRICS)}")
     column, planned = _FAILOVER_METRICS[metric]
-    rows = table(source, "failovers")
-    rows = rows[(rows["planned"] == planned) & rows[column].notna()]
+    rows = table(source, "outages")
+    rows = rows[(rows["kind"] == ("handover" if planned else "failover")) & rows[column].notna()]
     return rows.assign(lasted_s=rows[column])
-
-
-def failover_times(
-    source: Source, metric: str = "failover_time", by: str | Sequence[str] = "protocol"
-) -> pd.DataFrame:
-    """Return the median and the worst failover time for each fault, as `leadersim run --seeds N` prints them.
-
-    The confidence interval comes from order statistics (Conover, Practical Nonparametric Statistics, §3.2). A
-    failover that had not ended by the end of its run enters with the time observed so far.
-
-    Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, a list of these, or
-            a table from `failovers`.
-        metric: "failover_time", "election_time", "recovery_time" or "handover_time".
-        by: The column or columns to group by, such as "protocol" or "vary.network.loss".
-
-    Returns:
-        A DataFrame with one row per group and fault. It has the columns of `by`, followed by:
-
-        - `fault` (integer): index in the scenario's `faults:`; <NA> for failovers that no fault caused.
-        - `cause` (string): action of that fault, or empty.
-        - `median_s` (seconds): median duration.
-        - `low_s`, `high_s` (seconds): its 95 % confidence interval; NaN if there are too few runs.
-        - `worst_s` (seconds): longest duration.
-        - `runs` (integer): runs with such a failover.
-        - `not_recovered` (integer): failovers after which no leader worked again.
-
-    Raises:
-        UserError: There is no such metric or column.
-        TraceError: A file is missing, corrupt or from another version.
-
-    Example:
-        >>> import leadersim
-        >>> table = leadersim.failover_times(leadersim.examples.three_elections())
-        >>> table[["protocol", "cause", "median_s", "worst_s", "not_recovered"]]
-          protocol  cause  median_s  worst_s  not_recovered
-        0     raft  crash      0.28     0.28              0
-        1     raft  crash      5.00     5.00              1
-    """
-
-    def rows_of(rows: pd.DataFrame) -> list[dict[str, Any]]:
-        runs = rows.groupby(run_columns(rows), sort=False, dropna=False).ngroup()
-        records: list[dict[Any, Any]] = rows.astype(object).where(rows.notna(), None).to_dict("records")
-        return [_failover_row(group) for group in by_fault(zip(runs, records, strict=True), "lasted_s")]
-
-    return by_group(durations(source, metric), by, _FAILOVER_TIMES, rows_of)
-
-
-def _failover_row(group: FailoverGroup) -> dict[str, Any]:
-    low, high = _limits(group.median)
-    return {
-        "fault": group.fault, "cause": group.cause, "median_s": group.median.value, "low_s": low,
-        "high_s": high, "worst_s": group.worst, "runs": len(group.durations), "not_recovered":
-    group.not_recovered, }  # fmt: skip
 
 
 # Availability ------------------------------------------------------------------------------------
@@ -260,7 +205,7 @@ _DIFFERENCES = {
 }  # fmt: skip
 
 
-def compare(
+def differences(
     source: Source,
     by: str = "protocol",
     baseline: str | None = None,
@@ -302,7 +247,7 @@ def compare(
         >>> import pandas as pd
         >>> runs = pd.DataFrame({"protocol": ["a", "a", "b", "b"], "seed": [1, 2, 1, 2]})
         >>> runs["availability"] = [0.90, 0.80, 0.95, 0.87]
-        >>> table = leadersim.compare(runs, metrics=["availability"])
+        >>> table = leadersim.differences(runs, metrics=["availability"])
         >>> table[["other", "pairs", "difference", "lower_fraction"]].round(3)
           other  pairs  difference  lower_fraction
         0     b      2        0.06             0.0

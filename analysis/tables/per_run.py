@@ -7,17 +7,17 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-import numpy as np
 import pandas as pd
 import pyarrow as pa
 
 from analysis import sweep_files as parts
-from analysis.measures.columns import KEY, LEVELS, TABLES, frame, series, with_columns
+from analysis.measures.columns import KEY, LEVELS, TABLES, frame, rows_of, series, with_columns
+from analysis.measures.metrics import METRICS
 from analysis.result import Result, read_run, run_folders
+from analysis.sweep import Sweep
 from sim.errors import TraceError, UserError
-from sim.trace.records import WriteJudged
 
-Source = Result | str | Path | pd.DataFrame | Iterable[Any]
+Source = Result | Sweep | str | Path | pd.DataFrame | Iterable[Any]
 """A result, a path (trace file, directory of one run, of several, or of a sweep), or several of these.
 
 A DataFrame is taken to be the requested table.
@@ -34,7 +34,7 @@ def elections(source: Source) -> pd.DataFrame:
     the Omni-Paxos paper (EuroSys 2023).
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
             these. A DataFrame is taken to be the `elections` table.
 
     Returns:
@@ -60,15 +60,11 @@ def elections(source: Source) -> pd.DataFrame:
 
 @with_columns
 def failovers(source: Source) -> pd.DataFrame:
-    """Return the failovers: the periods from one working leader to the next.
-
-    A leader is working if it is running, has served in its term, reaches the majority or resource that it
-    needs, and has no write pending for longer than `client_timeout`. Unplanned gaps with less than
-    `client_timeout` of service between them count as one failover. The initial election is not a failover.
+    """Return the failovers and handovers: the `outages` that ended with a new leadership, or did not end.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. A DataFrame is taken to be the `failovers` table.
+        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. A DataFrame is taken to be the `outages` table.
 
     Returns:
         A DataFrame with one row per failover or planned handover, in time order, and these columns:
@@ -87,7 +83,8 @@ def failovers(source: Source) -> pd.DataFrame:
         0    10.0        0.28  crash         n1         n2
         1    25.0        5.00  crash         n2       <NA>
     """
-    return table(source, "failovers")
+    rows = table(source, "outages")
+    return rows[rows["kind"] != "interruption"].reset_index(drop=True)
 
 
 @with_columns
@@ -97,7 +94,7 @@ def leaderships(source: Source) -> pd.DataFrame:
     A crash ends a leadership, but a pause does not.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
             these. A DataFrame is taken to be the `leaderships` table.
 
     Returns:
@@ -121,69 +118,33 @@ def leaderships(source: Source) -> pd.DataFrame:
 
 
 @with_columns
-def incidents(source: Source) -> pd.DataFrame:
+def split_brain(source: Source) -> pd.DataFrame:
     """Return the split-brain incidents.
 
-    There are four kinds. In an "overlap", two nodes, paused or not, consider themselves leader in different
-    terms at the same time, which Raft allows. "same_term" means that two nodes were leader in one term. A
-    "stale_write" is a write that a store accepted from a replaced leader. A "lost_write" is a committed or
-    acknowledged write that was lost or changed. The last two have no duration.
+    In split brain two running nodes are leader, and the older one can act without anyone's consent: two lease
+    holders, two Bully coordinators, or two Raft leaders whose workload writes to an external store.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. A DataFrame is taken to be the `incidents` table.
+        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
+            these. A DataFrame is taken to be the `split_brain` table.
 
     Returns:
         A DataFrame with one row per incident, ordered by its start, and these columns:
 
         {columns of key}
-        {columns of incidents}
+        {columns of split_brain}
 
     Raises:
         TraceError: A file is missing, corrupt or from another version.
 
     Example:
         >>> import leadersim
-        >>> table = leadersim.incidents(leadersim.examples.split_brain())
-        >>> table[["kind", "from_s", "duration_s", "nodes", "cause"]].round(3)
-                  kind  from_s  duration_s     nodes                cause
-        0      overlap    5.25        2.76  (n1, n2)  partition (fault 0)
-        1  stale_write    7.00        0.00     (n1,)  partition (fault 0)
+        >>> table = leadersim.split_brain(leadersim.examples.split_brain())
+        >>> table[["from_s", "duration_s", "nodes", "cause", "stale_writes"]].round(3)
+           from_s  duration_s     nodes      cause  stale_writes
+        0    5.25        2.76  (n1, n2)  partition             1
     """
-    return table(source, "incidents")
-
-
-@with_columns
-def split_brain_writes(source: Source) -> pd.DataFrame:
-    """Return the split-brain incidents, with the number of writes that stores accepted during each.
-
-    Writes at the first and at the last instant of an incident are included.
-
-    Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. A DataFrame is taken to be the `incidents` table.
-
-    Returns:
-        A DataFrame with one row per incident, ordered by its start, and these columns:
-
-        {columns of key}
-        {columns of incidents}
-        - `writes` (integer): accepted writes by the nodes of the incident; <NA> in sweeps and at trace level
-          `digest`, which do not record them.
-        - `stale_writes` (integer): stale writes by any node.
-
-    Raises:
-        TraceError: A file is missing, corrupt or from another version.
-
-    Example:
-        >>> import leadersim
-        >>> table = leadersim.split_brain_writes(leadersim.examples.split_brain())
-        >>> table[["kind", "nodes", "terms", "duration_s", "writes", "stale_writes"]]
-                  kind     nodes   terms  duration_s  writes  stale_writes
-        0      overlap  (n1, n2)  (1, 2)        2.76       3             1
-        1  stale_write     (n1,)    (1,)        0.00       1             1
-    """
-    return collect(source, "incidents", _writes_of_run, _writes_of_table)
+    return table(source, "split_brain")
 
 
 @with_columns
@@ -191,7 +152,7 @@ def anomalies(source: Source) -> pd.DataFrame:
     """Return the anomalies that the workload observed at its resource, such as a job that ran twice.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
             these. A DataFrame is taken to be the `anomalies` table.
 
     Returns:
@@ -215,17 +176,18 @@ def anomalies(source: Source) -> pd.DataFrame:
 
 @with_columns
 def outages(source: Source) -> pd.DataFrame:
-    """Return the intervals without service, as seen in three views.
+    """Return the outages: the periods without an effective leader, after the first one.
 
-    In the "system" view there is no working leader (see `failovers`). In the "leadership" view no running
-    node considers itself leader. In the "client" view commands are not answered within `client_timeout`.
+    An effective leader runs, considers itself leader, has served in its term, reaches the quorum or the store
+    that it needs, and has no write that has waited for longer than `client_timeout`. The time in which a lock
+    is idle because it was released on purpose is not an outage.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
             these. A DataFrame is taken to be the `outages` table.
 
     Returns:
-        A DataFrame with one row per outage, ordered by view and then by time, and these columns:
+        A DataFrame with one row per outage, in time order, and these columns:
 
         {columns of key}
         {columns of outages}
@@ -236,11 +198,10 @@ def outages(source: Source) -> pd.DataFrame:
     Example:
         >>> import leadersim
         >>> table = leadersim.outages(leadersim.examples.three_elections())
-        >>> table.query("view == 'system'")[["from_s", "duration_s", "with_majority_s"]]
-           from_s  duration_s  with_majority_s
-        0     0.0        0.18             0.18
-        1    10.0        0.28             0.28
-        2    25.0        5.00             0.00
+        >>> table[["from_s", "duration_s", "kind", "recovered"]]
+           from_s  duration_s      kind  recovered
+        0    10.0        0.28  failover       True
+        1    25.0        5.00  failover      False
     """
     return table(source, "outages")
 
@@ -250,7 +211,7 @@ def operations(source: Source) -> pd.DataFrame:
     """Return the client commands.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
             these. A DataFrame is taken to be the `operations` table.
 
     Returns:
@@ -277,7 +238,7 @@ def messages(source: Source) -> pd.DataFrame:
     """Return the messages that nodes sent.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
             these. A DataFrame is taken to be the `messages` table.
 
     Returns:
@@ -306,7 +267,7 @@ def events(source: Source) -> pd.DataFrame:
     """Return all trace events that the trace level recorded.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
             these. A DataFrame is taken to be the `events` table.
 
     Returns:
@@ -335,7 +296,7 @@ def runs(source: Source) -> pd.DataFrame:
     A metric is NaN or <NA> if the run had nothing to measure, or ended before the measured interval did.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
+        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
             these. A DataFrame is taken to be the `runs` table.
 
     Returns:
@@ -353,7 +314,7 @@ def runs(source: Source) -> pd.DataFrame:
         >>> table = leadersim.runs(leadersim.examples.split_brain())
         >>> table[["scenario", "seed", "leader_changes", "split_brain_time"]]
           scenario  seed  leader_changes  split_brain_time
-        0  example     1               1               0.0
+        0  example     1               1              2.76
     """
     return table(source, "runs")
 
@@ -366,53 +327,8 @@ def _of_run(run: Result, name: str) -> pd.DataFrame:
 
 
 def _run(run: Result) -> pd.DataFrame:
-    verdict = run.verdict
-    outcome = {
-        "digest": run.digest,
-        "verdict": verdict.status,
-        "reason": next(iter(verdict.reasons), ""),
-        "violated": ", ".join(sorted({violation.property for violation in verdict.violations})),
-        "error": "",
-        "duration_s": run.metrics.facts.duration_ns / 1e9,
-    }
-    return pd.DataFrame(
-        {
-            name: series([outcome[name] if name in outcome else run.metrics[name]], kind)
-            for name, kind in TABLES["runs"].items()
-        }
-    )
-
-
-def _writes_of_run(run: Result) -> pd.DataFrame:
-    incidents = run.metrics.facts.incidents
-    accepted = [r for r in (*run.records, *run.details) if type(r) is WriteJudged and r.accepted]
-    within = [
-        [write for write in accepted if incident.from_ns <= write.at_ns <= incident.to_ns]
-        for incident in incidents
-    ]
-    counts = [
-        sum(write.node in incident.nodes for write in inside) if run.level in ("summary", "full") else None
-        for incident, inside in zip(incidents, within, strict=True)
-    ]
-    stale = [sum(write.term < write.highest for write in inside) for inside in within]
-    return run.incidents.assign(writes=series(counts, "int"), stale_writes=series(stale, "int"))
-
-
-def _writes_of_table(incidents: pd.DataFrame) -> pd.DataFrame:
-    """Add the write counts to a table of incidents, whose own rows include the stale writes."""
-    unknown = series([None] * len(incidents), "int")
-    if not len(incidents):
-        return incidents.assign(writes=unknown, stale_writes=unknown)
-    run = incidents.groupby(run_columns(incidents), sort=False, dropna=False).ngroup().to_numpy()
-    from_ns, to_ns = (
-        (incidents[name] * 1e9).round().astype("int64").to_numpy() for name in ("from_s", "to_s")
-    )
-    span = int(to_ns.max()) + 1  # lays the runs end to end on one time axis
-    stale = (incidents["kind"] == "stale_write").to_numpy(dtype=bool)
-    at = np.sort(run[stale] * span + from_ns[stale])
-    upto = np.searchsorted(at, run * span + to_ns, side="right")
-    before = np.searchsorted(at, run * span + from_ns, side="left")
-    return incidents.assign(writes=unknown, stale_writes=series(upto - before, "int"))
+    (row,) = rows_of(run.metrics, run.verdict, METRICS, ())["runs"]
+    return pd.DataFrame({name: series([row[name]], kind) for name, kind in TABLES["runs"].items()})
 
 
 # Many runs ---------------------------------------------------------------------------------------
@@ -450,6 +366,8 @@ def _parts(
 ) -> Iterator[pd.DataFrame]:
     if isinstance(source, pd.DataFrame):
         yield of_table(source)
+    elif isinstance(source, Sweep):
+        yield of_table(source.table(name))
     elif isinstance(source, Result):
         rows = of_run(source)
         for place, (column, kind) in enumerate(KEY.items()):

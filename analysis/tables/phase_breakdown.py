@@ -9,16 +9,16 @@ from typing import Any
 
 import pandas as pd
 
-from analysis.measures.availability import Interval, overlaps_ns
 from analysis.measures.columns import series, with_columns
 from analysis.measures.election_phases import Election
+from analysis.measures.timeline import Interval, overlaps_ns
 from analysis.result import Result
 from analysis.tables.across_runs import by_group
 from analysis.tables.per_run import Source, collect, run_columns
 from sim.trace.records import Crashed, Message, Record, Saved, Synced
 
 PHASES = (
-    "led_on", "detection", "failed_rounds", "candidacy", "votes", "disk", "first_service", "client_discovery"
+    "until_outage", "detection", "failed_rounds", "candidacy", "votes", "disk", "first_service", "client_discovery"
 )  # fmt: skip
 """The phases in time order. Disk waits occur during votes and first service, and are subtracted from them."""
 
@@ -41,7 +41,7 @@ def failover_phases(source: Source) -> pd.DataFrame:
 
         {columns of key}
         - `fault_at_s` (seconds), `cause`, `new_leader` (string): as in `elections`.
-        - `led_on_s` (seconds): from the fault until the old leader stopped working, which can take long for
+        - `until_outage_s` (seconds): from the fault until the old leader stopped working, which can take long for
           the holder of a lease.
         - `detection_s` (seconds): until the first candidacy or, in a protocol without candidates, until the
           next leader.
@@ -97,7 +97,7 @@ def phases(source: Source, by: str | Sequence[str] = "protocol") -> pd.DataFrame
         >>> table = leadersim.phases(leadersim.examples.three_elections())
         >>> table.query("failovers > 0")[["phase", "mean_s", "failovers", "not_recovered"]].round(3)
                       phase  mean_s  failovers  not_recovered
-        0            led_on    0.00          2              1
+        0            until_outage    0.00          2              1
         1         detection    0.20          1              1
         2     failed_rounds    0.00          1              1
         3         candidacy    0.00          1              1
@@ -139,8 +139,8 @@ def _phases(
     unknown = [None] * len(table)
     votes, service = (series(waits_ns or unknown, "float") / 1e9 for waits_ns in (votes_ns, served_ns))
     return table[[*run_columns(table), "fault_at_s", "cause", "new_leader"]].assign(
-        led_on_s=table["led_on_s"],
-        detection_s=(table["detection_s"].fillna(table["elected_s"]) - table["led_on_s"]).clip(lower=0),
+        until_outage_s=table["until_outage_s"],
+        detection_s=(table["detection_s"].fillna(table["elected_s"]) - table["until_outage_s"]).clip(lower=0),
         failed_rounds_s=table["failed_rounds_s"],
         candidacy_s=table["last_round_s"],
         votes_s=table["votes_s"] - votes.fillna(0),

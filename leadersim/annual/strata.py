@@ -219,7 +219,7 @@ def measure(incidents: Incidents, number: int) -> Rows:
 def _is_over(facts: Facts) -> bool:
     timeline = facts.timeline
     overlaps = timeline.split_brain
-    return timeline.leaders[-1][1] != "" and not (overlaps and overlaps[-1][1] == timeline.to_ns)
+    return timeline.changes[-1].leader is not None and not (overlaps and overlaps[-1][1] == timeline.to_ns)
 
 
 def figures_of(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = ()) -> Row:
@@ -230,9 +230,9 @@ def figures_of(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = (
     """
     timeline = facts.timeline
     since_ns -= started(run.records).client_timeout_ns
-    gaps = [to - since for since, to in timeline.system_gaps if since >= since_ns]
+    gaps = [outage.duration_ns for outage in facts.outages if outage.from_ns >= since_ns]
     overlaps = [to - since for since, to in timeline.split_brain if since >= since_ns]
-    stale = [event for event in facts.incidents_of("stale_write") if event.from_ns >= since_ns]
+    stale = [write for write in facts.stale_writes if write.at_ns >= since_ns]
     anomalies = [event for event in facts.of(AnomalyDetected) if event.at_ns >= since_ns]
     return {
         "failovers": sum(failover.from_ns >= since_ns for failover in facts.failovers),
@@ -269,9 +269,9 @@ def _settle(values: dict[str, Any]) -> tuple[int, bool]:
     for seed in range(3):
         run = simulate(from_dict({**values, "duration": "10min", "faults": ()}), seed, digest=False)
         facts = Facts(run)
-        if facts.first_worked_ns is None:
+        if facts.first_leader_ns is None:
             raise UserError(f"{values['name']}: no leader within 10min, even without a fault")
-        start_ns = max(start_ns, facts.first_worked_ns)
+        start_ns = max(start_ns, facts.first_leader_ns)
         has_churn |= any(figures_of(run, facts, start_ns + SPREAD_NS).values())
     return start_ns + SPREAD_NS, has_churn
 

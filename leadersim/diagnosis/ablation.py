@@ -179,7 +179,7 @@ class _Trials:
         measured = Metrics(run)
         broken = any(type(record) is Violated and not record.broken_assumption for record in run.records)
         unsafe = any(measured[name] for name in SAFETY_METRICS)
-        return not broken and not unsafe and measured.facts.first_worked_ns is not None
+        return not broken and not unsafe and measured.facts.first_leader_ns is not None
 
 
 def _faults(trials: _Trials, case: Case, end_s: float) -> tuple[Ablation, ...]:

@@ -19,10 +19,8 @@ from urllib.parse import parse_qs, urldefrag
 import yaml
 
 from analysis.measures.facts import Facts
-from analysis.measures.split_brain import stale_writes
 from analysis.summary.lanes import drawing
 from analysis.summary.lanes.messages import messages
-from analysis.summary.narrative import answer
 from leadersim.loading import load
 from leadersim.runner.single import run
 from protocols.api import MS, SECOND
@@ -167,16 +165,16 @@ class Playground:
     def draw(self, setup: Setup) -> dict[str, Any]:
         """Run a setup, and return the data of the lanes and a description in sentences."""
         result = run(self.scenario(setup), seed=int(setup["seed"]))
-        return {**drawing(result.metrics), "answer": answer(result.metrics)}
+        return {**drawing(result.metrics), "answer": result.summary.lines}
 
     def glance(self, setup: Setup) -> list[int]:
         """Run a setup, and return [stale writes, µs of split brain, µs of downtime in failovers]."""
         finished = simulate(self.scenario(setup), int(setup["seed"]), digest=False)
         facts = Facts(finished)
         return [
-            len(stale_writes(finished.records)),
+            len(facts.stale_writes),
             sum(to - since for since, to in facts.timeline.split_brain) // 1000,
-            sum(failover.down_ns for failover in facts.failovers) // 1000,
+            sum(outage.downtime_ns for outage in facts.outages) // 1000,
         ]
 
     def look(self, setup: Setup, from_us: int, to_us: int) -> list[list[Any]]:

@@ -1,32 +1,34 @@
 """Sweeps: every combination of scenarios, protocols and varied settings, run with the same seeds.
 
 `grid` builds the configurations. `dispatch` cuts their seeds into chunks and submits them to one of the
-`pools`, where `worker` runs them. `store` writes the resulting rows to Parquet files, and `summary` and
-`baseline` aggregate them.
+`pools`, where `worker` runs them. `store` writes the resulting rows to Parquet files, and `baseline`
+compares them with earlier ones.
 """
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Collection, Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from heapq import merge
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from analysis.summary.summary import SUMMARY_METRICS, Summary
+from analysis.sweep import Sweep
 from leadersim.arguments import Overrides, Seeds, Source, checked, seed_list, settings, sources, varied
 from leadersim.runner.notebook_progress import progress
 from leadersim.sweeps.dispatch import TARGET_S, Dispatch, Finished
 from leadersim.sweeps.grid import Configuration, Refused, Span, configurations
 from leadersim.sweeps.pools import DaskPool, LocalPool, Pool, cores
-from leadersim.sweeps.store import Rows, Store, arrow, gaps
+from leadersim.sweeps.store import Rows, Store, gaps
 from leadersim.sweeps.worker import ALL_METRICS, CODE, Done, Work, run_chunk
 from sim.errors import UserError
 from sim.schema.trust import Trusted
 
-if TYPE_CHECKING:
-    import pandas as pd
-
+WITHOUT_CONDITIONS = ("preconditions=[]", "expect={}")
+"""The overrides with which `compare` removes conditions, which were written for the scenario's own protocol."""
 SERIAL_S = 2.0
 """With fewer CPU seconds of work than this, starting worker processes costs more time than it saves."""
 PROBE_S = 0.25
@@ -45,8 +47,8 @@ def sweep(
     jobs: int | None = None,
     scheduler: str | None = None,
     resume: bool = False,
-) -> pd.DataFrame:
-    """Run every combination of scenarios, protocols and settings with every seed.
+) -> Sweep:
+    """Run every combination of scenarios, protocols and settings with every seed, like `run --seeds`.
 
     Args:
         scenarios: One scenario or several. Each is a `Scenario`, the path of a file or a directory, the name
@@ -62,17 +64,7 @@ def sweep(
         resume: Whether to continue the sweep in `out` and run only what is missing there.
 
     Returns:
-        A data frame with one row per run, ordered by scenario, protocol, varied values and seed.
-
-        - `scenario`, `protocol`: their names.
-        - `vary.<path>`: the value of each varied setting, as text.
-        - `seed`, `digest`: the seed of the run and the digest of its trace.
-        - `verdict`: "pass", "fail", "inconclusive", or "crashed" after a bug in leadersim.
-        - `reason`: the first reason why the run did not pass.
-        - `violated`: the names of the violated invariants, separated by commas.
-        - `error`: the message or traceback, if the run ended with an exception.
-        - `duration_s`: the simulated time in seconds.
-        - One column for each metric, in the unit that `leadersim show metrics` lists.
+        The result, with its `summary` and with DataFrames such as `runs` and `outages`.
 
     Raises:
         ScenarioError: A scenario or a combination of settings is invalid.
@@ -81,22 +73,136 @@ def sweep(
 
     Example:
         >>> import leadersim
-        >>> runs = leadersim.sweep("leader-crash-stop", seeds=2, vary={"network.loss": ["0%", "1%"]})
+        >>> runs = leadersim.sweep("leader-crash-stop", seeds=2, vary={"network.loss": ["0%", "1%"]}).runs
         >>> runs[["vary.network.loss", "seed"]].values.tolist()
         [['0%', 0], ['0%', 1], ['1%', 0], ['1%', 1]]
     """
-    import pyarrow as pa
-
-    if resume and out is None:
-        raise UserError("sweep(): resume needs out, the directory of the sweep to continue")
     planned = plan(scenarios, seeds=seeds, vary=vary, protocols=protocols, overrides=overrides)
+    return Sweep(_summaries(planned, out, jobs, scheduler, resume))
+
+
+@checked
+def compare(
+    scenarios: Source | Sequence[Source],
+    protocols: Sequence[str],
+    *,
+    seeds: Seeds = 100,
+    vary: Mapping[str, Sequence[Any]] | None = None,
+    overrides: Overrides = (),
+    out: Path | str | None = None,
+    jobs: int | None = None,
+    scheduler: str | None = None,
+    resume: bool = False,
+) -> Sweep:
+    """Run several protocols under the same faults and seeds, and rank them by downtime, like `compare`.
+
+    Settings that a protocol does not have are left out, as are the scenario's `expect:` and `preconditions:`.
+    Only protocols that pass and recover in every run are ranked.
+
+    Args:
+        scenarios: One scenario or several, as for `sweep`.
+        protocols: The names of two or more protocols.
+        seeds: As for `sweep`.
+        vary: As for `sweep`. The protocols are ranked for each combination of values.
+        overrides: As for `sweep`.
+        out: As for `sweep`.
+        jobs: As for `sweep`.
+        scheduler: As for `sweep`.
+        resume: As for `sweep`.
+
+    Returns:
+        The result. Its `summary` is a `Comparison`, whose `best` lists the winner, those that tie, or none.
+
+    Raises:
+        ScenarioError: A scenario is invalid with one of the protocols.
+        UserError: There are fewer than two protocols, or another argument is invalid.
+        SweepLost: The scheduler or all of its workers disappeared.
+
+    Example:
+        >>> import leadersim
+        >>> result = leadersim.compare("answer-leader-crash", ["raft", "kubernetes"], seeds=5)
+        >>> result.summary.best[0].protocol
+        'raft'
+    """
+    if len(protocols) < 2:
+        raise UserError("compare(): expected two or more protocols")
+    overrides = (*WITHOUT_CONDITIONS, *overrides)
+    planned = plan(scenarios, seeds=seeds, vary=vary, protocols=protocols, overrides=overrides)
+    return Sweep(_summaries(planned, out, jobs, scheduler, resume), "compare")
+
+
+@checked
+def tune(
+    scenario: Source,
+    vary: Mapping[str, Sequence[Any]],
+    *,
+    minimise: str = "downtime",
+    seeds: Seeds = 100,
+    protocols: Sequence[str] = (),
+    overrides: Overrides = (),
+    out: Path | str | None = None,
+    jobs: int | None = None,
+    scheduler: str | None = None,
+    resume: bool = False,
+) -> Sweep:
+    """Search a grid of settings for the best one that passes and recovers in every run, like `tune`.
+
+    State constraints under `expect:` in the scenario. A recommendation needs at least 100 seeds. Combinations
+    of values that the protocol refuses are left out, with a notice.
+
+    Args:
+        scenario: One scenario, as for `sweep`.
+        vary: The values to try for each setting, such as `{"protocol.lease_duration": ["15s", "30s"]}`.
+        minimise: The metric whose mean is minimised.
+        seeds: As for `sweep`.
+        protocols: As for `sweep`.
+        overrides: As for `sweep`.
+        out: As for `sweep`.
+        jobs: As for `sweep`.
+        scheduler: As for `sweep`.
+        resume: As for `sweep`.
+
+    Returns:
+        The result. Its `summary` is a `Comparison`, whose `best` lists the recommended configuration, those
+        that tie, or none.
+
+    Raises:
+        ScenarioError: The scenario is invalid with every combination of values.
+        UserError: An argument is invalid.
+        SweepLost: The scheduler or all of its workers disappeared.
+
+    Example:
+        >>> import leadersim
+        >>> result = leadersim.tune("leader-crash-stop", {"network.loss": ["0%", "1%"]}, seeds=2)
+        >>> result.summary.headline
+        'No recommendation from 2 runs; it needs 100 (--seeds).'
+    """
+    if not vary:
+        raise UserError("tune(): expected values to try, such as vary={'protocol.nodes': [3, 5]}")
+    refused: list[Refused] = []
+    planned = plan(
+        scenario, seeds=seeds, vary=vary, protocols=protocols, overrides=overrides, refused=refused
+    )
+    planned.require_one_scenario()
+    for _, values, reason in refused:
+        logging.getLogger("leadersim").warning("refused %s: %s", ", ".join(settings(values)), reason)
+    return Sweep(_summaries(planned, out, jobs, scheduler, resume), "tune", minimise)
+
+
+def _summaries(
+    planned: SweepPlan, out: Path | str | None, jobs: int | None, scheduler: str | None, resume: bool
+) -> list[Summary]:
+    """Run a sweep, and return the summary of each configuration, with the rows of all tables."""
+    if resume and out is None:
+        raise UserError("resume needs out, the directory of the sweep to continue")
     store = None if out is None else planned.store(Path(out), resume)
-    tables: list[pa.Table] = []
-    with progress(f"{planned.planned} runs", lambda: sum(map(len, tables)) / planned.planned):
+    summaries = {configuration.key: configuration.summary() for configuration in planned.configurations}
+    with progress(
+        f"{planned.planned} runs", lambda: sum(s.runs for s in summaries.values()) / planned.planned
+    ):
         for batch in run_sweep(planned, store, jobs, scheduler):
-            tables.append(arrow("runs", batch.configuration, batch.rows["runs"]))
-    frame: pd.DataFrame = pa.concat_tables(tables).to_pandas()
-    return frame
+            summaries[batch.configuration.key].add(batch.rows)
+    return list(summaries.values())
 
 
 def plan(
@@ -146,6 +252,16 @@ class SweepPlan:
         texts = {configuration.scenario: configuration.text for configuration in self.configurations}
         return {"leadersim": CODE, "arguments": self.arguments, "scenarios": texts}
 
+    def require_one_scenario(self) -> None:
+        """Raise UserError if there are several scenarios, which `tune` cannot rank against each other."""
+        if len(self.arguments["scenarios"]) > 1:
+            raise UserError(f"expected one scenario to tune, found {len(self.arguments['scenarios'])}")
+
+    def metrics(self, goal: str) -> list[str]:
+        """Return the metrics that the summaries need, including `goal` and those in `expect:`."""
+        expected = (c.metric for configuration in self.configurations for c in configuration.load().expect)
+        return list(dict.fromkeys((*SUMMARY_METRICS, goal, *expected)))
+
     def store(self, folder: Path, resume: bool) -> Store:
         """Open and lock the output directory of this sweep."""
         store = Store(folder, self.identity)
@@ -179,14 +295,14 @@ def run_sweep(
         jobs: The number of worker processes, by default one per core. With one job, or little work,
             everything runs in this process.
         scheduler: A Dask scheduler to use instead.
-        metrics: The metrics to compute. With a store, all of them are computed.
+        metrics: The metrics to compute. With a store, or by default, all metrics and tables are computed.
     """
     needs_main = any(b"__main__" in configuration.payload for configuration in plan.configurations)
     wanted = metrics if store is None else ALL_METRICS
 
     def work(span: Span) -> Work:
         seeds, payload = plan.seeds[span.start : span.stop], plan.configurations[span.configuration].payload
-        return Work(payload, seeds, wanted, tables=store is not None, needs_main=needs_main)
+        return Work(payload, seeds, wanted, tables=wanted is ALL_METRICS, needs_main=needs_main)
 
     def keep(span: Span, done: Done) -> None:
         if store is not None:

@@ -10,6 +10,7 @@ from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from analysis.summary.summary import Summary
 from leadersim.arguments import Source
 from leadersim.runner import replay_command as replay
 from sim.errors import Problem, ScenarioError, UserError
@@ -62,6 +63,10 @@ class Configuration:
         """Return the scenario, ready to run."""
         scenario: Scenario = pickle.loads(self.payload)
         return scenario
+
+    def summary(self) -> Summary:
+        """Return an empty summary, to which the rows of this configuration can be added."""
+        return Summary(self.scenario, self.protocol, self.varied, self.load().expect, self.replay)
 
     def replay(self, seed: int) -> str:
         """Return the shell command that replays one seed of this configuration."""

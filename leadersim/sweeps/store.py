@@ -2,7 +2,7 @@
 
     DIR/sweep.json                               the arguments, the code version and the scenarios' texts
     DIR/runs/0000-000000000-000000499.parquet    a part: the first 500 seeds of configuration 0
-    DIR/elections/ incidents/ leaderships/ failovers/ outages/    parts with other rows of the same runs
+    DIR/outages/ split_brain/ elections/ ...     parts with other rows of the same runs
 
 Sorting the parts by name orders them by configuration and seed. The part in `runs` is written last, so its
 existence marks the chunk as complete.
@@ -20,8 +20,11 @@ from typing import TYPE_CHECKING, Any
 
 import analysis.measures.columns
 from analysis import sweep_files
-from analysis.measures.columns import Columns, readers
+from analysis.measures.columns import Columns
+from analysis.measures.columns import Row as Row
+from analysis.measures.columns import Rows as Rows
 from analysis.measures.metrics import METRICS
+from analysis.sweep import STORED
 from leadersim.sweeps.grid import Configuration, Span
 from sim.errors import TraceError, UserError
 from sim.files import lock, write_atomically, write_text
@@ -31,29 +34,14 @@ if TYPE_CHECKING:
 
 # Rows -----------------------------------------------------------------------------------------------
 
-Row = dict[str, Any]
-"""Values by column name: the seed, and data about a run or about one event in it."""
-Rows = dict[str, list[Row]]
-"""Rows by table."""
-
 LOCK = ".lock"
 CRASHED = "crashed"
 """The verdict of a run that a bug in leadersim ended. The column `error` has the traceback."""
 OUTCOME = ("digest", "verdict", "reason", "violated", "error")
-TABLES = ("elections", "incidents", "leaderships", "failovers", "outages", "runs")
-"""The tables in the order of writing. `runs` is last, because its part marks the others as complete."""
+TABLES = STORED
 COLUMNS: dict[str, Columns] = {
-    **{name: {"seed": "seed", **analysis.measures.columns.TABLES[name]} for name in TABLES if name != "runs"},
-    "runs": {"seed": "seed", **dict.fromkeys(OUTCOME, "text"), "duration_s": "float"}
-    | {name: "int" if metric.unit in ("count", "bytes") else "float" for name, metric in METRICS.items()},
+    name: {"seed": "seed", **analysis.measures.columns.TABLES[name]} for name in TABLES
 }
-_READERS = {table: readers(table) for table in TABLES if table != "runs"}
-
-
-def rows_of(table: str, seed: int, events: Iterable[object]) -> list[Row]:
-    """Return a row of `table` for each event of one run."""
-    read = _READERS[table].items()
-    return [{"seed": seed, **{name: column(event) for name, column in read}} for event in events]
 
 
 def crashed(seed: int, error: str, verdict: str = CRASHED) -> Rows:
@@ -160,8 +148,8 @@ class Store:
             )
 
     def read(self, span: Span) -> Rows:
-        """Return the rows of a finished chunk from the tables that summaries need."""
-        return {table: self._load(table, span) for table in ("failovers", "runs")}
+        """Return the rows of a finished chunk from all tables."""
+        return {table: self._load(table, span) for table in TABLES}
 
     def _load(self, table: str, span: Span) -> list[Row]:
         try:

@@ -17,11 +17,13 @@ from typing import Any
 import analysis
 import protocols
 import sim
+from analysis.measures.columns import rows_of
 from analysis.measures.metrics import METRICS, Metrics
 from analysis.measures.verdict import judge
+from analysis.summary import summary
 from leadersim.runner.single import simulate
 from leadersim.runner.user_traceback import user_traceback
-from leadersim.sweeps.store import Rows, crashed, rows_of
+from leadersim.sweeps.store import TABLES, Rows, crashed
 from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError
 from sim.scenario import Scenario
 
@@ -42,7 +44,7 @@ class Work:
         payload: The pickled scenario.
         seeds: The seeds to run, in order.
         metrics: The metrics to compute. Include "digest" to get the digest too.
-        tables: Whether to return the rows of elections, incidents, leaderships and outages too.
+        tables: Whether to return the rows of the tables that a summary does not need.
         budget_s: The CPU seconds after which the worker stops.
         needs_main: Whether the sweep refers to the main module, for example to a protocol that a script
             defines. It is the same for all chunks, because any worker may get any of them.
@@ -125,29 +127,9 @@ def run_one(scenario: Scenario, seed: int, work: Work) -> Rows:
 def _rows(scenario: Scenario, seed: int, names: Collection[str], tables: bool) -> Rows:
     result = simulate(scenario, seed, digest="digest" in names)
     measured = Metrics(result)
-    facts = measured.facts
-    verdict = judge(result, scenario.preconditions, scenario.expect, measured)
-    outcome = {
-        "seed": seed,
-        "digest": result.digest,
-        "verdict": verdict.status,
-        "reason": verdict.reasons[0] if verdict.reasons else "",
-        "violated": ", ".join(sorted({violation.property for violation in verdict.violations})),
-        "error": "",
-        "duration_s": facts.duration_ns / 1e9,
-    }
-    rows = {
-        "runs": [outcome | {name: measured[name] for name in names if name != "digest"}],
-        "failovers": rows_of("failovers", seed, facts.failovers),
-    }
-    if tables:
-        rows |= {
-            "elections": rows_of("elections", seed, facts.elections),
-            "incidents": rows_of("incidents", seed, facts.incidents),
-            "leaderships": rows_of("leaderships", seed, facts.leaderships),
-            "outages": rows_of("outages", seed, facts.outages),
-        }
-    return rows
+    verdict = judge(result, scenario.preconditions, scenario.expect, measured, among_many=True)
+    metrics = [name for name in names if name != "digest"]
+    return rows_of(measured, verdict, metrics, TABLES[:-1] if tables else summary.TABLES)
 
 
 # The code version -----------------------------------------------------------------------------------

@@ -214,6 +214,7 @@ SPEC = ProtocolSpec(
     summary="Bully: the highest-ranked live member leads; each side of a partition has its own leader",
     parameters=BullyParameters,
     roles=roles(Bully),
+    quorum="none",
     check=check,
     assume=lambda parameters: Assumptions(
         pause_ns=parameters.answer_timeout // 2, delay_ns=parameters.answer_timeout // 2

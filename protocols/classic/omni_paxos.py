@@ -186,6 +186,7 @@ SPEC = ProtocolSpec(
     summary="Omni-Paxos: of the members that can reach a majority, the highest ballot leads",
     parameters=OmniPaxosParameters,
     roles=roles(OmniPaxos),
+    quorum="to_serve",
     check=lambda parameters: (),
     term_name="ballot",
 )

@@ -177,6 +177,7 @@ SPEC = ProtocolSpec(
     summary="Multi-Paxos: a member runs phase 1 when it suspects that the leader has failed",
     parameters=PaxosParameters,
     roles=roles(MultiPaxos),
+    quorum="to_serve",
     check=check,
     term_name="ballot",
     # Two live members can each wait for the other to lead, so that no leader is ever elected.

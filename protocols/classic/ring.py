@@ -231,6 +231,7 @@ SPEC = ProtocolSpec(
     summary="Chang-Roberts ring election: the member with the largest identity leads",
     parameters=RingParameters,
     roles=roles(RingMember),
+    quorum="none",
     check=check,
     assume=lambda parameters: Assumptions(delay_ns=parameters.hop_timeout // 2),
     conditions=conditions,

@@ -250,6 +250,7 @@ SPEC = ProtocolSpec(
     summary="Viewstamped Replication: the primary rotates, and a majority agrees on each view change",
     parameters=ViewstampedParameters,
     roles=roles(Viewstamped),
+    quorum="to_serve",
     check=check,
     term_name="view",
     assume=lambda parameters: Assumptions(

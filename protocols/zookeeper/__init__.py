@@ -37,6 +37,7 @@ ENSEMBLE = ProtocolSpec(
     parameters=ZabParameters,
     roles=(Role("contender", "n", lambda parameters: parameters.nodes, _ENSEMBLE_SERVER, ZooKeeperStorage),),
     check=check_ensemble,
+    quorum="to_serve",
     presets=ENSEMBLE_PRESETS,
     guarantees=("primary_order", "step_down"),
     conditions=lambda parameters: ensemble_conditions(parameters, parameters.nodes),

@@ -24,5 +24,5 @@ expect:
   # A vote is sent only once it is durable, so no server votes twice in a term.
   same_term: 0
   # After the 28 crashes, elections proceed normally.
-  detail.elections.not_recovered: 0
+  not_recovered: 0
 liveness: {heal_at: 12s, within: 2s}

@@ -14,7 +14,7 @@ faults:
 preconditions: [detail.elections >= 2]
 expect:
   # Only two servers are affected, and a majority is connected throughout.
-  detail.outages.no_majority: 0s
+  detail.gaps.no_majority: 0s
   # Only one of ten links flaps, so the cluster can elect a leader that does not depend on it.
   failed_writes: "<= 40%"
 liveness: {heal_at: 19s, within: 5s}

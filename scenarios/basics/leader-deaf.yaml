@@ -14,6 +14,6 @@ expect:
   # Without CheckQuorum, Raft makes no progress until the partition heals: the leader gets no replies but keeps
   # sending heartbeats, which prevent the followers from campaigning.
   leader_changes: 0
-  detail.outages.with_majority: ">= 5s"
+  detail.gaps.with_majority: ">= 5s"
   # Requests made in the first 4 s of the partition time out after 1 s.
   failed_writes: ">= 15%"

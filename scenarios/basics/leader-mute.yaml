@@ -14,4 +14,4 @@ expect:
   leader_changes: 1
   detail.election.elected.longest: < 1.5s
   # The vote request also goes to the old leader and takes at most 5 ms; winning the election takes at least 2 ms.
-  detail.overlaps.longest: < 5ms
+  detail.stale_leaders.longest: < 5ms

@@ -12,12 +12,12 @@ faults:
 preconditions: [detail.highest_term >= 16]
 expect:
   # Two of five servers cannot elect a leader.
-  detail.overlaps: 0
+  detail.stale_leaders: 0
   # They campaign at least every 300 ms, which is at least 15 times in the 4.7 s after the first timeout. Plain Raft
   # has no pre-vote to keep the term from growing.
   detail.highest_term: ">= 16"
   # The higher term deposes the leader after the heal, which causes one unnecessary election.
   detail.elections: ">= 2"
   # Except during these two elections, there is always a leader with a majority.
-  detail.outages.no_majority: 0s
+  detail.gaps.no_majority: 0s
   failed_writes: "<= 20%"

@@ -12,7 +12,7 @@ faults:
 preconditions: [detail.operations.info >= 1]
 expect:
   # No protocol could have served without a majority.
-  detail.outages.no_majority: ">= 5s"
+  detail.gaps.no_majority: ">= 5s"
   # The surviving follower still receives heartbeats and does not campaign. A plain Raft leader does not check
   # whether it still has a majority.
   leader_changes: 0

@@ -17,6 +17,6 @@ expect:
   # Five timeouts: see initial-election.
   detail.election.elected.longest: < 1.5s
   # A crashed leader cannot overlap with its successor; that takes a partition or a pause.
-  detail.overlaps: 0
+  detail.stale_leaders: 0
   # Six elections (one at the start) of less than 1.5 s each in 30 s.
   availability: ">= 70%"

@@ -13,7 +13,7 @@ faults:
 preconditions: [detail.leaderships >= 2]
 expect:
   # All servers are down for 1 s, and their election timers restart afterwards.
-  detail.outages.no_majority: [1s, 1.1s]
+  detail.gaps.no_majority: [1s, 1.1s]
   detail.election.elected.longest: [1s, 2.5s]
   # At most 1.5 s for each of the two elections (see initial-election), plus the time to the first commit.
-  detail.outages.with_majority: < 3.5s
+  detail.gaps.with_majority: < 3.5s

@@ -19,6 +19,6 @@ expect:
   leader_changes: [1, 5]
   detail.unforced_changes: 0
   # Four of the five servers are always up.
-  detail.outages.no_majority: 0s
+  detail.gaps.no_majority: 0s
   # At most six elections of less than 1.5 s in 30 s.
   availability: ">= 70%"

@@ -13,4 +13,4 @@ expect:
   leader_changes: 2
   detail.election.elected.longest: < 1s
   # The interim coordinator is deposed without having failed, because the highest rank always leads.
-  detail.overlaps: 1
+  detail.stale_leaders: 1

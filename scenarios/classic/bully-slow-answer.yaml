@@ -8,6 +8,6 @@ network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 10s, degrade: {from: [n5], to: [n4], latency: 700ms}, for: 2s}
-preconditions: [detail.overlaps >= 1]
+preconditions: [detail.stale_leaders >= 1]
 expect:
   leader_changes: ">= 2"

@@ -10,5 +10,5 @@ faults:
   - {at: 10s, crash: leader}
 preconditions: [detail.elections >= 2]
 expect:
-  detail.elections.not_recovered: 1
+  not_recovered: 1
   availability: < 60%

@@ -11,5 +11,5 @@ faults:
 preconditions: [detail.elections >= 2]
 expect:
   # The paper assumes at most f failures (§2), and this exceeds that.
-  detail.elections.not_recovered: 1
+  not_recovered: 1
   availability: "< 40%"

@@ -12,6 +12,6 @@ faults:
   - {every: 10s, first: 21s, pause: service leader, for: 4s}
 preconditions: [detail.elections >= 2]
 expect:
-  detail.overlaps: 0
+  detail.stale_leaders: 0
   # E09: no client is elected during the 121 s of leader changes, and then a full TTL has to pass.
   failover_time: ">= 140s"

@@ -10,8 +10,8 @@ faults:
   - {at: 12s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.overlaps: 0
-  detail.elections.not_recovered: 0
+  detail.stale_leaders: 0
+  not_recovered: 0
   # At most the TTL plus the lessor's 0.5 s scan. Observers see the deletion at the same time as the next leader,
   # and then read the key.
   detail.election.announced.longest: [">= 3s", "<= 5.6s"]

@@ -12,4 +12,4 @@ preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
   # There is no leader from about 4.901 s x 0.8 = 3.921 s until 5 s after the last renewal.
-  detail.outages.leadership.longest: [1.05s, 1.12s]
+  detail.gaps.claimed.longest: [1.05s, 1.12s]

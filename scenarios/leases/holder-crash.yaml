@@ -10,7 +10,7 @@ faults:
   - {at: 10s, crash: leader, restart_after: 10s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.overlaps: 0
+  detail.stale_leaders: 0
   # The last renewal was at most a third of the lease, plus a round trip, before the crash. Contenders poll every
   # 200 ms.
   detail.election.elected.longest: [1.9s, 3.3s]

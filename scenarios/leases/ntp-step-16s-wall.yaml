@@ -15,4 +15,4 @@ expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"
   # The overlap lasts from a standby's next poll, up to 4.4 s after the step, until the leader has retried for 10 s.
-  detail.overlaps.longest: < 7s
+  detail.stale_leaders.longest: < 7s

@@ -14,5 +14,5 @@ expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"
   # The 2 s pause, minus the remaining lease (1.3 s to 2 s) and the time until the next poll.
-  detail.overlaps.longest: < 700ms
+  detail.stale_leaders.longest: < 700ms
   stale_writes: ">= 1"

@@ -15,4 +15,4 @@ expect:
   stale_writes: "> 0"
   # Redlock assumes that clocks agree to about 1%.
   detail.violations.assumptions_broken: ">= 1"
-  detail.overlaps.longest: ">= 2s"
+  detail.stale_leaders.longest: ">= 2s"

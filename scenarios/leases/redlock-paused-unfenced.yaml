@@ -8,7 +8,7 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 20/s, work: 45ms}
 faults:
   - {every: 6s, until: 25s, pause: leader, for: 4s}
-preconditions: [leader_changes >= 2, detail.overlaps >= 2]
+preconditions: [leader_changes >= 2, detail.stale_leaders >= 2]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 2"

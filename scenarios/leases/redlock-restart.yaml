@@ -16,4 +16,4 @@ expect:
   detail.violations: 0
   stale_writes: "> 0"
   detail.violations.assumptions_broken: ">= 1"
-  detail.overlaps: ">= 1"
+  detail.stale_leaders: ">= 1"

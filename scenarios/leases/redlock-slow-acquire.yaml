@@ -17,4 +17,4 @@ expect:
   detail.violations.assumptions_broken: ">= 1"
   # n1 asks the five nodes in sequence and counts 2 s from the last reply, which arrives 1.25 s after the start. The
   # lock has expired on three nodes 2.5 s after the start, and n2, which retries every 200 ms, acquires it.
-  detail.overlaps.longest: [300ms, 800ms]
+  detail.stale_leaders.longest: [300ms, 800ms]

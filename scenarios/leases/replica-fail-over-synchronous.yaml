@@ -13,5 +13,5 @@ faults:
 preconditions: [detail.operations.ok >= 300]
 expect:
   detail.violations.assumptions_broken: 0
-  detail.overlaps: 0
+  detail.stale_leaders: 0
   detail.anomalies: 0

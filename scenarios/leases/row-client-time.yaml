@@ -14,6 +14,6 @@ expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"
   # The overlap lasts until the old holder's next renewal fails, up to 1 s later.
-  detail.overlaps.longest: < 1.1s
+  detail.stale_leaders.longest: < 1.1s
   # Two jobs are due per second, so whether one causes a stale write depends on the seed.
   stale_writes: 0..3

@@ -14,5 +14,5 @@ preconditions: [detail.elections >= 2]
 expect:
   # The other half campaigns within 300 ms, and n3 passes the term on.
   detail.highest_term: ">= 2"
-  detail.outages.no_majority: 0s
+  detail.gaps.no_majority: 0s
 liveness: {heal_at: 14s, within: 4s}

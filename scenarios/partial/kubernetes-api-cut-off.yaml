@@ -10,8 +10,8 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # In client-go the renew deadline of 10 s starts 2 s after the last renewal, and standbys wait 15 s.
-  detail.overlaps: 0
+  detail.stale_leaders: 0
   leader_changes: 1
   detail.election.elected.longest: [13s, 24s]
   # There is no leader for at least 15 s - 12 s, minus the round trips.
-  detail.outages.leadership.longest: ">= 2.9s"
+  detail.gaps.claimed.longest: ">= 2.9s"

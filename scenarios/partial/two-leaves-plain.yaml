@@ -18,5 +18,5 @@ expect:
   # Howard and Abraham, 2020, first example. Whichever member of the clique leads, n4 or n5 receives no heartbeats
   # and campaigns within 1 s, and its neighbour passes the term on.
   detail.highest_term: ">= 15"
-  detail.outages.no_majority: 0s
+  detail.gaps.no_majority: 0s
 liveness: {heal_at: 23s, within: 4s}

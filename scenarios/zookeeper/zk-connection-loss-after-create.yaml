@@ -11,6 +11,6 @@ faults:
   - {at: 30s, crash: leader, restart_after: 15s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.overlaps: 0
+  detail.stale_leaders: 0
   # A second znode of the same candidate would block the queue for as long as that candidate lives.
   detail.election.elected.longest: "< 10s"

@@ -10,4 +10,4 @@ faults:
   - {at: 12s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.overlaps: 0
+  detail.stale_leaders: 0

@@ -12,6 +12,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The leader checks its followers once per tick, so after resuming it leads for at most one more tick.
-  detail.overlaps.total: "< 14s"
+  stale_leader_time: "< 14s"
   # Five ticks minus the age of the last ping, plus an election.
   detail.election.elected.longest: ["> 9s", "< 11s"]

@@ -9,7 +9,7 @@ faults:
   - {at: 6s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.overlaps: 0
+  detail.stale_leaders: 0
   # Sixty join one by one, and every join and the departure notify all waiters: 60 x 60 / 2 events, and as many
   # reads.
   detail.messages: "> 8000"

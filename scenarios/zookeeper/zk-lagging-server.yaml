@@ -17,4 +17,4 @@ faults:
   - {at: 26s, crash: leader, restart_after: 5s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.overlaps: 0
+  detail.stale_leaders: 0

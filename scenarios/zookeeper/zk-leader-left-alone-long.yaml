@@ -20,4 +20,4 @@ faults:
   - {at: 23001ms, crash: [s1, s2], restart_after: 1s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.overlaps: 0
+  detail.stale_leaders: 0

@@ -16,6 +16,6 @@ faults:
   - {at: 22s, crash: leader, restart_after: 30s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.overlaps: 0
+  detail.stale_leaders: 0
   # The session timeout, a tick, and two reads of 1.1 s for each of at most three znodes.
   detail.election.elected.longest: "< 20s"

@@ -13,5 +13,5 @@ faults:
 # The leader is occasionally Disconnected, and continues in the same term when it reconnects.
 preconditions: [detail.leaderships >= 2]
 expect:
-  detail.overlaps: 0
+  detail.stale_leaders: 0
   leader_changes: 0

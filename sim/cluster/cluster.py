@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
+from itertools import permutations
 from typing import Any
 
 from protocols.api import ReplicatedLog, Storage
 from sim.cluster.drift_and_stalls import start_background
-from sim.cluster.end_of_run import RunEnd
+from sim.cluster.end_of_run import RECOVERY_TIMERS, RunEnd
 from sim.cluster.fault_model import NEVER_EXCUSED, FaultModel
 from sim.cluster.leader_events import LeaderEvents, MembershipEvents
 from sim.cluster.topology import Topology
@@ -23,7 +25,7 @@ from sim.rng.distributions import Constant
 from sim.rng.sampling import Draws, Sampler
 from sim.rng.streams import Seed, Stream
 from sim.trace.client_stats import Costs, OperationTally
-from sim.trace.records import RunEnded, RunStarted, Violated
+from sim.trace.records import RunEnded, Violated
 
 _ZERO = Constant(0)
 
@@ -50,7 +52,7 @@ class Cluster:
         )
         self.costs = Costs(weigh=weighed or level in ("summary", "full"))
         self.trace = Trace(self.kernel, level, digest or self.costs.weigh)
-        self.tally = OperationTally(scenario.client_timeout_ns)
+        self.tally = OperationTally(scenario.client_timeout_ns, until_ns=scenario.duration_ns)
         self.nodes: dict[str, Node] = {}
         self.network: Network
         self.writes_accepted = 0
@@ -163,27 +165,19 @@ class Cluster:
         """Start every process, and schedule the end of the run; see `RunEnd`."""
         self.limits.limit_memory(self.kernel, len(self.nodes))
         self.start()
-        end = RunEnd(self, self.scenario.client_timeout_ns, self.leader_events.is_stalled)
+        extension_ns = max(
+            RECOVERY_TIMERS * self.topology.timer_ns, self.topology.start_record.recovery_bound_ns
+        )
+        end = RunEnd(self, extension_ns, self.leader_events.is_stalled)
         self.kernel.call_at(self.scenario.duration_ns, end.check)
 
     def start(self) -> None:
         """Start every process, at time 0 or after the scenario's start delay."""
-        scenario, group = self.scenario, self.group
-        self.trace.add_event(
-            RunStarted(
-                0,
-                scenario.name,
-                self.protocol.name,
-                self.seed.value,
-                scenario.duration_ns,
-                group.contenders,
-                group.servers,
-                group.clients,
-                group.resources,
-                scenario.client_timeout_ns,
-                self.protocol.independent_servers,
-            )
-        )
+        scenario = self.scenario
+        self.trace.add_event(replace(self.topology.start_record, seed=self.seed.value))
+        network = scenario.network
+        if any(part.loss and part.loss.fraction == 1 for part in (network, *network.links)):
+            self.network.reroute(permutations(self.nodes, 2))  # traces these links as cut
         start_background(self, scenario)
         start_delay = scenario.nodes.start
         for name, node in self.nodes.items():

@@ -11,27 +11,27 @@ from sim.trace.cluster_state import State
 if TYPE_CHECKING:
     from sim.engine.world import World
 
-PATIENCE = 10
-"""The longest wait for a leader at the end of a run, in multiples of the protocol's longest timer."""
+RECOVERY_TIMERS = 10
+"""The default recovery bound, in multiples of the protocol's longest timer."""
 
 
 class RunEnd:
-    """Ends a run after its planned duration, once it has a working leader.
+    """Ends a run after its planned duration, once it has an effective leader.
 
-    Until then the run continues without new faults, for at most `PATIENCE` times the protocol's longest
-    timer. This lets the last failover be measured in full.
+    Until then the run continues without new faults, for at most `extension_ns`. This lets the last outage
+    be measured in full.
     """
 
-    def __init__(self, world: World, client_timeout_ns: int, is_stalled: Callable[[str], bool]) -> None:
+    def __init__(self, world: World, extension_ns: int, is_stalled: Callable[[str], bool]) -> None:
         self._world = world
-        self._client_timeout_ns = client_timeout_ns
+        self._client_timeout_ns = world.scenario.client_timeout_ns
         self._is_stalled = is_stalled  # whether that leader has a write pending beyond the client timeout
         self._state: State | None = None
         self._seen = 0
-        self._latest_ns = world.scenario.duration_ns + PATIENCE * longest_timer(world.parameters)
+        self._latest_ns = world.scenario.duration_ns + extension_ns
 
     def check(self, _: Any) -> None:
-        """End the run if a leader works or the wait is over. Otherwise check again later."""
+        """End the run if a leader is effective or the wait is over. Otherwise check again later."""
         world = self._world
         if self._has_leader():
             world.stop("duration")
@@ -48,7 +48,7 @@ class RunEnd:
         for record in events[self._seen :]:
             state.apply(record)
         self._seen = len(events)
-        return any(state.works(node) and not self._is_stalled(node) for node in state.leader_terms)
+        return any(state.is_effective(node) and not self._is_stalled(node) for node in state.leader_terms)
 
 
 def longest_timer(parameters: Any) -> int:

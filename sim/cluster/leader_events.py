@@ -21,7 +21,7 @@ class LeaderEvents:
 
     __slots__ = (
         "_group", "_leader", "_nodes", "_numbering", "_pending", "_replaced", "_served", "_timeout_ns",
-        "_trace", "newest_answer",
+        "_trace", "_unconfirmed", "newest_answer",
     )  # fmt: skip
 
     def __init__(
@@ -45,11 +45,16 @@ class LeaderEvents:
         # For each deposed leader that has not stepped down: its term, and the time of its oldest pending
         # write.
         self._replaced: dict[str, tuple[int, int]] = {}
+        # For each leader that writes to a store: its term, and its unconfirmed requests as (number, time).
+        self._unconfirmed: dict[str, tuple[int, deque[tuple[int, int]]]] = {}
         trace.listen("campaigned", self.campaigned)
         trace.listen("leader_known", self.leader_known)
         trace.listen("led", self.led)
         trace.listen("followed", self.followed)
         trace.listen("effect", self.effect)
+        trace.listen("answered_leader", self.effect)
+        trace.listen("store_requested", self.store_requested)
+        trace.listen("store_confirmed", self.store_confirmed)
 
     def campaigned(self, node: str, term: int) -> None:
         """Record that a contender became a candidate."""
@@ -66,6 +71,9 @@ class LeaderEvents:
 
     def led(self, node: str, term: int) -> None:
         """Watch the leader with the highest term for stalls."""
+        if self._group.resources:
+            self._end_store_wait(node)
+            self._unconfirmed[node] = term, deque()
         if not hasattr(self._nodes[node].process, "log"):
             # A lease holder serves from its first accepted write; without a store, as soon as it leads.
             if not self._group.resources:
@@ -83,13 +91,14 @@ class LeaderEvents:
     def followed(self, node: str, reason: str) -> None:
         """Record a stall if a leader steps down with uncommitted writes, however recent.
 
-        A crash already ends the service, so it counts as a stall only if the leader had been replaced before.
+        After a crash, and for requests to a store, only a wait beyond the client timeout is a stall.
         """
+        self._end_store_wait(node)
         if node in self._replaced:
             self._trace.add_event(Stalled(self._trace.now, node, *self._replaced.pop(node)))
         if node == self._leader[0]:
             waits_since = self._unwatch()
-            if waits_since is not None and reason != "crashed":
+            if waits_since is not None and (reason != "crashed" or self._is_overdue(waits_since)):
                 self._trace.add_event(Stalled(self._trace.now, node, self._leader[1], waits_since))
 
     def _unwatch(self) -> int | None:
@@ -106,8 +115,9 @@ class LeaderEvents:
         return waits_since
 
     def appended(self, node: str, prev_index: int, prev_term: int, entries: tuple[object, ...]) -> None:
-        """Track entries that the leader appended."""
-        self._pending.append((prev_index + len(entries), self._trace.kernel._now))
+        """Track entries that the leader appended, unless the workload does not use the log."""
+        if not self._group.resources:
+            self._pending.append((prev_index + len(entries), self._trace.kernel._now))
 
     def committed(self, node: str, index: int, term: int) -> None:
         """Record a leader's first commit, and any commit that exceeded the client timeout."""
@@ -115,29 +125,49 @@ class LeaderEvents:
             self._serve(node, term)
         pending = self._pending
         if pending and pending[0][0] <= index:
-            self._stalled_since(pending[0][1])
+            self._stalled_since(*self._leader, pending[0][1])
             while pending and pending[0][0] <= index:
                 pending.popleft()
 
-    def effect(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
-        """Record the first write that a store accepts from a leader without a log.
+    def effect(
+        self, resource: str, node: str, term: int, accepted: bool = True, fenced: bool = False
+    ) -> None:
+        """Record the first write or read that a store accepts from a leader.
 
         Terms may repeat, because a lock service that has lost its state counts from 1 again.
         """
-        if accepted and (node, term) not in self._served:
-            leader = self._nodes[node]
-            if leader.leading_term == term and not hasattr(leader.process, "log"):
-                self._serve(node, term)
+        if accepted and (node, term) not in self._served and self._nodes[node].leading_term == term:
+            self._serve(node, term)
+
+    def store_requested(self, node: str, number: int) -> None:
+        """Track a request that a leader sent to a store."""
+        if node in self._unconfirmed:
+            self._unconfirmed[node][1].append((number, self._trace.kernel._now))
+
+    def store_confirmed(self, node: str, number: int) -> None:
+        """End the wait for this request, and for all earlier ones, which may have been lost."""
+        term, requests = self._unconfirmed.get(node, (0, None))
+        if requests and requests[0][0] <= number:
+            self._stalled_since(node, term, requests[0][1])
+            while requests and requests[0][0] <= number:
+                requests.popleft()
+
+    def _end_store_wait(self, node: str) -> None:
+        term, requests = self._unconfirmed.pop(node, (0, None))
+        if requests:
+            self._stalled_since(node, term, requests[0][1])
 
     def _serve(self, node: str, term: int) -> None:
         if (node, term) not in self._served:
             self._served.add((node, term))
             self._trace.happened(Served(self._trace.now, node, term), term)
 
-    def _stalled_since(self, since_ns: int) -> None:
-        now = self._trace.kernel._now
-        if now - since_ns > self._timeout_ns:
-            self._trace.add_event(Stalled(now, *self._leader, since_ns))
+    def _is_overdue(self, since_ns: int) -> bool:
+        return self._trace.kernel._now - since_ns > self._timeout_ns
+
+    def _stalled_since(self, node: str, term: int, since_ns: int) -> None:
+        if self._is_overdue(since_ns):
+            self._trace.add_event(Stalled(self._trace.now, node, term, since_ns))
 
     def is_stalled(self, node: str) -> bool:
         """Return whether this leader has had a write pending for longer than the client timeout."""
@@ -146,7 +176,9 @@ class LeaderEvents:
             waits_since = self._pending[0][1]
         elif node in self._replaced:
             waits_since = self._replaced[node][1]
-        return self._trace.now - waits_since > self._timeout_ns
+        elif node in self._unconfirmed and self._unconfirmed[node][1]:
+            waits_since = self._unconfirmed[node][1][0][1]
+        return self._is_overdue(waits_since)
 
     def answered(self, client: str, node: str, term: int) -> None:
         """Record the first successful answer that a client receives from a new term."""
@@ -157,7 +189,9 @@ class LeaderEvents:
     def finish(self) -> None:
         """Record the stalls that are still in progress at the end of the run."""
         if self._pending:
-            self._stalled_since(self._pending[0][1])
+            self._stalled_since(*self._leader, self._pending[0][1])
+        for node in list(self._unconfirmed):
+            self._end_store_wait(node)
         for node, waited in self._replaced.items():
             self._trace.add_event(Stalled(self._trace.now, node, *waited))
 

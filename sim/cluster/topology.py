@@ -3,18 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from dataclasses import replace
-from functools import cache
+from dataclasses import fields, replace
+from functools import cache, cached_property
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import Group, ProtocolSpec, Role, Workload
+from protocols.api import Group, ProtocolSpec, Role, Workload, fields_of_kind, has_effect
+from sim.cluster.end_of_run import RECOVERY_TIMERS, longest_timer
 from sim.engine.network.latency import FirstDraws
 from sim.engine.network.spec import LinkSpec
 from sim.rng.distributions import Constant
 from sim.schema import selectors
+from sim.schema.quantities import written_duration
+from sim.trace.records import RunStarted
+from sim.workloads.registry import keeps_log
 
 if TYPE_CHECKING:
     from sim.scenario import Scenario
+
+_MAIN_TIMERS = ("lease", "election_timeout", "tick", "renew_deadline", "renewal", "heartbeat", "poll")
 
 
 class Topology:
@@ -47,6 +53,54 @@ class Topology:
         self.regions: dict[str, str] = dict(regions.place) if regions else {}  # node -> region
         self.link: Callable[[str, str], LinkSpec] = cache(self._link)
         self._first_draws: FirstDraws | None = None
+
+    @cached_property
+    def timer_ns(self) -> int:
+        """The protocol's longest timer. A hosted program's timers are unknown, so its time scales count."""
+        declared_ns = longest_timer(self.parameters)
+        is_known = declared_ns and self.protocol.runner is None
+        return declared_ns if is_known else max(declared_ns, *self.protocol.times_ns)
+
+    @cached_property
+    def start_record(self) -> RunStarted:
+        """The first record of a run with seed 0."""
+        scenario, protocol, group = self.scenario, self.protocol, self.group
+        polls = [getattr(self.parameters, poll.name) for poll in fields_of_kind(self.parameters, "poll")]
+        # Clients add jitter to their polling interval: up to 120 % in client-go.
+        poll_ns = 3 * max((max(poll) if isinstance(poll, tuple) else poll for poll in polls), default=0)
+        liveness = scenario.liveness
+        return RunStarted(
+            0, scenario.name, protocol.name, 0, scenario.duration_ns,
+            group.contenders, group.servers, group.clients, group.resources,
+            scenario.client_timeout_ns, protocol.independent_servers,
+            quorum="to_serve" if keeps_log(protocol) else protocol.quorum,
+            fenced=bool(scenario.workload and getattr(scenario.workload.parameters, "fenced", False)),
+            recovery_bound_ns=liveness.within_ns if liveness else RECOVERY_TIMERS * self.timer_ns,
+            acquire_bound_ns=scenario.client_timeout_ns + poll_ns,
+            system=self._system(),
+            faults=self._fault_names(),
+        )  # fmt: skip
+
+    def _system(self) -> str:
+        """Return a phrase such as "raft, 3 nodes, election_timeout 150ms..300ms, heartbeat 50ms"."""
+        preset, count = self.scenario.protocol.preset, len(self.group.contenders)
+        parts = [self.protocol.name + (f" ({preset})" if preset else ""), f"{count} node{'s' * (count != 1)}"]
+        for declared in fields(self.parameters):
+            value, unit = getattr(self.parameters, declared.name), declared.metadata["unit"]
+            is_used = has_effect(declared.metadata["requires"], lambda name: getattr(self.parameters, name))
+            if value and is_used and declared.metadata["kind"] in _MAIN_TIMERS:
+                ends = value if isinstance(value, tuple) else (value,)
+                written = map(written_duration if unit.startswith("duration") else str, ends)
+                parts.append(f"{declared.name} {'..'.join(written)}")
+        return ", ".join(parts + ([self.scenario.workload.name] if self.scenario.workload else []))
+
+    def _fault_names(self) -> tuple[str, ...]:
+        """Return a distinct phrase for each entry of `faults:`, such as "crash of the leader"."""
+        entries = self.scenario.written.get("faults", ())
+        names = [fault.describe(entry) for fault, entry in zip(self.scenario.faults, entries, strict=False)]
+        return tuple(
+            name if names.count(name) == 1 else f"{name} (fault {index})" for index, name in enumerate(names)
+        )
 
     def first_draws(self, nodes: Iterable[str]) -> FirstDraws:
         """Return the cached `FirstDraws` of the links. `nodes` must be the same in every call."""

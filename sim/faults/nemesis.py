@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 
 from sim.engine.kernel import Steps
@@ -81,7 +82,8 @@ class Nemesis:
             return
         groups = resolve_all(fault.selectors, SelectorContext(world, stream, event_node))
         on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all)
-        world.trace.add_event(fault.record(on))
+        # A fault between groups of nodes needs two of them.
+        world.trace.add_event(replace(fault.record(on), missed=sum(map(bool, groups)) < min(2, len(groups))))
         if fault.lasts:
             self._active[on] = None
         steps = fault.begin(on)

@@ -13,7 +13,7 @@ from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration,
 from sim.faults.triggers import ClassName
 from sim.schema.base import Model, PositiveDuration, validation_error
 from sim.schema.links import LinkChanges
-from sim.schema.selectors import Nodes, Targets, candidates
+from sim.schema.selectors import Nodes, Targets, Word, candidates
 
 if TYPE_CHECKING:
     from protocols.api import ProtocolSpec
@@ -232,9 +232,14 @@ class _Degrading(LinkChanges):
     """The links to degrade, and the properties that they have meanwhile."""
 
     from_: Targets = Field(
-        "all", alias="from", validate_default=True, description="links from these (default all)"
+        "all",
+        alias="from",
+        validate_default=True,
+        description="links from these (default all, including clients and stores)",
     )
-    to: Targets = Field("all", validate_default=True, description="links to these (default all)")
+    to: Targets = Field(
+        "all", validate_default=True, description="links to these (default all, including clients and stores)"
+    )
     message: ClassName | None = Field(None, description="affect only this message type, such as request_vote")
 
 
@@ -257,7 +262,10 @@ class Degrade(Fault):
     def begin(self, on: ActiveFault) -> None:
         """Override the properties of the links until the fault ends."""
         network, changes = on.world.network, {**self.degrade.changes(), "only": self.degrade.message}
-        specs = {pair: replace(network.spec(*pair), **changes) for pair in between(*on.groups)}
+        # As for `isolate`, the other end of a link may be any node, including clients and stores.
+        ends = zip((self.degrade.from_, self.degrade.to), on.groups, strict=True)
+        pairs = between(*(tuple(on.world.nodes) if end == Word("all") else nodes for end, nodes in ends))
+        specs = {pair: replace(network.spec(*pair), **changes) for pair in pairs}
         network.degrade(on, specs, f"fault {on.stream_number} at {on.env.now}")
         on.at_end(lambda: network.restore(on))
 

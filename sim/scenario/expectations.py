@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 from typing import Annotated, Any
 
 from protocols.api import SECOND
@@ -11,7 +12,7 @@ from sim.renames import rename_hint
 from sim.schema import quantities
 from sim.schema.base import Context, collect_errors, nearest
 from sim.schema.quantities import Syntax, describe
-from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, Condition, MetricInfo
+from sim.trace.expectation import DETAIL, PERCENTILES, VIOLATION_PREFIX, Condition, MetricInfo
 
 _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>)\s*(.*?)\s*")
 _LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*((?:==|!=|<=|>=|<|>).*)")
@@ -72,6 +73,13 @@ def _conditions(
     metric: str, written: Any, line: int, metrics: Mapping[str, MetricInfo]
 ) -> Iterator[Condition]:
     """Yield the conditions on one metric. `detail.violations.` may be followed by any invariant's name."""
+    base, _, percentile = metric.rpartition(".")
+    if metric not in metrics and base in metrics and re.fullmatch(r"p[\d.]+|max|median|mean", percentile):
+        if percentile not in PERCENTILES:
+            raise ValueError(f"unknown percentile '{percentile}'; choose from {', '.join(PERCENTILES)}")
+        for condition in _conditions(base, written, line, metrics):
+            yield replace(condition, percentile=percentile)
+        return
     if metric in metrics:
         unit: str = metrics[metric].unit
     elif re.fullmatch(_VIOLATION, metric):
@@ -109,14 +117,20 @@ def _preconditions(written: Any, context: Context) -> tuple[Condition, ...]:
         for index, text in enumerate(written):
             with at(index):
                 parsed += conditions(text, context.metrics, context.document.line(("preconditions", index)))
+                if parsed[-1].percentile:
+                    raise ValueError("a precondition applies to each run; state a percentile under `expect:`")
     return tuple(parsed)
 
 
 SAFETY = "safety"
 """`expect: safety` requires only the protocol's own guarantees."""
 
-_SAFETY = {"stale_writes": ">= 0", "lost_writes": ">= 0", "detail.violations.stale_write": ">= 0"}
-"""Allows any number of stale and lost writes, because no protocol can protect a store without fencing."""
+_NOT_GUARANTEED = (
+    "stale_writes", "lost_writes", "detail.violations.stale_write", "split_brain_incidents",
+    "not_recovered", "recovery_timeouts", "detail.missed_faults",
+)  # fmt: skip
+_SAFETY = dict.fromkeys(_NOT_GUARANTEED, ">= 0")
+"""Allows all that fails a run without violating a guarantee, such as stale writes to an unfenced store."""
 
 
 def _expect(written: Any, context: Context) -> tuple[Condition, ...]:
@@ -147,7 +161,7 @@ def expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
     by_metric = {
         "type": "object",
         "properties": properties,
-        "patternProperties": {f"^{_VIOLATION}$": condition},
+        "patternProperties": {f"^{_VIOLATION}$": condition, rf"\.({'|'.join(PERCENTILES)})$": condition},
         "additionalProperties": False,
     }
     return {"anyOf": [{"const": SAFETY}, by_metric]}

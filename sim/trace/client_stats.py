@@ -6,6 +6,7 @@ from bisect import bisect_right
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from math import inf
 from typing import Any
 
 # Values below 1000 are rounded to units, values below 10,000 to tens, and so on.
@@ -29,7 +30,8 @@ class OperationTally:
     """The counts, latencies (three significant digits) and client outages of one run.
 
     An operation is *good* if it succeeded within `client_timeout_ns`. With operations in order of
-    invocation, an outage lasts from the invocation of a bad one to that of the next good one.
+    invocation, an outage lasts from the invocation of a bad one to that of the next good one. Operations
+    invoked after `until_ns` are not counted, so that the totals do not depend on how long a run is extended.
     """
 
     client_timeout_ns: int
@@ -40,17 +42,21 @@ class OperationTally:
     attempts: int = 0
     latencies: dict[int, int] = field(default_factory=dict)
     outages: list[tuple[int, int]] = field(default_factory=list)
+    until_ns: float = field(default=inf, compare=False)
     _open_since: int = -1
     _pending: deque[list[int]] = field(default_factory=deque)
 
     def invoked(self, at_ns: int) -> list[int]:
         """Register an operation, and return the slot to pass to `completed`."""
         slot = [at_ns, -1]
-        self._pending.append(slot)
+        if at_ns <= self.until_ns:
+            self._pending.append(slot)
         return slot
 
     def completed(self, slot: list[int], at_ns: int, outcome: str) -> None:
         """Count the end of the operation in `slot`: outcome "ok", "fail" or "info"."""
+        if slot[0] > self.until_ns:
+            return
         latency = at_ns - slot[0]
         good = 0
         if outcome == "ok":

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from protocols.api import Quorum
 from sim.trace.records import (
     Crashed,
     Followed,
@@ -28,12 +29,12 @@ class State:
     A node is *live* from its start to its crash, and *running* while it is live and not paused. A crash ends
     a leadership; a pause does not. Two nodes are connected if neither direction is cut. `contenders` defaults
     to the servers. If the servers are `independent`, a contender must reach a majority of them. Otherwise it
-    must reach one server that has a quorum.
+    must reach one server that has a quorum. `quorum` is as in `ProtocolSpec`.
     """
 
     __slots__ = (
         "_peers", "_servers", "_voters", "contenders", "cut", "independent", "leader_terms", "live",
-        "resources", "running", "served", "servers", "service_leaders",
+        "quorum", "resources", "running", "served", "servers", "service_leaders",
     )  # fmt: skip
 
     def __init__(
@@ -42,11 +43,13 @@ class State:
         contenders: Sequence[str] = (),
         resources: Sequence[str] = (),
         independent: bool = False,
+        quorum: Quorum = "to_serve",
     ) -> None:
         self.servers = tuple(servers)
         self.contenders = tuple(contenders) if contenders and contenders != self.servers else self.servers
         self.resources = tuple(resources)
         self.independent = independent
+        self.quorum = quorum if self.contenders is self.servers else "to_elect"
         self._peers = tuple(dict.fromkeys([*servers, *contenders]))
         self._servers = frozenset(servers)
         self._voters: tuple[frozenset[str], ...] = (self._servers,)  # a quorum needs a majority of each set
@@ -60,7 +63,7 @@ class State:
     @classmethod
     def of(cls, start: RunStarted) -> State:
         """Return the initial state of a run."""
-        return cls(start.servers, start.contenders, start.resources, start.independent_servers)
+        return cls(start.servers, start.contenders, start.resources, start.independent_servers, start.quorum)
 
     def apply(self, record: Record) -> bool:
         """Apply one record, and return whether its kind can change the state."""
@@ -85,8 +88,10 @@ class State:
             return self._is_majority({*reached}) and self._may_lead(node)
         return any(map(self.has_quorum, reached))
 
-    def any_quorum(self) -> bool:
-        """Return whether some contender reaches a majority, and so could lead."""
+    def can_elect(self) -> bool:
+        """Return whether some contender runs and reaches the majority that it needs to become leader."""
+        if self.quorum == "none":
+            return not self.running.isdisjoint(self.contenders)
         if not self.cut and self.contenders is self.servers:
             return self._is_majority(self.running)
         return any(map(self.has_quorum, self.contenders))
@@ -97,27 +102,29 @@ class State:
     def _may_lead(self, node: str) -> bool:
         return self._voters[0] is self._servers or any(node in voters for voters in self._voters)
 
-    def works(self, node: str) -> bool:
-        """Return whether `node` leads, has served in its term, and can still serve.
+    def is_effective(self, node: str) -> bool:
+        """Return whether `node` runs, leads, has served in its term, and reaches what it needs to serve.
 
-        A leader that is a server needs a quorum. Any other leader must reach a resource, if there are any.
-        Stalled writes are not considered.
+        It needs the store if the workload has one, and otherwise a quorum if the protocol does. That quorum
+        has left it once a successor is elected. Stalled writes are not considered.
         """
-        if (node, self.leader_terms.get(node, -1)) not in self.served:
+        term = self.leader_terms.get(node, -1)
+        if (node, term) not in self.served or node not in self.running:
             return False
-        if node in self._servers:
-            return self.has_quorum(node)
-        return node in self.running and (not self.resources or self.reaches_resource(node))
+        if self.resources:
+            return self.reaches_resource(node)
+        return self.quorum != "to_serve" or (
+            self.has_quorum(node) and term == max(self.leader_terms.values())
+        )
+
+    @property
+    def leaders_act_alone(self) -> bool:
+        """Whether a replaced leader can still act without anyone's consent, so that split brain can occur."""
+        return bool(self.resources) or self.quorum != "to_serve"
 
     def reaches_resource(self, node: str) -> bool:
         """Return whether any resource runs and is connected to `node`."""
         return any(r in self.running and self._connected(node, r) for r in self.resources)
-
-    def newest_leader(self) -> tuple[int, str] | None:
-        """Return (term, node) of the running node that considers itself leader in the highest term."""
-        running = self.running
-        leaders = [(term, node) for node, term in self.leader_terms.items() if node in running]
-        return max(leaders) if leaders else None
 
     def why_cannot_lead(self, node: str) -> str:
         """Return why `node` cannot lead, or "" if it can.
@@ -136,9 +143,13 @@ class State:
         reached = {server for server in self.servers if self._connected(node, server)}
         return "quorum" if self._is_majority(reached) else "partition"
 
-    def has_cut_link(self, node: str) -> bool:
-        """Return whether any link between `node` and a server or contender is cut."""
-        return bool(self.cut) and not all(self._connected(node, peer) for peer in self._peers)
+    def has_partial_partition(self) -> bool:
+        """Return whether a link is cut in one direction only, or between two nodes that a third connects."""
+        peers = [node for node in self._peers if node in self.running] if self.cut else []
+        reached = {a: frozenset(b for b in peers if (a, b) not in self.cut) for a in peers}
+        return any(reached[b] != group for group in set(reached.values()) for b in group) or any(
+            a not in reached[b] for a in peers for b in reached[a]
+        )
 
     def _connected(self, node: str, peer: str) -> bool:
         return node == peer or ((node, peer) not in self.cut and (peer, node) not in self.cut)

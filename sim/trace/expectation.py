@@ -11,6 +11,8 @@ DETAIL = "detail."
 """The prefix of all metric names except the headline metrics."""
 VIOLATION_PREFIX = "detail.violations."
 """The metric `detail.violations.<property>` counts the violations of any one property."""
+PERCENTILES = {"p50": (0.5, 1), "p90": (0.9, 30), "p99": (0.99, 300), "max": (1.0, 1)}
+"""The suffixes that name a percentile of a metric over the seeds: its probability, and the runs it needs."""
 MetricUnit = Literal["seconds", "fraction", "count", "per_second", "bytes"]
 
 OPERATORS: dict[str, Callable[[float, float], bool]] = {
@@ -35,7 +37,8 @@ class MetricInfo:
 class Condition:
     """A comparison such as `failover_time < 1.0`, with `value` in the metric's unit.
 
-    `text` is the comparison as the user wrote it ("< 1s"), and `line` its line in the file, or 0.
+    `text` is the comparison as the user wrote it ("< 1s"), and `line` its line in the file, or 0. With
+    a `percentile`, a key of `PERCENTILES`, it applies to all runs together and not to each one.
     """
 
     metric: str
@@ -43,6 +46,12 @@ class Condition:
     value: float
     text: str
     line: int = 0
+    percentile: str = ""
+
+    @property
+    def name(self) -> str:
+        """The quantity as the user wrote it, such as `failover_time.p99`."""
+        return f"{self.metric}.{self.percentile}" if self.percentile else self.metric
 
     def holds(self, measured: float | None) -> bool | None:
         """Return whether `measured` satisfies this, or None if there was nothing to measure."""

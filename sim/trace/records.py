@@ -11,7 +11,7 @@ from dataclasses import field
 from functools import cache
 from typing import Any, Literal
 
-from protocols.api import record
+from protocols.api import SECOND, Quorum, record
 
 NOT_DIGESTED = {"digested": False}
 """Metadata of a record field that the digest leaves out, so that rewording it changes no digest."""
@@ -23,6 +23,11 @@ class RunStarted:
 
     `client_timeout_ns` is the client timeout. With `independent_servers`, the servers form no ensemble, and a
     contender must reach a majority of them itself.
+
+    The other fields let a saved run be analysed without its scenario. `quorum` is as in `ProtocolSpec`, and
+    `fenced` tells whether the resources check fencing tokens. A leader is due within `recovery_bound_ns` of
+    the time when no fault prevents one, and a released lock is normally acquired within `acquire_bound_ns`.
+    `system` names the protocol, its main timers and the workload, and `faults` each entry of `faults:`.
     """
 
     at_ns: int
@@ -36,6 +41,12 @@ class RunStarted:
     resources: tuple[str, ...]
     client_timeout_ns: int
     independent_servers: bool = False
+    quorum: Quorum = field(default="to_serve", metadata=NOT_DIGESTED)
+    fenced: bool = field(default=False, metadata=NOT_DIGESTED)
+    recovery_bound_ns: int = field(default=10 * SECOND, metadata=NOT_DIGESTED)
+    acquire_bound_ns: int = field(default=SECOND, metadata=NOT_DIGESTED)
+    system: str = field(default="", metadata=NOT_DIGESTED)
+    faults: tuple[str, ...] = field(default=(), metadata=NOT_DIGESTED)
 
 
 @record
@@ -107,8 +118,8 @@ class LeaderKnown:
 class Served:
     """The node served as the leader of `term` for the first time.
 
-    With a replicated log, this is its first commit, including a no-op. Otherwise it is the first write that a
-    resource accepted or, if there are no resources, the start of its leadership.
+    This is its first commit to a replicated log, including a no-op, or its first request that a resource
+    accepted. With neither a log nor a resource, it is the start of its leadership.
     """
 
     at_ns: int
@@ -139,9 +150,9 @@ class MembersChanged:
 
 @record
 class Stalled:
-    """A leader's command exceeded the client timeout, or was left uncommitted when it stepped down.
+    """A leader's write exceeded the client timeout, or was left uncommitted in its log when it stepped down.
 
-    The record is written when the command commits, when the leader steps down, or at the end of the run.
+    The record is written when the write is confirmed, when the leadership ends, or at the end of the run.
     """
 
     at_ns: int
@@ -233,7 +244,8 @@ class FaultStarted:
 
     `fault` is its index in `faults:`, and `action` its key there. `noun`, `past`, `category`, `planned` and
     `at_once` are copied from its `Fault` class, so that a saved run can be analysed without that class.
-    A fault with `at_once` has no `FaultEnded`.
+    A fault with `at_once` has no `FaultEnded`. It has `missed` if its selectors matched too few nodes for it
+    to have any effect, as `leader` does while there is none.
     """
 
     at_ns: int
@@ -246,6 +258,7 @@ class FaultStarted:
     category: str = field(default="", metadata=NOT_DIGESTED)
     planned: bool = field(default=False, metadata=NOT_DIGESTED)
     at_once: bool = field(default=False, metadata=NOT_DIGESTED)
+    missed: bool = field(default=False, metadata=NOT_DIGESTED)
 
 
 @record
@@ -416,6 +429,11 @@ class WriteJudged:
     term: int
     accepted: bool
     highest: int
+
+    @property
+    def is_stale(self) -> bool:
+        """Whether the resource accepted it after an operation of a later leader."""
+        return self.accepted and self.term < self.highest
 
 
 MADE_AT = ", at "

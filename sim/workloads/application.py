@@ -108,18 +108,22 @@ class Calls:
         """
         self._number += 1
         expected = self._expected_owner(term) if claim is None else claim
+        self._node.trace.emit("store_requested", self._node.name, self._number)
         self._host.send(to, Effect(term, self._number, action, expected))
 
     def _expected_owner(self, term: int) -> int | None:
         return None if self._claim is None else self._claim.expected(term)
 
     def _send(self, request: Effect | Inquiry, then: OnReply) -> None:
+        self._node.trace.emit("store_requested", self._node.name, request.number)
         self._pending[request.number] = request, then
         self._retries.add(self._retry_ns, request.number)
         self._host.send(RESOURCE, request)
 
     def on_reply(self, source: NodeId, reply: EffectReply) -> None:
         """Pass a reply to the callback of its request. Duplicate replies are ignored."""
+        if reply.accepted:
+            self._node.trace.emit("store_confirmed", self._node.name, reply.number)
         if self._claim is not None and reply.standing is not None:
             self._claim.answered(reply.standing.term, reply.accepted, reply.standing.admitted)
         pending = self._pending.pop(reply.number, None)

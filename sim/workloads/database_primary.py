@@ -15,10 +15,9 @@ from typing import TYPE_CHECKING, Any
 
 from protocols.api import NodeId, ProtocolSpec, Request, parameter, record
 from sim.rng.distributions import Constant
-from sim.trace.records import LOST_STATE, Violated
 from sim.workloads.application import Application, Applications
 from sim.workloads.client import ClientParameters, check_clients, client_names, clients
-from sim.workloads.registry import BUILT_IN, RESOURCE, UPDATES_LOST, ExtraNode, WorkloadSpec, keeps_log
+from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec, keeps_log
 from sim.workloads.resource import Action, AnomalyChecker, Effect, EffectReply, Resource, ResourceImage
 
 if TYPE_CHECKING:
@@ -216,25 +215,12 @@ class UpdateChecker(AnomalyChecker):
             self.count("updates_lost", RESOURCE, node, term, detail)
 
 
-class LogLossChecker(AnomalyChecker):
-    """Counts a lost update for each violation in which committed log entries disappeared or diverged."""
-
-    def close(self) -> None:
-        """Search the trace for those violations."""
-        for event in [*self.world.trace.events]:
-            if type(event) is Violated and event.property in LOST_STATE:
-                detail = f"{event.property}: {event.evidence}"
-                self.count("updates_lost", "log", event.nodes[0], -1, detail)
-
-
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     def draw(choices: Stream, serial: int) -> Action:
         key = choices.randrange(0, parameters.keys)
         return ("get", key) if choices.chance(parameters.reads) else ("put", key, serial)
 
     if not _resources(parameters, world.protocol):
-        if world.trace.level != "off":
-            LogLossChecker(world, UPDATES_LOST)
         return clients(world, parameters, draw)
     updates = UpdateChecker(world)
     Applications(world, lambda node: Primary(node, world, parameters))

@@ -165,7 +165,8 @@ class ScheduleChecker(AnomalyChecker):
 
     def close(self) -> None:
         """Count the jobs that never ran, except those that could still start on time."""
-        last = (self.world.now - self._parameters.late_after) // self._parameters.interval
+        due_ns = min(self.world.scenario.duration_ns, self.world.now - self._parameters.late_after)
+        last = due_ns // self._parameters.interval
         for job in range(1, last + 1):
             if job not in self._ran:
                 self.count("jobs_missed", RESOURCE, "", -1, f"job {job} never ran")

@@ -151,8 +151,8 @@ def test_heat_map_finds_what_was_varied() -> None:
 
 def test_forest_shows_differences_in_percent_with_intervals() -> None:
     """zab is 10 and 20 lower than raft's 100: -15 % between -20 and -10."""
-    runs = table(**{"detail.outages.with_majority": [100, 100, 100, 100, 90, 80, 90, 80.0]})
-    found = tables.compare(runs, metrics=["detail.outages.with_majority"])
+    runs = table(**{"detail.gaps.with_majority": [100, 100, 100, 100, 90, 80, 90, 80.0]})
+    found = tables.compare(runs, metrics=["detail.gaps.with_majority"])
     ax = plots.comparison_forest(found)
 
     assert line(ax)[0][0] == pytest.approx(-15)

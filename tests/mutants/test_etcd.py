@@ -47,7 +47,7 @@ def test_e01_and_e02_tutorials_elect_several(kind: str) -> None:
     scenario = find([f"etcd-naive-{kind}-start"])[0]
     found = [run(load(scenario, protocol=name)) for name in ("etcd-election", f"etcd-naive-{kind}")]
 
-    assert [count(each, "detail.overlaps") for each in found] == [0, 1]
+    assert [count(each, "detail.stale_leaders") for each in found] == [0, 1]
     assert [bool(each.verdict.violations) for each in found] == [False, True]
 
 

@@ -56,7 +56,7 @@ def test_overlap_is_the_difference_of_the_clocks(of: str, rate: float) -> None:
     """
     result = run(scenario(of, rate), seed=4)
     expected = overlap_s(of, rate)
-    measured = result.metrics["detail.overlaps.total"]
+    measured = result.metrics["stale_leader_time"]
 
     assert result.metrics["leader_changes"] == 1
     assert measured is not None

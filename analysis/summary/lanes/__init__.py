@@ -133,13 +133,13 @@ def strikes(records: Sequence[Record]) -> list[Strike]:
             lost.setdefault(record.at_ns, Counter()).update(node for link in record.links for node in link)
     occurrences = []
     for band in bands(records):
-        nodes = band.targets
-        what = band.past.removeprefix("was ").removeprefix("had a ")
-        if band.category == "partition" and band.from_ns in lost:
+        nodes = band.start.targets
+        what = band.start.past.removeprefix("was ").removeprefix("had a ")
+        if band.start.category == "partition" and band.from_ns in lost:
             links = lost[band.from_ns]
             nodes = nodes or tuple(links)  # a ring partition has no targets
             nodes = tuple(node for node in nodes if links[node] == max(links[other] for other in nodes))
-        occurrences.append(Strike(band.number, what, nodes, band.from_ns, band.to_ns))
+        occurrences.append(Strike(band.start.fault, what, nodes, band.from_ns, band.to_ns))
     return occurrences
 
 
@@ -177,9 +177,9 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
             [item.number, item.what, [lane[n] for n in item.nodes if n in lane], *_times(item)]
             for item in strikes(records)
         ],
-        "failovers": [_times(failover) for failover in facts.failovers],
+        "failovers": [_times(failover) for failover in facts.outages],
         "split_brain": [[_us(since), _us(to)] for since, to in facts.timeline.split_brain],
-        "stale": [[lane[r.node], _us(r.at_ns)] for r in judged if r.accepted and r.term < r.highest],
+        "stale": [[lane[r.node], _us(r.at_ns)] for r in judged if r.is_stale],
         "refused": [[lane[r.node], _us(r.at_ns)] for r in judged if not r.accepted],
         "anomalies": [[_us(at_ns), text] for at_ns, text in _anomalies(records)],
         "excerpts": [
@@ -254,7 +254,7 @@ def _excerpts(
         to_ns = min(served.get((node, term), at_ns + NEAR_NS), at_ns + FAR_NS)
         margin_ns = max(2_000_000, (to_ns - from_ns) // 8)
         yield node, term, (at_ns, max(0, from_ns - margin_ns), to_ns + margin_ns), f"How {node} was elected"
-    stale = next((r for r in records if type(r) is WriteJudged and r.accepted and r.term < r.highest), None)
+    stale = next((r for r in records if type(r) is WriteJudged and r.is_stale), None)
     if stale is not None and (stale.node, stale.term) in reigns(led):
         since, to = max(0, stale.at_ns - NEAR_NS // 2), stale.at_ns + NEAR_NS // 3
         yield stale.node, stale.term, (stale.at_ns, since, to), STALE

@@ -93,7 +93,7 @@ def run(
     leadersim run scenarios/ --save-baseline baseline.json
     leadersim run --baseline baseline.json --allow 10%
 
-    Several seeds, protocols or values make a sweep. It prints one summary with confidence intervals, and
+    Several seeds, protocols or values make a sweep. It prints the distributions over the runs, and
     --out saves Parquet tables.
     """
     _refuse_unused_options()
@@ -116,22 +116,9 @@ def run(
             "--trace and --verify-determinism need a single seed, protocol and setting",
             click.get_current_context(),
         )
-    return _run_sweep(request)
-
-
-def _run_sweep(request: Request) -> Exit:
-    """Run a sweep and print its summary: by fault for one configuration, or a row per configuration."""
-    from leadersim.cli.output.sweep_summary import comparison_table, configuration_summary
     from leadersim.cli.sweep_runner import measure
 
-    outcome = measure(request)
-    if request.as_json:
-        sys.stdout.write(json_of(outcome.as_dict()))
-    elif outcome.is_shown:
-        summaries = outcome.summaries
-        text = configuration_summary(summaries[0]) if len(summaries) == 1 else comparison_table(summaries)
-        sys.stdout.write(f"{text}\n{outcome.verdict()}")
-    return outcome.close()
+    return measure(request)
 
 
 def _refuse_unused_options() -> None:

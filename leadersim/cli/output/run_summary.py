@@ -8,7 +8,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
@@ -16,12 +15,12 @@ from rich.table import Table
 from rich.text import Text
 
 from analysis.formatting import format_duration, format_value
-from analysis.measures.availability import VIEWS
 from analysis.measures.election_phases import ELECTED, PHASES
 from analysis.measures.metrics import ANOMALIES, METRICS, format_metric, headlines
 from analysis.measures.state_history import nodes_of, started
-from analysis.measures.verdict import ALWAYS, BoundHeld, bounds
-from analysis.summary.narrative import answer, events
+from analysis.measures.verdict import bounds
+from analysis.summary.events import events
+from analysis.summary.summary import LABELS
 from leadersim.cli.output.console import Look, drawn
 from leadersim.cli.output.lanes import (
     STATES,
@@ -37,7 +36,7 @@ from leadersim.cli.output.lanes import (
 from leadersim.cli.output.wording import FENCE_IT, UNTIL_WHEN
 from leadersim.runner.replay_command import explaining, shortest
 from sim.trace.expectation import DETAIL
-from sim.trace.records import FaultStarted, Violated
+from sim.trace.records import FaultStarted
 from sim.workloads.fencing import fence_for
 
 if TYPE_CHECKING:
@@ -50,18 +49,7 @@ COLUMNS_MIN, COLUMNS_MAX = 20, 400
 DRAWN_MAX = 12
 EVENTS_MAX = 8
 REASONS_MAX = 5
-STATUS = {
-    "pass": ("PASSED", "bold green"),
-    "fail": ("FAILED", "bold red"),
-    "inconclusive": ("INCONCLUSIVE", "bold yellow"),
-}
-BOUNDS = {
-    # The quantities that a protocol may assume to be bounded, and their names in a sentence.
-    "clock_rate": "clock rate error",
-    "clock_error": "clock error",
-    "pause": "pause",
-    "delay": "message delay",
-}
+STYLES = {"pass": "bold green", "fail": "bold red", "inconclusive": "bold yellow"}
 _MARKS = {True: ("ok", "green"), False: ("FAILED", "bold red"), None: ("UNDECIDED", "yellow")}
 Parts = Iterator[Text | Table]
 
@@ -71,21 +59,22 @@ def report(result: Result, look: Look, replay: str, verbose: bool = False) -> st
 
     `replay` is the command that reproduces the run. `verbose` adds everything that was measured.
     """
-    blocks = [_answer, *([_lanes] if look.watched or verbose else []), _events]
+    blocks = [_details, *([_lanes] if look.watched or verbose else []), _events]
     if verbose:
-        blocks = [_answer, _header, _lanes_and_faults, _all_events, _metrics, _assumptions, _conditions]
+        blocks = [_details, _header, _lanes_and_faults, _all_events, _metrics, _assumptions, _conditions]
     parts = (part for block in blocks for part in (*block(result, look), ""))
-    # The last lines are never wrapped: users copy them and search logs for them.
-    text = drawn(parts, look, look.width) + drawn(_verdict(result, look, replay, verbose), look)
+    # The first and last lines are never wrapped: users copy them and search logs for them.
+    text = drawn(map(Text, (*result.summary.lines, "")), look) + drawn(parts, look, look.width)
+    text += drawn(_verdict(result, replay, verbose), look)
     return re.sub("\n{3,}", "\n\n", text)
 
 
-def _answer(result: Result, look: Look) -> Parts:
-    yield from map(Text, answer(result.metrics))
+def _details(result: Result, look: Look) -> Parts:
+    yield from (Text(finding.detail, "dim") for finding in result.summary.findings if finding.detail)
 
 
 def _events(result: Result, look: Look, limit: int = EVENTS_MAX) -> Parts:
-    listed = events(result.metrics)
+    listed = events(result.metrics.facts)
     shown = sorted(sorted(listed, key=lambda event: -event.weight)[:limit], key=lambda event: event.at_ns)
     if not shown:
         return
@@ -156,10 +145,31 @@ def _lanes(result: Result, look: Look) -> Parts:
     broken = violations(result.records, scale)
     if broken:
         marks = "".join("!" if column in broken else " " for column in range(scale.columns))
-        yield Text.assemble("broken".ljust(margin), (marks, "bold red"))
+        yield Text.assemble("".ljust(margin), (marks, "bold red"))
     states = {cell.state for lane in drawn.values() for cell in lane}
     present = [state for state in STATES[:-1] if state in states]
-    yield Text("   ".join(f"{_symbol(state, look)} {state.label}" for state in present), "dim")
+    keys = [f"{_symbol(state, look)} {state.label}" for state in present] + ["! invariant violated"] * bool(
+        broken
+    )
+    yield Text("   ".join(keys), "dim")
+    yield from (Text(line, "dim") for line in _roles(result))
+
+
+def _roles(result: Result) -> Iterator[str]:
+    """Yield what the nodes are, unless all of them are contenders."""
+    start = started(result.records)
+    roles = {
+        "contender": start.contenders,
+        "coordination server": [node for node in start.servers if node not in start.contenders],
+        "store": start.resources,
+    }
+    named = [
+        f"{nodes[0]}{f'..{nodes[-1]}' * (len(nodes) > 1)} {role}{'s' * (len(nodes) > 1)}"
+        for role, nodes in roles.items()
+        if nodes
+    ]
+    if len(named) > 1:
+        yield "   ".join(named)
 
 
 def _lanes_and_faults(result: Result, look: Look) -> Parts:
@@ -204,8 +214,9 @@ def _conditions(result: Result, look: Look) -> Parts:
     for label, outcomes in (("preconditions", verdict.preconditions), ("expect", verdict.expectations)):
         for outcome in outcomes:
             condition = outcome.condition
-            value = measured(condition.metric, outcome.measured, outcome.at_least)
-            table.add_row(label, expected(condition.metric, condition.text), value, Text(*_MARKS[outcome.ok]))
+            table.add_row(
+                label, expected(condition.name, condition.text), outcome.result, Text(*_MARKS[outcome.ok])
+            )
     yield table
 
 
@@ -215,34 +226,26 @@ def expected(name: str, text: str) -> str:
     return f"{name} {operator[0]} {text[operator.end() :].strip()}" if operator else f"{name} == {text}"
 
 
-def measured(name: str, value: float | int | None, at_least: float | None) -> str:
-    """Return a measured value, or its lower bound if the measurement was censored."""
-    if value is None:
-        return "not measured" if at_least is None else f"at least {format_metric(name, at_least)}"
-    return format_metric(name, value)
-
-
 # The verdict ----------------------------------------------------------------------------------------
 
 
-def _verdict(result: Result, look: Look, replay: str, verbose: bool) -> Iterator[Text]:
-    """Yield the verdict with its reasons, what was violated and why, and the next command."""
-    verdict, start = result.verdict, started(result.records)
-    reasons, (word, style) = _reasons(result), STATUS[verdict.status]
-    run = f"{result.protocol}, {len(start.contenders)} nodes, seed {result.seed}"
-    if len(reasons) == 1 and len(f"{word}  {reasons[0]} ({run})") <= look.width:
-        yield Text.assemble((word, style), f"  {reasons[0]} ({run})")
-    else:
-        yield Text.assemble((word, style), f"  {run}")
-        yield from (Text(f"  {reason}") for reason in reasons[:REASONS_MAX])
-    if len(reasons) > REASONS_MAX:
-        yield Text(f"  and {len(reasons) - REASONS_MAX} more")
-    yield from map(Text, _why(result))
+def _verdict(result: Result, replay: str, verbose: bool) -> Iterator[Text]:
+    """Yield the verdict with its reasons, a mitigation, and the next command."""
+    verdict, summary = result.verdict, result.summary
+    label = LABELS[verdict.status]
+    yield Text.assemble((label, STYLES[verdict.status]), summary.verdict_line.removeprefix(label))
+    yield from (Text(f"  {reason}") for reason in verdict.reasons[:REASONS_MAX])
+    if len(verdict.reasons) > REASONS_MAX:
+        yield Text(f"  and {len(verdict.reasons) - REASONS_MAX} more")
+    if result.metrics["stale_writes"] and not started(result.records).fenced:
+        is_service = result.scenario is not None and result.scenario.protocol.spec.runner is not None
+        yield Text(UNTIL_WHEN if is_service else FENCE_IT)
+    yield from (Text(note, "dim") for note in summary.notes)
     if verbose:
         yield Text(f"digest: {result.digest or 'none at trace level off'}", "dim")
     if verdict.status != "pass":
         yield Text(f"replay: {replay}")
-        if verdict.status == "fail" and replay:
+        if replay and (verdict.status == "fail" or result.metrics["not_recovered"]):
             yield Text(f"why:    {explaining(replay)}")
     elif _waits_for_faults(result):
         length = format_value(result.records[-1].at_ns / 1e9, "seconds")
@@ -259,71 +262,6 @@ def _waits_for_faults(result: Result) -> bool:
     return not struck and any(fault.rate or fault.seen for fault in faults)
 
 
-def _reasons(result: Result) -> list[str]:
-    """Return the reasons for the verdict. All violations of one invariant count as one reason."""
-    verdict = result.verdict
-    if verdict.status == "pass":
-        conditions = [outcome.condition.metric for outcome in (*verdict.preconditions, *verdict.expectations)]
-        checks = len(conditions) + sum(
-            name not in conditions and result.metrics[name] is not None for name in ALWAYS
-        )
-        return [f"{checks} check{'s' if checks != 1 else ''}"]
-    reasons = []
-    for name, group in _by_property(verdict.violations).items():
-        # Skip violations that were excused or expected.
-        counted = [
-            violation
-            for violation in group
-            if any(_is_about(reason, violation) for reason in verdict.reasons)
-        ]
-        if counted:
-            first = counted[0]
-            times = "" if len(counted) == 1 else f"{len(counted)} times, first "
-            at = f"{times}at {first.at_ns / 1e9:.1f} s by {', '.join(first.nodes)}"
-            reasons.append(f"{name} violated {at}: {first.evidence}")
-    for outcome in verdict.expectations:
-        if outcome.ok is False:
-            name, text = outcome.condition.metric, outcome.condition.text
-            reasons.append(f"{name} is {measured(name, outcome.measured, outcome.at_least)}, expected {text}")
-    about_violations = tuple(f"{violation.property} violated" for violation in verdict.violations)
-    rest = [r for r in verdict.reasons if not r.startswith(("expected ", *about_violations))]
-    return [*reasons, *rest]
-
-
-def _by_property(violated: Sequence[Violated]) -> dict[str, list[Violated]]:
-    groups: dict[str, list[Violated]] = {}
-    for violation in violated:
-        groups.setdefault(violation.property, []).append(violation)
-    return groups
-
-
-def _is_about(reason: str, violated: Violated) -> bool:
-    return reason.startswith(f"{violated.property} violated at {violated.at_ns / 1e9:.6f} s")
-
-
-def _why(result: Result) -> Iterator[str]:
-    """Yield the protocol's assumptions whose breach allowed a violation, and a mitigation."""
-    broken = {v.broken_assumption for v in result.verdict.violations if v.broken_assumption}
-    exceeded = [bound for bound in bounds(result.records) if bound.exceeded_by is not None]
-    if broken and exceeded:
-        yield from (_exceeded(result.protocol, bound) for bound in exceeded)
-    else:
-        yield from (f"Broken assumption: {assumption}" for assumption in sorted(broken))
-    workload = getattr(result.scenario, "workload", None)
-    fenced = getattr(workload.parameters, "fenced", None) if workload else None
-    if result.metrics["stale_writes"] and fenced is False:
-        is_service = result.scenario is not None and result.scenario.protocol.spec.runner is not None
-        yield UNTIL_WHEN if is_service else FENCE_IT
-
-
-def _exceeded(protocol: str, bound: BoundHeld) -> str:
-    show = partial(format_value, unit=bound.unit)
-    name, most = BOUNDS[bound.bound], f" of more than {show(bound.assumed)}" if bound.assumed else ""
-    return (
-        f"{protocol} does not tolerate a {name}{most}; here it was {show(bound.measured)} ({bound.worst_of})."
-    )
-
-
 # Metrics --------------------------------------------------------------------------------------------
 
 _LAYOUT: tuple[tuple[str, list[str], str, str], ...] = (
@@ -332,14 +270,14 @@ _LAYOUT: tuple[tuple[str, list[str], str, str], ...] = (
     (
         "Details: elections (in `expect:` they are detail.elections and so on)",
         [f"election.{name}" for name in ELECTED], "shortest longest",
-        "elections elections.not_recovered split_votes unforced_changes leaderships highest_term",
+        "elections split_votes unforced_changes leaderships highest_term",
     ),
     ("Phases of an election, means", [], "", " ".join(f"election.{phase}" for phase in PHASES)),
-    ("Overlapping leaders", ["overlaps"], " longest total", "writes.accepted writes.refused"),
+    ("Stale leaders", ["stale_leaders"], " longest", "writes.accepted writes.refused"),
     ("Anomalies", [], "", " ".join(f"anomalies.{name}" for name in ANOMALIES)),
     (
-        "Outages", [f"outages.{view}" for view in VIEWS], " longest total",
-        "outages.with_majority outages.no_majority",
+        "Gaps, including the start of the run", ["gaps.effective", "gaps.claimed", "gaps.client"],
+        " longest total", "gaps.with_majority gaps.no_majority",
     ),
     (
         "Clients", [], "",
@@ -373,6 +311,7 @@ def _unplaced() -> list[str]:
     """Return the detail metrics that have no place in `_LAYOUT`, so that a new metric is shown too."""
     placed = {
         "early_faults",
+        "missed_faults",
         "anomalies",
         "violations",
         "violations.assumptions_broken",
@@ -404,7 +343,7 @@ def _facts(names: Sequence[str], values: Metrics) -> list[tuple[str, str]]:
         for name in names
         if not _is_of_absent_clients(name, values)
         and _full(name) in METRICS
-        and values[_full(name)] is not None
+        and _text(name, values) != "-"
         and (values[_full(name)] or not name.startswith(("writes.", "bytes")))
     ]
 

@@ -22,7 +22,18 @@ Pair = tuple[str, str]
 class Link:
     """A directed link between two nodes."""
 
-    __slots__ = ("_arrival", "_cuts", "_held", "_lanes", "_line", "_normal", "_seed", "name", "refusals")
+    __slots__ = (
+        "_arrival",
+        "_cuts",
+        "_held",
+        "_lanes",
+        "_line",
+        "_normal",
+        "_seed",
+        "_specs",
+        "name",
+        "refusals",
+    )
 
     def __init__(self, name: str, spec: LinkSpec, seed: Seed, arrival: Arrival, first: Block | None) -> None:
         self.name = name
@@ -31,6 +42,7 @@ class Link:
         self._line = Line()
         self._normal = Lane(spec, seed, name, arrival, self._line, first)
         self._lanes: dict[object, Lane] = {}  # degradations by token, the newest last
+        self._specs: dict[object, LinkSpec] = {None: spec}  # the normal one, and then those of `_lanes`
         self._cuts: dict[object, Mode] = {}
         self._held: list[Any] = []
         self.refusals: Lane | None = None
@@ -58,30 +70,33 @@ class Link:
 
     @property
     def is_cut(self) -> bool:
-        """True while at least one fault cuts the link."""
-        return bool(self._cuts)
+        """True while the link delivers nothing: a fault cuts it, or it loses every message."""
+        if self._cuts:
+            return True
+        for spec in reversed(self._specs.values()):
+            if spec.only is None or spec.loss.fraction < 1:
+                return spec.loss.fraction == 1
+        raise AssertionError("the normal configuration applies to every message")
 
-    def cut(self, token: object, mode: Mode) -> bool:
-        """Add a cut; return whether the link was open before."""
-        was_open = not self._cuts
+    def cut(self, token: object, mode: Mode) -> None:
+        """Add a cut."""
         self._cuts[token] = mode
-        return was_open
 
-    def heal(self, token: object) -> bool:
-        """Remove the cut of `token`, and return whether the link opened. If so, send the held messages."""
-        if self._cuts.pop(token, None) is None or self._cuts:
-            return False
-        held, self._held = self._held, []
-        for message in held:
-            self._send(message)
-        return True
+    def heal(self, token: object) -> None:
+        """Remove the cut of `token`. If it was the last one, send the held messages."""
+        if self._cuts.pop(token, None) is not None and not self._cuts:
+            held, self._held = self._held, []
+            for message in held:
+                self._send(message)
 
     def degrade(self, token: object, spec: LinkSpec, stream: str) -> None:
         """Send according to `spec` from now on, with separate random streams."""
+        self._specs[token] = spec
         self._lanes[token] = Lane(spec, self._seed, f"{self.name} {stream}", self._arrival, self._line)
 
     def restore(self, token: object) -> int:
         """Undo the degradation of `token`; return how many messages were sent under it."""
+        self._specs.pop(token, None)
         lane = self._lanes.pop(token, None)
         return 0 if lane is None else lane.draws.used
 
@@ -115,6 +130,7 @@ class Network:
         # Returns a link's callback for message delays, if any. Set it before links are created.
         self.timed: Callable[[str, str], Callable[[int], None] | None] = lambda source, target: None
         self.links: dict[Pair, Link] = {}
+        self._cut: set[Pair] = set()
         # The send function for each source and target. These are plain dicts, because lookups in a subclass
         # take twice as long.
         self.routes: dict[str, dict[str, Send]] = {source: {} for source in nodes}
@@ -141,17 +157,15 @@ class Network:
     def cut(self, token: object, pairs: Iterable[Pair], mode: Mode) -> None:
         """Cut the links until `heal(token)`. Messages already in flight still arrive."""
         touched = tuple(pairs)
-        closed = tuple(pair for pair in touched if self.link(*pair).cut(token, mode))
-        self._reroute(touched)
-        if closed:
-            self._trace.add_event(LinksCut(self.now, closed))
+        for pair in touched:
+            self.link(*pair).cut(token, mode)
+        self.reroute(touched)
 
     def heal(self, token: object) -> None:
         """Undo the cuts of `token`."""
-        opened = tuple(pair for pair, link in self.links.items() if link.heal(token))
-        self._reroute(self.links)  # all links: a remaining cut may have another mode
-        if opened:
-            self._trace.add_event(LinksHealed(self.now, opened))
+        for link in self.links.values():
+            link.heal(token)
+        self.reroute(self.links)  # all links: a remaining cut may have another mode
 
     def degrade(self, token: object, specs: dict[Pair, LinkSpec], stream: str) -> None:
         """Apply `specs` to the links until `restore(token)`."""
@@ -159,21 +173,30 @@ class Network:
             link = self.link(*pair)
             self._retired += link.restore(token)
             link.degrade(token, spec, stream)
-        self._reroute(specs)
+        self.reroute(specs)
 
     def restore(self, token: object) -> None:
         """Undo the degradation of `token`."""
         self._retired += sum(link.restore(token) for link in self.links.values())
-        self._reroute(self.links)
+        self.reroute(self.links)
 
-    def _reroute(self, pairs: Iterable[Pair]) -> None:
-        for source, target in pairs:
-            self.routes[source][target] = self.links[source, target].route
+    def reroute(self, pairs: Iterable[Pair]) -> None:
+        """Apply the current state of these links, and trace those that were cut or healed."""
+        changed: dict[bool, list[Pair]] = {True: [], False: []}
+        for pair in pairs:
+            link = self.link(*pair)
+            self.routes[pair[0]][pair[1]] = link.route
+            if link.is_cut != (pair in self._cut):
+                self._cut ^= {pair}
+                changed[link.is_cut].append(pair)
+        if changed[True]:
+            self._trace.add_event(LinksCut(self.now, tuple(changed[True])))
+        if changed[False]:
+            self._trace.add_event(LinksHealed(self.now, tuple(changed[False])))
 
     def is_cut(self, source: str, target: str) -> bool:
-        """Return whether a fault cuts the link now."""
-        link = self.links.get((source, target))
-        return link is not None and link.is_cut
+        """Return whether the link delivers nothing now."""
+        return (source, target) in self._cut
 
     def spec(self, source: str, target: str) -> LinkSpec:
         """Return the configuration of the link without faults."""

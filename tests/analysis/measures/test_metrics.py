@@ -42,21 +42,21 @@ SECONDS = {
     "split_brain_time": 0,
     "detail.election.detection": 4, "detail.election.candidacy": 3, "detail.election.votes": 2.5,
     "detail.election.first_service": 4,
-    "detail.overlaps.total": 17, "detail.overlaps.longest": 17,
-    "detail.outages.system.longest": 17, "detail.outages.system.total": 37,
-    "detail.outages.leadership.longest": 10, "detail.outages.leadership.total": 16,
-    "detail.outages.client.longest": 30, "detail.outages.client.total": 30,
-    "detail.outages.with_majority": 27, "detail.outages.no_majority": 10,
+    "stale_leader_time": 17, "detail.stale_leaders.longest": 17,
+    "detail.gaps.effective.longest": 17, "detail.gaps.effective.total": 37,
+    "detail.gaps.claimed.longest": 10, "detail.gaps.claimed.total": 16,
+    "detail.gaps.client.longest": 30, "detail.gaps.client.total": 30,
+    "detail.gaps.with_majority": 27, "detail.gaps.no_majority": 10,
     "detail.latency.p50": 1, "detail.latency.p99": 9, "detail.latency.longest": 9,
 }  # fmt: skip
 """In units of the run. The system is out 0-10, 40-57 and 90-100, in the last without a quorum."""
 NUMBERS = {
     "availability": 0.7, "split_brain_incidents": 0, "lost_writes": 2, "same_term": 0, "failed_writes": 0.6,
     "messages_per_second": 5e8,
-    "detail.elections": 3, "detail.elections.not_recovered": 1, "detail.split_votes": 1,
+    "detail.elections": 3, "not_recovered": 1, "detail.split_votes": 1,
     "leader_changes": 1, "detail.unforced_changes": 0, "detail.leaderships": 2, "detail.highest_term": 3,
-    "detail.overlaps": 1, "detail.writes.accepted": 7, "detail.writes.refused": 1,
-    "detail.outages.system": 3, "detail.outages.leadership": 2, "detail.outages.client": 1,
+    "detail.stale_leaders": 1, "detail.writes.accepted": 7, "detail.writes.refused": 1,
+    "detail.gaps.effective": 3, "detail.gaps.claimed": 2, "detail.gaps.client": 1,
     "detail.operations": 5, "detail.operations.ok": 3, "detail.operations.fail": 1,
     "detail.operations.info": 1, "detail.operations.attempts": 8,
     "detail.messages": 50, "detail.bytes": 900, "detail.disk_syncs": 7,
@@ -136,8 +136,8 @@ def test_a_run_in_which_nothing_happened() -> None:
 
     assert nothing == {
         *(name for name in METRICS if name.startswith(("detail.election.", "detail.latency."))),
-        "detail.outages.client.longest",
-        "detail.outages.client.total",
+        "detail.gaps.client.longest",
+        "detail.gaps.client.total",
         "detail.bytes",  # nobody asked the messages for their sizes
         *(name for name in METRICS if name.startswith("detail.anomalies")),  # no workload
         *("failover_time", "election_time", "recovery_time", "handover_time", "startup_time"),
@@ -146,15 +146,15 @@ def test_a_run_in_which_nothing_happened() -> None:
     assert (found["downtime"], found["availability"]) == (1e-7, 0)
     assert (
         found["detail.elections"],
-        found["detail.elections.not_recovered"],
+        found["not_recovered"],
         found["detail.highest_term"],
     ) == (
         1,
         1,
         0,
     )
-    assert (found["detail.outages.system"], found["detail.outages.with_majority"]) == (1, 1e-7)
-    assert (found["detail.overlaps.longest"], found["detail.overlaps.total"]) == (0, 0)
+    assert (found["detail.gaps.effective"], found["detail.gaps.with_majority"]) == (1, 1e-7)
+    assert (found["detail.stale_leaders.longest"], found["stale_leader_time"]) == (0, 0)
 
 
 def test_a_run_of_no_length_has_no_shares_and_rates() -> None:
@@ -181,7 +181,7 @@ def test_an_outage_of_clients_needs_operations() -> None:
     good = OperationTally(BOUND)
     good.completed(good.invoked(1), 2, "ok")
 
-    assert Metrics(run(recorded(), tally=good))["detail.outages.client.longest"] == 0
+    assert Metrics(run(recorded(), tally=good))["detail.gaps.client.longest"] == 0
 
 
 def test_unknown_names_are_refused() -> None:

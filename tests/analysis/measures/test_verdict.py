@@ -140,7 +140,7 @@ def test_a_demanded_level_of_split_brain_covers_its_properties() -> None:
     assert verdict(*twin, violated("log_matching"), expect="same_term >= 1").status == "fail"
     assert verdict(violated("log_matching"), expect="lost_writes >= 1").status == "pass"
     assert (
-        verdict(*later, violated("exclusive_leadership"), expect="detail.overlaps.total > 0").status == "pass"
+        verdict(*later, violated("exclusive_leadership"), expect="stale_leader_time > 0").status == "pass"
     )
 
 

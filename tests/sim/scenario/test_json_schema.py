@@ -83,7 +83,7 @@ stop_when: {event: leader_elected, nth: 9}
 client_timeout: 500ms
 tie_break: seeded
 must_tolerate: {clock_rate: 200ppm, pause: 1s, delay: 100ms}
-preconditions: [leader_changes >= 2, "detail.outages.system.longest > 1s"]
+preconditions: [leader_changes >= 2, "detail.gaps.effective.longest > 1s"]
 expect:
   same_term: 0
   leader_changes: 1..3

@@ -36,7 +36,7 @@ liveness: {heal_at: 1s, within: 2s}
 client_timeout: 2s
 must_tolerate: {pause: 1s}
 preconditions: [split_brain_time == 0s, leader_changes >= 1]
-expect: {detail.elections.not_recovered: 0, detail.anomalies: 0, detail.anomalies.jobs_run_twice: 0}
+expect: {not_recovered: 0, detail.anomalies: 0, detail.anomalies.jobs_run_twice: 0}
 """
 MINIMAL = "duration: 1s\nprotocol: raft\n"
 
@@ -82,7 +82,7 @@ def test_old_names_are_errors_without_schema_1(header: str) -> None:
 
     assert hints == [
         *("'description'", "'description'", "'liveness'", "'client_timeout'", "'must_tolerate'"),
-        *("'preconditions'", "'detail.elections.not_recovered'", "'detail.anomalies'"),
+        *("'preconditions'", "'not_recovered'", "'detail.anomalies'"),
         "'detail.anomalies.jobs_run_twice'",
     ]
 

@@ -11,7 +11,7 @@ stop_when: {event: leader_elected}
 preconditions: [detail.elections >= 1]
 expect:
   # Raft §9.3: without randomness, elections took longer than ten seconds.
-  detail.elections.not_recovered: 1
+  not_recovered: 1
   detail.leaderships: 0
   # Each server starts a new term every 150 ms.
   detail.highest_term: ">= 66"

@@ -24,5 +24,5 @@ preconditions: [leader_changes >= 1]
 expect:
   # The old leader stays for up to two election timeouts. The others elect after one at the earliest, minus a tick
   # of 100 ms.
-  detail.overlaps: 0..1
-  detail.overlaps.longest: <= 1200ms
+  detail.stale_leaders: 0..1
+  detail.stale_leaders.longest: <= 1200ms

@@ -12,7 +12,7 @@ faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, degrade: {from: n1, latency: {uniform: [900ms, 1500ms]}}, for: 6s}
   - {at: 3s, degrade: {from: [n2, n3], to: n1, latency: {uniform: [900ms, 1500ms]}}, for: 6s}
-preconditions: [detail.outages.system >= 1]
+preconditions: [detail.gaps.effective >= 1]
 expect:
-  detail.outages.system.longest: < 8s
+  detail.gaps.effective.longest: < 8s
 liveness: {heal_at: 15s, within: 5s}

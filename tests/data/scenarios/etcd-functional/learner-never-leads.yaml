@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, crash: [n1, n2], restart_after: 5s}
-preconditions: [detail.outages.system >= 1]
+preconditions: [detail.gaps.effective >= 1]
 expect:
-  detail.outages.system.longest: ">= 4900ms"
+  detail.gaps.effective.longest: ">= 4900ms"
 liveness: {heal_at: 15s, within: 5s}

@@ -14,5 +14,5 @@ faults:
   - {at: 4s, campaign: [n2, n3]}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.outages.system.longest: < 8s
+  detail.gaps.effective.longest: < 8s
 liveness: {heal_at: 15s, within: 5s}

@@ -13,8 +13,8 @@ faults:
   - {at: 3s, members: {voters: n4}}
   - {at: 6s, crash: n2, restart_after: 8s}
   - {at: 9s, crash: leader, restart_after: 2s}
-preconditions: [detail.outages.system >= 1]
+preconditions: [detail.gaps.effective >= 1]
 expect:
   # From 9 s to 11 s two of four voters are down.
-  detail.outages.no_majority: ">= 1900ms"
+  detail.gaps.no_majority: ">= 1900ms"
 liveness: {heal_at: 15s, within: 5s}

@@ -18,4 +18,4 @@ faults:
 preconditions: [detail.operations >= 100]
 expect:
   detail.elections: 1
-  detail.outages.system.longest: < 500ms
+  detail.gaps.effective.longest: < 500ms

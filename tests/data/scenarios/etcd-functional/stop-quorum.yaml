@@ -11,8 +11,8 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, stop: majority, restart_after: 4s}
-preconditions: [detail.outages.system >= 1]
+preconditions: [detail.gaps.effective >= 1]
 expect:
   # There is no majority for 4 s, minus up to 1 s in which a stopping leader waits for its transfer.
-  detail.outages.no_majority: ">= 2900ms"
+  detail.gaps.no_majority: ">= 2900ms"
 liveness: {heal_at: 15s, within: 5s}

@@ -15,5 +15,5 @@ preconditions: [detail.elections >= 2]
 expect:
   detail.elections: 2
   detail.highest_term: ">= 5"
-  detail.outages.system.longest: < 4s
+  detail.gaps.effective.longest: < 4s
 liveness: {heal_at: 15s, within: 5s}

@@ -9,9 +9,9 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 2s, isolate: majority without the leader, for: 2s}
-preconditions: [detail.outages.system >= 2]
+preconditions: [detail.gaps.effective >= 2]
 expect:
-  detail.outages.no_majority: ">= 1900ms"
+  detail.gaps.no_majority: ">= 1900ms"
   # No client was told that these commands succeeded.
   detail.operations.info: ">= 1"
 liveness: {heal_at: 5s, within: 4s}

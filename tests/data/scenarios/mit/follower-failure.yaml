@@ -10,8 +10,8 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 2s, isolate: a follower, for: 2s}
   - {at: 5s, isolate: followers, for: 2s}
-preconditions: [detail.outages.system >= 2]
+preconditions: [detail.gaps.effective >= 2]
 expect:
   # One follower is enough for a majority; without any there is none.
-  detail.outages.no_majority: ">= 1900ms"
+  detail.gaps.no_majority: ">= 1900ms"
 liveness: {heal_at: 8s, within: 4s}

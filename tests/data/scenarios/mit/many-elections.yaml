@@ -12,6 +12,6 @@ faults:
 preconditions: [detail.elections >= 2]
 expect:
   # Four of seven are connected throughout.
-  detail.outages.no_majority: 0s
-  detail.outages.system.longest: < 2s
+  detail.gaps.no_majority: 0s
+  detail.gaps.effective.longest: < 2s
 liveness: {heal_at: 11s, within: 4s}

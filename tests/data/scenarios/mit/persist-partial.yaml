@@ -12,5 +12,5 @@ faults:
 preconditions: [detail.elections >= 3]
 expect:
   # Three of five are always there.
-  detail.outages.no_majority: 0s
+  detail.gaps.no_majority: 0s
 liveness: {heal_at: 9s, within: 4s}

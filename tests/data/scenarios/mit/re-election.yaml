@@ -13,6 +13,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # No leader can be elected while every server is isolated. That is the only long outage without a majority.
-  detail.outages.no_majority: ">= 1900ms"
-  detail.overlaps: ">= 1"
+  detail.gaps.no_majority: ">= 1900ms"
+  detail.stale_leaders: ">= 1"
 liveness: {heal_at: 6s, within: 4s}

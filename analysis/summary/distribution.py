@@ -1,0 +1,102 @@
+"""The distribution of one quantity over many runs, with right-censored observations."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from analysis.confidence import Estimate, quantile, rank
+from analysis.formatting import format_duration, format_value
+from sim.trace.expectation import PERCENTILES
+
+_BARS = "▁▂▃▄▅▆▇█"
+_BINS = 8
+
+
+class Observed(NamedTuple):
+    """A value that is exact or, if `censored`, only a lower bound, because a run ended before the event did."""
+
+    value: float
+    censored: bool = False
+
+
+@dataclass(slots=True)
+class Distribution:
+    """The observations of one quantity: a row of the table of a `Summary`.
+
+    Attributes:
+        label: The quantity in words, such as "failover after crash of the leader".
+        unit: The unit of the values, as in `leadersim show metrics`.
+        by_seed: The observations of each run that had any.
+        fault: For outages, the index in `faults:` of their cause. Otherwise None.
+    """
+
+    label: str
+    unit: str
+    by_seed: dict[int, list[Observed]] = field(default_factory=dict)
+    fault: int | None = None
+
+    @property
+    def runs(self) -> int:
+        """The number of runs with an observation."""
+        return len(self.by_seed)
+
+    @property
+    def observations(self) -> list[Observed]:
+        """All observations, in ascending order."""
+        return sorted(observed for of_run in self.by_seed.values() for observed in of_run)
+
+    def percentile(self, name: str) -> Observed | None:
+        """Return a nearest-rank percentile, or None if there are too few runs for it.
+
+        It is censored if it would be larger had the censored observations been longer.
+
+        Args:
+            name: "p50", "p90" (needs 30 runs), "p99" (needs 300 runs) or "max".
+        """
+        probability, needed = PERCENTILES[name]
+        if self.runs < needed:
+            return None
+        observations = self.observations
+        position = rank(len(observations), probability) - 1
+        highest = sorted(math.inf if censored else value for value, censored in observations)[position]
+        return Observed(observations[position].value, highest > observations[position].value)
+
+    @property
+    def median(self) -> Estimate | None:
+        """The median with its 95 % confidence interval, or None if any observation is censored."""
+        if not self.by_seed or any(censored for _, censored in self.observations):
+            return None
+        return quantile([[value for value, _ in of_run] for of_run in self.by_seed.values()], 0.5)
+
+    @property
+    def histogram(self) -> str:
+        """A histogram in eight characters from the minimum to the maximum, or "" if it would say nothing."""
+        values = [value for value, censored in self.observations if not censored]
+        if len(values) < 2 * _BINS or self.format(Observed(values[0])) == self.format(Observed(values[-1])):
+            return ""
+        counts = [0] * _BINS
+        for value in values:
+            counts[min(_BINS - 1, int(_BINS * (value - values[0]) / (values[-1] - values[0])))] += 1
+        return "".join(_BARS[math.ceil(len(_BARS) * n / max(counts)) - 1] if n else " " for n in counts)
+
+    def format(self, observed: Observed | None) -> str:
+        """Return a value as text: "0.24 s", "> 3.0 s" if it is censored, or "-" for None.
+
+        Args:
+            observed: An observation or a percentile.
+        """
+        if observed is None:
+            return "-"
+        value, unit = observed.value, self.unit
+        text = format_duration(value * 1e9) if unit == "seconds" else format_value(value, unit)
+        return f"> {text}" if observed.censored else text
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the row as JSON values. Each percentile is None or has a `value` and `censored`."""
+        percentiles = {
+            name: (observed := self.percentile(name)) and observed._asdict() for name in PERCENTILES
+        }
+        counts = {"runs": self.runs, "count": sum(map(len, self.by_seed.values()))}
+        return {"label": self.label, "unit": self.unit, "fault": self.fault, **counts, **percentiles}
