@@ -182,14 +182,21 @@ class ScenarioFile(pytest.File):
     """One scenario file. A mistake in it is a collection error that gives the file, line and column."""
 
     def collect(self) -> Iterator[ScenarioItem]:
-        """Yield an item for each seed."""
+        """Yield an item for each seed, or one for all of them if `expect:` names a percentile."""
         from sim.errors import UserError
+        from sim.trace.expectation import PERCENTILES
 
         try:
             scenario = leadersim.load(replay_command.shortest(self.path))
         except UserError as error:
             raise self.CollectError(str(error)) from None
-        for seed in _requested_seeds(self.config) or (scenario.seed,):
+        seeds = _requested_seeds(self.config)
+        if needed := [PERCENTILES[c.percentile][1] for c in scenario.expect if c.percentile]:
+            # A fault need not cause a failover in every run, so the default has some to spare.
+            seeds = seeds or range(max(100, 2 * max(needed)))
+            yield SweepItem.from_parent(self, name=f"seeds{seeds[0]}..{seeds[-1]}", seeds=seeds)
+            return
+        for seed in seeds or (scenario.seed,):
             yield ScenarioItem.from_parent(self, name=f"seed{seed}", scenario=scenario, seed=seed)
 
 
@@ -227,6 +234,27 @@ class ScenarioItem(pytest.Item):
     def reportinfo(self) -> tuple[Path, int, str]:
         """Return the location and the name of the test."""
         return self.path, 0, f"{self._scenario.name} seed {self._seed}"
+
+
+class SweepItem(pytest.Item):
+    """A test that runs one scenario with many seeds, and checks the percentiles that it expects."""
+
+    def __init__(self, *, seeds: range, **rest: Any) -> None:
+        super().__init__(**rest)
+        self._seeds = seeds
+
+    def runtest(self) -> None:
+        """Run the sweep. Any verdict but `pass` fails the test, with the output of `leadersim run --seeds`."""
+        from leadersim.cli.output.console import harmless
+
+        summary = leadersim.sweep(replay_command.shortest(self.path), seeds=self._seeds, jobs=1).summary
+        if summary.status != "pass":
+            replays = "".join(f"\nreplay: {run['replay']}" for run in summary.not_passed[:1])
+            pytest.fail(harmless(f"{summary}{replays}"), pytrace=False)
+
+    def reportinfo(self) -> tuple[Path, int, str]:
+        """Return the location and the name of the test."""
+        return self.path, 0, f"{self.path.stem} {self.name}"
 
 
 def _report(result: leadersim.Result, command: str) -> str:

@@ -138,7 +138,7 @@ class Causes:
         self._near = [band for band in self._near if band.to_ns >= at_ns - self._memory_ns]
         hit = {node for band in self._near for node in band.start.targets}
         vital = {leader}
-        if 2 * len(hit.intersection(start.servers)) >= len(start.servers):
+        if 2 * len(hit.intersection(start.servers) - vital) >= len(start.servers):
             vital.update(start.servers)
         if hit.issuperset(start.resources):
             vital.update(start.resources)

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from analysis.result import Result
+from protocols.api import Quorum
 from sim.faults import FAULTS
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
@@ -23,6 +24,8 @@ from sim.trace.records import (
 
 BOUND = 5
 END = 100
+RECOVERY = 50
+"""The recovery bound. A fault is remembered as a cause for a fifth of it plus `BOUND`."""
 
 
 def run(records: list[Record], details: Sequence[Record] = (), **others: Any) -> Result:
@@ -43,11 +46,27 @@ def recorded(
     resources: Sequence[str] = (),
     independent: bool = False,
     end: int = END,
+    quorum: Quorum = "to_serve",
+    fenced: bool = False,
 ) -> list[Record]:
     """Return the records of a run in which all nodes start at 0 and `events` happen."""
     candidates = tuple(contenders or servers)
     first = RunStarted(
-        0, "test", "raft", 1, end, candidates, tuple(servers), (), tuple(resources), BOUND, independent
+        0,
+        "test",
+        "raft",
+        1,
+        end,
+        candidates,
+        tuple(servers),
+        (),
+        tuple(resources),
+        BOUND,
+        independent,
+        quorum=quorum,
+        fenced=fenced,
+        recovery_bound_ns=RECOVERY,
+        acquire_bound_ns=BOUND,
     )
     nodes = dict.fromkeys([*servers, *candidates, *resources])
     return [first, *(Started(0, node, 0) for node in nodes), *events, RunEnded(end, "duration")]

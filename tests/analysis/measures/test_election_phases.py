@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from analysis.measures.election_phases import Election, elections, search_elections
+from analysis.measures.election_phases import Election
+from analysis.measures.facts import Facts
 from sim.trace.records import (
     Answered,
     Campaigned,
@@ -17,7 +18,7 @@ from sim.trace.records import (
     Served,
     Started,
 )
-from tests.support.handmade_runs import BOUND, END, crash, isolation, recorded
+from tests.support.handmade_runs import BOUND, END, crash, isolation, recorded, run
 
 SERVICE: list[Record] = [
     Campaigned(4, "a", 1),
@@ -39,11 +40,16 @@ SUCCESSION: list[Record] = [
 """B comes into service in term 2."""
 
 
-def rows(*events: Record) -> list[tuple[str, str, int | None, int | None]]:
-    """Return (cause, old leader, time of the fault, length to service) of each election but the first."""
+def elections(records: list[Record]) -> list[Election]:
+    """Return the elections of a run."""
+    return Facts(run(records)).elections
+
+
+def rows(*events: Record) -> list[tuple[str, int, int | None]]:
+    """Return (old leader, start, duration until service) of each election but the first."""
     found = elections(recorded(*SERVICE, *events))
     assert (found[0].cause, found[0].served_ns) == ("start", 10)
-    return [(row.cause, row.old_leader, row.fault_at_ns, row.served_ns) for row in found[1:]]
+    return [(row.old_leader, row.fault_at_ns, row.served_ns) for row in found[1:]]
 
 
 def test_the_start_of_the_run_calls_for_a_leader() -> None:
@@ -53,7 +59,7 @@ def test_the_start_of_the_run_calls_for_a_leader() -> None:
             fault_at_ns=0, cause="start", old_leader="", old_term=0, new_leader="a", new_term=1,
             serving_leader="a", serving_term=1, elected_ns=6, announced_ns=8, served_ns=10, answered_ns=12,
             end_ns=END, first_candidacy_ns=4, winning_candidacy_ns=4,
-                last_round_began_ns=4, split_rounds=0,
+                last_round_began_ns=4, split_rounds=0, until_outage_ns=0,
         )
     ]  # fmt: skip
 
@@ -76,7 +82,7 @@ def test_a_crash_of_the_leader_and_the_phases_of_its_succession() -> None:
                  Led(53, "b", 3), Served(57, "b", 3))
     )[1]  # fmt: skip
 
-    assert (row.cause, row.old_leader, row.old_term) == ("crash", "a", 1)
+    assert (row.old_leader, row.old_term) == ("a", 1)
     assert (row.new_leader, row.new_term, row.serving_leader) == ("b", 3, "b")
     assert (row.detection_ns, row.candidacy_ns, row.votes_ns, row.first_service_ns) == (3, 7, 3, 4)
     assert (row.elected_ns, row.served_ns) == (13, 17)
@@ -96,34 +102,36 @@ def test_what_did_not_happen_by_the_end_is_censored_alone() -> None:
 
 def test_a_crash_and_restart_at_one_instant_is_a_crash() -> None:
     """The belief is gone, though the node runs again at once."""
-    assert rows(*crash(40, "a", 1), Started(40, "a", 1), *SUCCESSION) == [("crash", "a", 40, 17)]
+    assert rows(*crash(40, "a", 1), Started(40, "a", 1), *SUCCESSION) == [("a", 40, 17)]
 
 
 def test_a_pause_of_the_leader_calls_for_another() -> None:
     """The paused one believes on, but does nothing."""
     assert rows(Paused(40, "a"), *SUCCESSION, Resumed(70, "a"), Followed(71, "a", 1, "higher term")) == [
-        ("pause", "a", 40, 17)
+        ("a", 40, 17)
     ]
 
 
 def test_a_pause_that_ends_in_time_is_averted() -> None:
-    """The leader wakes up, nobody else led, and it leads on: no election, but one averted."""
+    """The leader wakes up, nobody else led, and it leads on: no election."""
     events = [*SERVICE, Paused(40, "a"), Resumed(49, "a")]
 
     assert rows(*events[len(SERVICE) :]) == []
-    assert search_elections(recorded(*events)).averted == 1
 
 
 def test_a_leader_that_wakes_up_to_step_down_has_not_recovered() -> None:
-    """Within the bound after its pause it meets a higher term: the pause is what took it."""
+    """It was not effective for any time after its pause."""
     late = [Campaigned(80, "b", 3), Led(81, "b", 3), Served(82, "b", 3)]
 
-    assert rows(Paused(40, "a"), Resumed(60, "a"), Followed(60, "a", 1, "x"), *late) == [
-        ("pause", "a", 40, 42)
-    ]
-    assert rows(Paused(40, "a"), Resumed(60, "a"), Followed(60 + BOUND - 1, "a", 1, "x"), *late) == [
-        ("pause", "a", 40, 42)
-    ]
+    assert rows(Paused(40, "a"), Resumed(60, "a"), Followed(60, "a", 1, "x"), *late) == [("a", 40, 42)]
+
+
+def test_the_election_of_a_lease_is_dated_from_the_loss_of_contact() -> None:
+    """The holder goes on until it steps down at 48."""
+    events = [*SERVICE, LinksCut(40, isolation("a")), Followed(48, "a", 1, "x"), *SUCCESSION]
+    row = elections(recorded(*events, quorum="to_elect"))[1]
+
+    assert (row.fault_at_ns, row.until_outage_ns, row.served_ns) == (40, 8, 17)
 
 
 def test_a_leader_that_led_on_for_the_bound_has_recovered() -> None:
@@ -131,7 +139,7 @@ def test_a_leader_that_led_on_for_the_bound_has_recovered() -> None:
     late = [Led(81, "b", 3), Served(82, "b", 3)]
 
     assert rows(Paused(40, "a"), Resumed(60, "a"), Followed(60 + BOUND, "a", 1, "x"), *late) == [
-        ("unforced", "a", 65, 17)
+        ("a", 65, 17)
     ]
 
 
@@ -139,8 +147,8 @@ def test_a_leader_cut_off_from_a_majority_calls_for_another() -> None:
     """One direction is enough: a leader that is not heard cannot commit."""
     mute = tuple(link for link in isolation("a") if link[0] == "a")
 
-    assert rows(LinksCut(40, isolation("a")), *SUCCESSION) == [("partition", "a", 40, 17)]
-    assert rows(LinksCut(40, mute), *SUCCESSION) == [("partition", "a", 40, 17)]
+    assert rows(LinksCut(40, isolation("a")), *SUCCESSION) == [("a", 40, 17)]
+    assert rows(LinksCut(40, mute), *SUCCESSION) == [("a", 40, 17)]
 
 
 def test_a_leader_that_keeps_a_majority_is_not_cut_off() -> None:
@@ -157,14 +165,14 @@ def test_links_healed_and_cut_at_one_instant_were_never_whole() -> None:
     """A partition that moves on at 45 leaves the leader cut off since 40."""
     moved = [LinksHealed(45, isolation("a")), LinksCut(45, isolation("a"))]
 
-    assert rows(LinksCut(40, isolation("a")), *moved, *SUCCESSION) == [("partition", "a", 40, 17)]
+    assert rows(LinksCut(40, isolation("a")), *moved, *SUCCESSION) == [("a", 40, 17)]
 
 
 def test_a_fault_on_a_recovered_leader_begins_another_election() -> None:
     """Healed at 45, crashed at 48: it served in between, and the crash is what counts."""
     healed = [LinksCut(40, isolation("a")), LinksHealed(45, isolation("a"))]
 
-    assert rows(*healed, LinksCut(48, isolation("a")), *SUCCESSION) == [("partition", "a", 48, 9)]
+    assert rows(*healed, LinksCut(48, isolation("a")), *SUCCESSION) == [("a", 48, 9)]
 
 
 def test_a_leader_whose_followers_are_down_has_lost_its_quorum() -> None:
@@ -172,9 +180,7 @@ def test_a_leader_whose_followers_are_down_has_lost_its_quorum() -> None:
     down = [*crash(40, "b"), *crash(41, "c")]
 
     assert rows(*down, Started(45, "b", 1)) == []
-    assert rows(*down, Followed(44, "a", 1, "no quorum"), Started(45, "b", 1), *SUCCESSION) == [
-        ("quorum", "a", 41, 16)
-    ]
+    assert rows(*down, Followed(44, "a", 1, "no quorum"), Started(45, "b", 1), *SUCCESSION) == [("a", 41, 16)]
 
 
 def test_a_leader_that_falls_before_it_served_does_not_end_the_election() -> None:
@@ -196,4 +202,4 @@ def test_a_leader_that_falls_before_it_served_at_the_end() -> None:
     """Belief was reached, service was not: it is unfinished there only."""
     row = elections(recorded(*SERVICE, *crash(40, "a", 1), Led(53, "b", 2), *crash(54, "b", 2)))[1]
 
-    assert (row.elected_ns, row.served_ns, row.serving_leader, row.not_recovered) == (13, None, None, False)
+    assert (row.elected_ns, row.served_ns, row.serving_leader, row.not_recovered) == (13, None, None, True)

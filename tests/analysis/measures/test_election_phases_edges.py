@@ -2,68 +2,39 @@
 
 from __future__ import annotations
 
-from analysis.measures.election_phases import elections, search_elections
 from sim.trace.records import (
     Campaigned,
-    FaultEnded,
     Followed,
     LeaderKnown,
     Led,
-    LinksCut,
-    LinksHealed,
     Paused,
     Resumed,
     Served,
     Started,
 )
-from tests.analysis.measures.test_election_phases import SERVICE, SUCCESSION, rows
-from tests.support.handmade_runs import crash, fault, isolation, recorded
+from tests.analysis.measures.test_election_phases import SERVICE, SUCCESSION, elections, rows
+from tests.support.handmade_runs import crash, recorded
 
 
 def test_a_leader_that_steps_down_without_a_fault() -> None:
     """Counted from when it stepped down, since it led until then."""
-    assert rows(Followed(45, "a", 1, "bored"), *SUCCESSION) == [("unforced", "a", 45, 12)]
+    assert rows(Followed(45, "a", 1, "bored"), *SUCCESSION) == [("a", 45, 12)]
 
 
 def test_a_candidate_under_way_when_the_leader_steps_down_detected_at_once() -> None:
-    """The candidacy at 44 made the leader step down at 45: no phase is negative."""
+    """The candidacy at 44 made the leader step down at 45, so the election begins with it."""
     row = elections(
         recorded(*SERVICE, Campaigned(44, "b", 2), Followed(45, "a", 1, "higher term"), Led(47, "b", 2),
                  Served(49, "b", 2))
     )[1]  # fmt: skip
 
-    assert (row.cause, row.fault_at_ns) == ("unforced", 45)
-    assert (row.detection_ns, row.candidacy_ns, row.votes_ns, row.first_service_ns) == (0, 0, 2, 2)
+    assert (row.cause, row.fault_at_ns) == ("none", 44)
+    assert (row.detection_ns, row.candidacy_ns, row.votes_ns, row.first_service_ns) == (0, 0, 3, 2)
 
 
 def test_a_sound_leader_that_is_overtaken() -> None:
     """Nothing was wrong until the other set out: counted from the candidacy that won."""
-    assert rows(*SUCCESSION, Followed(70, "a", 1, "higher term")) == [("unforced", "a", 50, 7)]
-
-
-def test_another_fault_on_the_leader_is_the_cause() -> None:
-    """It was slow, and stepped down; a fault on another node, or one that is over, is no cause."""
-    fall = [Followed(45, "a", 1, "no quorum heard"), *SUCCESSION]
-
-    assert rows(fault(40, 0, "slow_disk", "a"), *fall) == [("slow_disk", "a", 45, 12)]
-    assert rows(fault(40, 0, "slow_disk", "a"), fault(41, 1, "slow", "a"), *fall) == [("slow", "a", 45, 12)]
-    assert rows(fault(40, 0, "slow_disk", "b"), *fall) == [("unforced", "a", 45, 12)]
-    assert rows(fault(40, 0, "slow_disk", "a"), FaultEnded(44, 0, "slow_disk", ("a",)), *fall) == [
-        ("unforced", "a", 45, 12)
-    ]
-
-
-def test_a_leader_that_is_overtaken_while_some_of_its_links_are_cut() -> None:
-    """It kept a majority, but the one that it lost did not hear of it: this was forced."""
-    assert rows(LinksCut(40, isolation("a", "b")), *SUCCESSION) == [("partition", "a", 50, 7)]
-    assert rows(fault(39, 0, "flap", "a"), LinksCut(40, isolation("a", "b")), *SUCCESSION) == [
-        ("flap", "a", 50, 7)
-    ]
-    assert rows(LinksCut(40, isolation("c", "b")), *SUCCESSION) == [("unforced", "a", 50, 7)]
-    assert rows(LinksCut(40, isolation("a", "k")), *SUCCESSION) == [("unforced", "a", 50, 7)]
-    assert rows(LinksCut(40, isolation("a", "b")), LinksHealed(46, isolation("a", "b")), *SUCCESSION) == [
-        ("unforced", "a", 50, 7)
-    ]
+    assert rows(*SUCCESSION, Followed(70, "a", 1, "higher term")) == [("a", 50, 7)]
 
 
 def test_faults_on_followers_are_no_election() -> None:
@@ -94,7 +65,7 @@ def test_a_new_term_of_the_same_leader_is_an_election_of_length_zero() -> None:
     """A holder that leads on under a new term was never away."""
     row = elections(recorded(*SERVICE, Led(45, "a", 2), Served(46, "a", 2)))[1]
 
-    assert (row.cause, row.fault_at_ns, row.elected_ns, row.served_ns) == ("unforced", 45, 0, 1)
+    assert (row.cause, row.fault_at_ns, row.elected_ns, row.served_ns) == ("none", 45, 0, 1)
 
 
 def test_sample_keeps_the_censored() -> None:
@@ -111,28 +82,18 @@ def test_a_candidacy_from_before_the_leader_served_counts_from_there() -> None:
 
     assert [(row.cause, row.fault_at_ns, row.elected_ns) for row in found] == [
         ("start", 0, 6),
-        ("unforced", 10, 4),
+        ("none", 10, 4),
     ]
 
 
 def test_service_of_an_older_term_is_not_that_of_the_new_leader() -> None:
     """c leads in term 3; the first command that b commits in term 2 does not end the election."""
-    events = [Led(6, "b", 2), Followed(7, "b", 2, "x"), Served(8, "b", 2), *crash(9, "b"), Led(10, "c", 3)]
     other = [Led(6, "c", 3), Served(8, "b", 2), Served(12, "c", 3)]
 
-    assert elections(recorded(*events))[0].serving_leader == "b"
     assert (elections(recorded(*other))[0].serving_leader, elections(recorded(*other))[0].served_ns) == (
         "c",
         12,
     )
-
-
-def test_an_election_that_follows_a_short_recovery_is_not_averted_by_the_end() -> None:
-    """The old leader recovered at 45, b led at 47 and never served."""
-    events = [Paused(40, "a"), Resumed(45, "a"), Led(47, "b", 2)]
-    found = search_elections(recorded(*SERVICE, *events))
-
-    assert (len(found.elections), found.averted) == (2, 0)
 
 
 def test_candidacies_that_cannot_have_won_or_failed_are_left_out() -> None:

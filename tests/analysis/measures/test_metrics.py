@@ -10,6 +10,7 @@ from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
     Answered,
     Campaigned,
+    FaultEnded,
     Followed,
     LeaderKnown,
     Led,
@@ -20,7 +21,7 @@ from sim.trace.records import (
     Violated,
     WriteJudged,
 )
-from tests.support.handmade_runs import BOUND, crash, isolation, recorded, run
+from tests.support.handmade_runs import BOUND, crash, fault, isolation, recorded, run
 
 EVENTS: list[Record] = [
     Campaigned(4, "a", 1), Led(6, "a", 1), LeaderKnown(8, "b", "a", 1), Served(10, "a", 1),
@@ -38,7 +39,7 @@ EVENTS: list[Record] = [
 ]  # fmt: skip
 
 SECONDS = {
-    "failover_time": 17, "election_time": 13, "recovery_time": 17, "startup_time": 10, "downtime": 27,
+    "startup_time": 10, "downtime": 27,
     "split_brain_time": 0,
     "detail.election.detection": 4, "detail.election.candidacy": 3, "detail.election.votes": 2.5,
     "detail.election.first_service": 4,
@@ -51,10 +52,11 @@ SECONDS = {
 }  # fmt: skip
 """In units of the run. The system is out 0-10, 40-57 and 90-100, in the last without a quorum."""
 NUMBERS = {
-    "availability": 0.7, "split_brain_incidents": 0, "lost_writes": 2, "same_term": 0, "failed_writes": 0.6,
+    "availability": 0.7, "split_brain_incidents": 0, "lost_writes": 2, "same_term": 0, "failed_writes": 1, "outages": 2, "leadership_lost": 2, "recovery_timeouts": 0,
+
     "messages_per_second": 5e8,
     "detail.elections": 3, "not_recovered": 1, "detail.split_votes": 1,
-    "leader_changes": 1, "detail.unforced_changes": 0, "detail.leaderships": 2, "detail.highest_term": 3,
+    "leader_changes": 1, "detail.unforced_changes": 1, "detail.leaderships": 2, "detail.highest_term": 3,
     "detail.stale_leaders": 1, "detail.writes.accepted": 7, "detail.writes.refused": 1,
     "detail.gaps.effective": 3, "detail.gaps.claimed": 2, "detail.gaps.client": 1,
     "detail.operations": 5, "detail.operations.ok": 3, "detail.operations.fail": 1,
@@ -108,7 +110,7 @@ def test_election_times_by_their_end(end: str, shortest: int, longest: int) -> N
     found = measured()
 
     assert found[f"detail.election.{end}.shortest"] == shortest / 1e9
-    assert found[f"detail.election.{end}.longest"] == longest / 1e9
+    assert found.at_least(f"detail.election.{end}.longest") == longest / 1e9
 
 
 def test_all_names_of_the_catalogue_and_the_violated_properties_are_there() -> None:
@@ -141,6 +143,7 @@ def test_a_run_in_which_nothing_happened() -> None:
         "detail.bytes",  # nobody asked the messages for their sizes
         *(name for name in METRICS if name.startswith("detail.anomalies")),  # no workload
         *("failover_time", "election_time", "recovery_time", "handover_time", "startup_time"),
+        *("acquire_time", "longest_outage"),
         *("stale_writes", "lost_writes", "failed_writes"),
     }
     assert (found["downtime"], found["availability"]) == (1e-7, 0)
@@ -167,8 +170,10 @@ def test_a_run_of_no_length_has_no_shares_and_rates() -> None:
 def test_an_unforced_change_is_one_without_a_fault_on_the_incumbent() -> None:
     """b takes over from the crashed a, c from the sound b; c leads on under a new term: no change."""
     events = [
-        Led(6, "a", 1), Served(7, "a", 1), *crash(15, "a", 1), Led(20, "b", 2), Served(21, "b", 2),
-        Led(35, "c", 3), Served(36, "c", 3), Followed(40, "c", 3, "x"), Led(45, "c", 4), Served(46, "c", 4),
+        Led(6, "a", 1), Served(7, "a", 1), fault(15, 0, "crash", "a"), *crash(15, "a", 1), Started(16, "a", 1), FaultEnded(16, 0, "crash", ("a",)),
+        Led(20, "b", 2), Served(21, "b", 2),
+        Led(35, "c", 3), Served(36, "c", 3), Followed(36, "b", 2, "x"),
+        Followed(40, "c", 3, "x"), Led(45, "c", 4), Served(46, "c", 4),
     ]  # fmt: skip
     found = Metrics(run(recorded(*events)))
 
@@ -208,11 +213,11 @@ def test_at_least_bounds_what_is_censored() -> None:
 
     assert found.at_least("detail.election.elected.longest") == 1e-7
     assert found.at_least("detail.latency.p99") is None
-    assert measured().at_least("detail.election.elected.longest") is None
+    assert measured().at_least("startup_time") is None
 
 
 def test_a_time_that_the_end_of_the_run_cut_off_has_a_lower_limit() -> None:
-    """It may still decide an expectation. The longest is known if a longer one was over."""
+    """It may still decide an expectation. A longer one that was over raises the bound, but may not be the longest."""
     short, long = crash(98, "a", 1), crash(40, "a", 1)
     served = [Led(6, "a", 1), Served(7, "a", 1)]
     back = [Started(70, "a", 1), Led(72, "a", 2), Served(73, "a", 2), *crash(90, "a", 2)]
@@ -220,11 +225,7 @@ def test_a_time_that_the_end_of_the_run_cut_off_has_a_lower_limit() -> None:
     cut_off, known = (Metrics(run(recorded(*served, *events))) for events in (short, [*long, *back]))
 
     assert [(cut_off[name], cut_off.at_least(name)) for name in names] == [(None, 2e-9)] * 3
-    assert [(known[name], known.at_least(name)) for name in names] == [
-        (33e-9, None),
-        (32e-9, None),
-        (33e-9, None),
-    ]
+    assert [known.at_least(name) for name in names] == [33e-9, 32e-9, 33e-9]
     assert Metrics(run(recorded())).at_least("startup_time") == 1e-7
 
 

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from analysis.measures.verdict import Outcome, Verdict, judge
 from leadersim.loading import from_dict
 from sim.trace.expectation import Condition
 from sim.trace.records import Followed, Led, Record, Served, Violated
-from tests.support.handmade_runs import recorded, run
+from tests.support.handmade_runs import crash, fault, recorded, run
 
 SERVICE: list[Record] = [Led(6, "a", 1), Served(10, "a", 1)]
 
@@ -49,7 +51,7 @@ def test_an_expectation_that_does_not_hold_fails() -> None:
     """And says what was expected and measured."""
     found = verdict(expect="detail.elections == 2")
 
-    assert (found.status, found.reasons) == ("fail", ("expected detail.elections == 2: measured 1",))
+    assert (found.status, found.reasons) == ("fail", ("detail.elections is 1, expected == 2",))
     assert found.expectations == (Outcome(line("detail.elections == 2"), 1, False),)
 
 
@@ -59,7 +61,7 @@ def test_what_was_never_reached_is_inconclusive() -> None:
 
     assert (missed.status, missed.reasons) == (
         "inconclusive",
-        ("never reached leader_changes >= 1: measured 0",),
+        ("precondition not met: leader_changes is 0, expected >= 1",),
     )
     assert verdict(preconditions="leader_changes >= 1", expect="detail.elections == 2").status == "fail"
     assert verdict(preconditions="detail.latency.p50 < 1").status == "inconclusive"
@@ -70,7 +72,7 @@ def test_an_expectation_that_compared_nothing_is_inconclusive() -> None:
     found = verdict(expect="detail.latency.p99 < 1,detail.elections == 1")
 
     assert found.status == "inconclusive"
-    assert found.reasons == ("compared nothing: detail.latency.p99 < 1: nothing was measured",)
+    assert found.reasons == ("detail.latency.p99 is not measured, expected < 1",)
     assert found.expectations[0] == Outcome(line("detail.latency.p99 < 1"), None, None)
 
 
@@ -79,7 +81,7 @@ def test_a_violation_fails_the_run() -> None:
     found = verdict(violated("election_safety"))
 
     assert found.status == "fail"
-    assert found.reasons == ("election_safety violated at 0.000000 s (a, b): term 3",)
+    assert found.reasons == ("election_safety violated at 0.0 s by a, b: term 3",)
     assert found.violations == (violated("election_safety"),)
     assert verdict(violated("convergence")).status == "fail"
 
@@ -139,9 +141,7 @@ def test_a_demanded_level_of_split_brain_covers_its_properties() -> None:
     assert verdict(*twin, violated("election_safety"), expect="same_term >= 1").status == "pass"
     assert verdict(*twin, violated("log_matching"), expect="same_term >= 1").status == "fail"
     assert verdict(violated("log_matching"), expect="lost_writes >= 1").status == "pass"
-    assert (
-        verdict(*later, violated("exclusive_leadership"), expect="stale_leader_time > 0").status == "pass"
-    )
+    assert verdict(*later, violated("exclusive_leadership"), expect="stale_leader_time > 0").status == "pass"
 
 
 def test_a_demanded_flaw_that_did_not_show_fails() -> None:
@@ -160,9 +160,9 @@ def test_a_demanded_flaw_that_did_not_show_fails() -> None:
 def test_a_censored_election_time_is_compared_with_what_it_must_exceed(text: str, ok: bool | None) -> None:
     """Nobody led for the 1e-7 s of the run; if that does not decide the comparison, nothing does."""
     condition = line(f"detail.election.elected.longest {text}")
-    found = judge(run(recorded()), [], [condition])
+    found = judge(run(recorded()), [], [condition, line("not_recovered == 1")])
 
-    assert found.expectations == (Outcome(condition, None, ok, 1e-7),)
+    assert found.expectations[0] == Outcome(condition, None, ok, 1e-7)
     assert found.status == {True: "pass", False: "fail", None: "inconclusive"}[ok]
 
 
@@ -170,9 +170,27 @@ def test_the_reason_of_a_censored_expectation() -> None:
     """Says how long was waited in vain."""
     found = judge(run(recorded()), [], [line("detail.election.elected.longest < 5e-8")])
 
-    assert found.reasons == (
-        "expected detail.election.elected.longest < 5e-8: not reached by the end of the run, at least 1e-07",
-    )
+    assert "detail.election.elected.longest is > 100ns (not recovered), expected < 5e-8" in found.reasons
+
+
+@pytest.mark.parametrize(
+    ("events", "expect", "status"),
+    [
+        (crash(20, "a", 1), "", "fail"),
+        (crash(20, "a", 1), "not_recovered == 1", "pass"),
+        (crash(20, "a", 1), "not_recovered <= 1", "fail"),
+        ([*crash(20, "a", 1), *crash(20, "b")], "", "inconclusive"),
+        ([*crash(20, "a", 1), *crash(20, "b")], "not_recovered == 1", "pass"),
+        ([*crash(20, "a", 1), *crash(20, "b"), violated("monotone_term")], "", "fail"),
+        ([replace(fault(20, 0, "crash"), missed=True)], "", "inconclusive"),
+        ([replace(fault(20, 0, "crash"), missed=True), fault(30, 0, "crash", "b")], "", "pass"),
+    ],
+)
+def test_a_run_without_recovery_or_with_a_missed_fault_does_not_pass(
+    events: list[Record], expect: str, status: str
+) -> None:
+    """It fails if a leader was possible, and is inconclusive otherwise, unless the scenario expects it."""
+    assert verdict(*events, expect=expect).status == status
 
 
 def test_a_condition_on_no_metric_is_refused() -> None:

@@ -1,0 +1,160 @@
+"""When there was an effective leader, a stale leader or split brain, on hand-made runs."""
+
+from __future__ import annotations
+
+from analysis.measures.timeline import overlaps_ns, timeline, total_ns
+from sim.trace.records import (
+    Followed,
+    Led,
+    LinksCut,
+    LinksHealed,
+    Paused,
+    Record,
+    Resumed,
+    Served,
+    Stalled,
+    Started,
+)
+from tests.support.handmade_runs import END, crash, isolation, recorded
+
+SERVICE: list[Record] = [Led(5, "a", 1), Served(8, "a", 1)]
+
+
+def gaps(*events: Record) -> list[tuple[int, int]]:
+    """Return when the system was missing after a came into service at 8."""
+    first, *others = timeline(recorded(*SERVICE, *events)).gaps
+    assert first == (0, 8)
+    return others
+
+
+def test_service_begins_with_the_first_commit_and_leadership_with_belief() -> None:
+    """And what is up at the end has no outage there."""
+    line = timeline(recorded(*SERVICE))
+
+    assert (line.gaps, line.unclaimed, line.electable) == ([(0, 8)], [(0, 5)], [(0, END)])
+
+
+def test_a_run_without_a_leader_is_one_outage() -> None:
+    """From its start to its end, in both views."""
+    line = timeline(recorded())
+
+    assert (line.gaps, line.unclaimed) == ([(0, END)], [(0, END)])
+
+
+def test_a_new_term_has_to_serve_first() -> None:
+    """Having served in a term before does not help."""
+    assert gaps(Led(20, "a", 2), Served(23, "a", 2)) == [(20, 23)]
+
+
+def test_crash_pause_and_partition_of_the_leader_end_service() -> None:
+    """Until the leader is back, or another serves."""
+    successor = [Led(25, "b", 2), Served(27, "b", 2)]
+
+    assert gaps(*crash(20, "a", 1), *successor) == [(20, 27)]
+    assert gaps(Paused(20, "a"), Resumed(24, "a")) == [(20, 24)]
+    assert gaps(LinksCut(20, isolation("a")), LinksHealed(24, isolation("a"))) == [(20, 24)]
+    assert gaps(LinksCut(20, isolation("a")), *successor, LinksHealed(40, isolation("a"))) == [(20, 27)]
+
+
+def test_a_paused_believer_is_no_leadership() -> None:
+    """The view is about somebody who could act."""
+    line = timeline(recorded(*SERVICE, Paused(20, "a"), Resumed(24, "a")))
+
+    assert line.unclaimed == [(0, 5), (20, 24)]
+
+
+def test_a_leader_without_a_majority_of_running_servers_does_not_serve() -> None:
+    """It leads, but nothing commits; and no quorum exists anywhere."""
+    line = timeline(recorded(*SERVICE, *crash(20, "b"), *crash(21, "c"), Started(30, "c", 1)))
+
+    assert line.gaps == [(0, 8), (21, 30)]
+    assert line.unclaimed == [(0, 5)]
+    assert line.electable == [(0, 21), (30, END)]
+
+
+def test_a_stall_counts_from_when_the_command_was_issued() -> None:
+    """Two overlapping stalls are one outage."""
+    assert gaps(Stalled(30, "a", 1, 22)) == [(22, 30)]
+    assert gaps(Stalled(30, "a", 1, 22), Stalled(34, "a", 1, 28)) == [(22, 34)]
+
+
+def test_a_stall_counts_against_its_leader_only() -> None:
+    """a, cut off, hangs on a command while b serves."""
+    events = [LinksCut(20, isolation("a")), Led(25, "b", 2), Served(27, "b", 2), Stalled(END, "a", 1, 21)]
+
+    assert gaps(*events) == [(20, 27)]
+
+
+def test_what_is_over_within_an_instant_takes_no_time() -> None:
+    """A hand-over and a healed-and-cut link at one instant."""
+    assert gaps(Followed(20, "a", 1, "x"), Led(20, "b", 2), Served(20, "b", 2)) == []
+    assert gaps(LinksCut(20, isolation("a")), LinksHealed(20, isolation("a"))) == []
+
+
+def test_a_leader_that_is_no_server_needs_a_resource_and_nobody_else() -> None:
+    """x holds a lease: cut off from every server it serves on, but not when it reaches no resource."""
+    events = [
+        Led(5, "x", 1),
+        Served(8, "x", 1),
+        LinksCut(20, isolation("x", "abc")),
+        LinksCut(30, isolation("x", "r")),
+        LinksHealed(40, isolation("x", "r")),
+        *crash(50, "r"),
+    ]
+
+    def missing(*resources: str) -> list[tuple[int, int]]:
+        return timeline(recorded(*events, contenders=("x",), resources=resources)).gaps
+
+    assert missing() == [(0, 8)]
+    assert missing("r") == [(0, 8), (30, 40), (50, END)]
+
+
+def test_a_contender_could_lead_while_it_reaches_a_service_with_a_quorum() -> None:
+    """x reaches one server of three, which has a quorum until c is gone too; independent ones do not do."""
+    events = [LinksCut(20, isolation("x", "bc")), *crash(30, "b"), *crash(40, "c"), Paused(50, "x")]
+
+    def quorum(independent: bool) -> list[tuple[int, int]]:
+        return timeline(recorded(*events, contenders=("x",), independent=independent)).electable
+
+    assert quorum(independent=False) == [(0, 40)]
+    assert quorum(independent=True) == [(0, 20)]
+
+
+def test_interval_arithmetic() -> None:
+    """Overlaps of each gap with several intervals; ends that touch do not overlap."""
+    assert overlaps_ns([(0, 10), (10, 20), (30, 40)], [(2, 4), (6, 12), (15, 35), (40, 50)]) == [6, 7, 5]
+    assert overlaps_ns([(0, 10)], []) == [0]
+    assert total_ns([(0, 3), (5, 9)]) == 7
+
+
+OVERLAP = [
+    Paused(20, "a"),
+    Led(25, "b", 2),
+    Served(27, "b", 2),
+    Resumed(40, "a"),
+    Followed(60, "a", 1, "lost"),
+]
+
+
+def test_split_brain_needs_two_running_leaders_that_act_alone() -> None:
+    """A leader that needs a quorum is only stale, unless the workload writes to a store."""
+    consensus = timeline(recorded(*SERVICE, *OVERLAP))
+
+    assert (consensus.split_brain, consensus.stale_leader) == ([], [(25, 60)])
+    assert timeline(recorded(*SERVICE, *OVERLAP, resources=["r"])).split_brain == [(40, 60)]
+    assert timeline(recorded(*SERVICE, *OVERLAP, quorum="to_elect")).split_brain == [(40, 60)]
+
+
+def test_two_leaders_in_one_term_are_split_brain_in_any_protocol() -> None:
+    """Both can commit."""
+    assert timeline(recorded(*SERVICE, Led(20, "b", 1))).split_brain == [(20, END)]
+
+
+def test_a_leader_stays_stale_when_its_successor_fails() -> None:
+    """It was replaced all the same."""
+    assert timeline(recorded(*SERVICE, Led(20, "b", 2), *crash(30, "b", 2))).stale_leader == [(20, END)]
+
+
+def test_a_leader_loses_its_quorum_to_its_successor() -> None:
+    """No link of a is cut, but a majority has voted for b."""
+    assert gaps(Led(20, "b", 2), Served(23, "b", 2)) == [(20, 23)]
