@@ -30,6 +30,7 @@ from sim.trace.run_data import Run
 MAX_LINES = 10
 MESSAGES_PER_NODE = 2
 """How many of the last received messages are shown for each node involved."""
+_ENDINGS = {"crash": "is killed", "power off": "dies with its machine", "stop": "stops", "exit": "exits"}
 SHOWN_BY_NODE = ("crash", "pause")
 """Categories of faults that need no line of their own, because each affected node gets one."""
 MAX_FIELDS, MAX_VALUE = 3, 100_000
@@ -78,9 +79,9 @@ def _describe(record: Any, faults: Mapping[int, FaultStarted]) -> str:
         case Followed():
             return f"{record.node} no longer leads: {record.reason}"
         case Crashed():
-            return f"{record.node} crashes"
+            return f"{record.node} {_ENDINGS.get(record.cause, 'crashes')}"
         case Paused():
-            return f"{record.node} is paused"
+            return f"{record.node} {'freezes with its machine' if record.frozen else 'is paused'}"
         case Resumed():
             return f"{record.node} resumes"
         case Started() if record.incarnation:

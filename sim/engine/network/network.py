@@ -217,9 +217,11 @@ class Network:
         link.refusals.send(Refused(target))
 
     def connect(self, source: Machine, target: str) -> None:
-        """Arrange for `source` to receive `Refused` when the process at `target` ends."""
-        if self._nodes[target].process is not None:
-            self._connected.setdefault(target, {})[source.name] = source.incarnation
+        """Arrange for `source` to receive `Refused` when the process at `target` ends.
+
+        That process need not exist yet: it may start while the request to connect is in flight.
+        """
+        self._connected.setdefault(target, {})[source.name] = source.incarnation
 
     def disconnect(self, target: Machine) -> None:
         """Notify the peers of a process that has ended, unless its machine is down too."""

@@ -168,7 +168,7 @@ def test_a_fault_of_the_fuzzer_is_described_in_words() -> None:
     when = {"event": "received", "nth": 3, "message": "renew_reply"}
     fault = {"when": when, "pause": "leader", "for": {"uniform": ["1s", "2s"]}, "stream": 4}
 
-    assert phrase(fault) == "pause of the leader (for 1s to 2s, on receiving renew reply, 1 in 3)"
+    assert phrase(fault) == "process pause of the leader (for 1s to 2s, on receiving renew reply, 1 in 3)"
     late = {"at": "0s", "degrade": {"message": "vote_reply", "latency": "1s"}, "for": "2s"}
     assert phrase(late) == "network degradation with latency 1s for each vote reply (for 2s, at 0s)"
     apart = {"at": "0s", "partition": [["n1", "n2"], ["others"]]}
@@ -182,7 +182,7 @@ def test_either_of_two_faults_is_enough(incident: str, capsys: pytest.CaptureFix
 
     assert status(["explain", incident]) == 0
     screen = capsys.readouterr().out
-    assert screen.startswith("The pause of the leader (for 40s, at 60s) or the pause of the leader")
+    assert screen.startswith("The process pause of the leader (for 40s, at 60s) or the process pause of")
     assert max(map(len, screen.splitlines())) <= 80
     assert "irrelevant" not in screen
     assert "made no difference" not in " ".join(screen.split())
@@ -204,7 +204,9 @@ def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.Ca
     faults = "faults=[{at: 20s, crash: leader}, {at: 80s, crash: leader}]"
 
     assert status(["explain", incident, "--set", faults, "--set", "expect={detail.leaderships: '<= 2'}"]) == 0
-    assert capsys.readouterr().out.startswith("The crash of the leader (at 20s) and the crash of the leader")
+    assert capsys.readouterr().out.startswith(
+        "The process crash of the leader (at 20s) and the process crash"
+    )
 
 
 class Raises(Raft):

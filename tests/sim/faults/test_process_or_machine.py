@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from leadersim.errors import ScenarioError
-from protocols.api import MS
+from protocols.api import MS, Refused
 from protocols.tcp import Connection, Connections
 from sim.cluster.cluster import Cluster
 from sim.trace.records import Crashed, FaultStarted, Paused
@@ -99,6 +99,23 @@ def test_only_a_killed_process_closes_its_connections(fault: str, noticed: bool)
 
     ends.at(9000)
     assert connection.is_open is not noticed
+
+
+def test_a_process_that_started_after_the_request_to_connect_closes_the_connection_too() -> None:
+    """Clients start before their servers, and an idle client would otherwise never notice the crash."""
+    cluster = world([{"at": "1s", "crash": "n2"}])
+    client, server = cluster.nodes["n1"], cluster.nodes["n2"]
+    refused: list[str] = []
+    process: Any = client.process
+    process.handlers[Refused] = lambda source, refusal: refused.append(source)
+    client.attach(process.handlers)
+    server.crash()
+    cluster.network.connect(client, "n2")
+    server.start()
+    cluster.network.cut(None, [("n1", "n2")], "drop")  # so that no message of n1 is refused
+
+    at(cluster, 1002)
+    assert refused == ["n2"]
 
 
 def test_a_machine_can_die_after_its_process() -> None:

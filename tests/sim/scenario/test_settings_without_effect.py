@@ -57,4 +57,6 @@ def test_it_cannot_be_varied(tmp_path: Path) -> None:
     file.write_text("{schema: 2, duration: 5s, protocol: {name: raft, preset: etcd-3.5}}", "utf-8")
 
     with pytest.raises(ScenarioError, match="no effect"):
-        leadersim.sweep(file, seeds=range(1), vary={"protocol.election_timeout": ["[150ms,300ms]", "[1s,2s]"]})
+        leadersim.sweep(
+            file, seeds=range(1), vary={"protocol.election_timeout": ["[150ms,300ms]", "[1s,2s]"]}
+        )

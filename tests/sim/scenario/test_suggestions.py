@@ -12,7 +12,7 @@ from sim.scenario import ScenarioError
     ("text", "override", "suggestion"),
     [
         ("faults: [{at: 1s, kill: leader}]", "", "crash"),
-        ("faults: [{at: 1s, freeze: leader, for: 1s}]", "", "pause"),
+        ("faults: [{at: 1s, suspend: leader, for: 1s}]", "", "pause"),
         ("faults: [{time: 1s, crash: leader}]", "", "at"),
         ("faults: [{at: 1s, isolate: leader, duration: 1s}]", "", "for"),
         ("faults: [{at: 1s, crash: primary}]", "", "leader"),

@@ -1,3 +1,4 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
 schema: 2
 name: zk-session-capped
 description: >-
