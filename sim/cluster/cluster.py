@@ -195,6 +195,7 @@ class Cluster:
 
     def finish(self) -> None:
         """Record what is known only at the end of the run."""
+        self.trace.emit("run_ending", "")
         self.leader_events.finish()
         for close in self.finalizers:
             close()

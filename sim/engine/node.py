@@ -92,6 +92,7 @@ class Node:
         "_restart_due",
         "_supervisor",
         "_table",
+        "boots",
         "clock",
         "contends",
         "disk",
@@ -138,6 +139,7 @@ class Node:
         self.process: Process | None = None
         self.host: NodeHost | None = None
         self.incarnation = -1
+        self.boots = 0  # how often the machine has come back after a failure
         self.contends = True  # false for a server that can only lead its own service
         self.numbering: AcquisitionOrder | None = None
         self.leading_term: int | None = None  # set while the process considers itself leader
@@ -181,6 +183,7 @@ class Node:
         self.incarnation += 1
         self._supervisor.started(self.now, by_supervisor)
         self._restart_due = self._ending = self.stopping = False
+        self.boots += not self.host_up
         self.host_up = True
         routes = self.network.routes[self.name]
         routes[self.name] = loopback(self, self.kernel)

@@ -1,12 +1,17 @@
 """Run the user's unmodified service on simulated clocks, network and faults (see docs/service.md).
 
 `fork_server` runs each simulation in a fresh process. In it, `process` adapts a program to the protocol
-interface, `scheduler` runs its threads, and `stdlib_patches`, `threads` and `sockets` replace the
-nondeterministic parts of the standard library.
+interface, `scheduler` runs its threads, `isolation` keeps it apart from the others, and `uncaught` records
+its exceptions. `stdlib_patches`, `threads`, `signals`, `sockets` (on `network`), `tls` and `files` replace
+parts of the standard library.
+
+The rule for all of them is to behave as CPython on Linux does, or to refuse the call. The tests compare
+programs that run both as a real process and hosted.
 """
 
 from __future__ import annotations
 
+import linecache
 import os
 import sys
 from collections.abc import Callable, Iterable, Mapping
@@ -18,7 +23,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, cast
 
 from protocols.api import SECOND, Group, Process, ProtocolSpec, Role, parameter
-from sim.errors import UserError, install_command
+from sim.errors import NotSimulated, UserError, install_command
 from sim.hosted import fork_server
 from sim.hosted.servers import Ensemble
 from sim.workloads.hosted_writes import OWN_WRITES
@@ -81,9 +86,10 @@ def service(
 ) -> ProtocolSpec:
     """Wrap an unmodified Python service as a protocol that scenarios can run.
 
-    Each contender node runs its own copy of `main` with simulated time, randomness, threads and sockets. A
-    copy that exits or raises is restarted after one second. Assign the result to a module-level name, such as
-    `SPEC` in `my_service.py`, and give `my_service:SPEC` as the protocol.
+    Each contender node runs its own copy of `main` with simulated time, randomness, threads, signals, sockets
+    and files. A copy that exits or raises is restarted as by a kubelet: after one second, and then with
+    back-off. Assign the result to a module-level name, such as `SPEC` in `my_service.py`, and give
+    `my_service:SPEC` as the protocol.
 
     Args:
         main: The entry point: a module-level function or coroutine function. It should call `leading`. Each
@@ -95,8 +101,9 @@ def service(
         writes: The actions that only a leader may perform, which are checked for stale writes. An item is
             either `module:function` or `module:Class.method`, and then each call counts as a write, or the
             host name of a server, and then each TCP send to it does.
-        isolate: Installed packages that keep state in globals, so that each copy must import them afresh.
-            Your own modules are always isolated in this way.
+        isolate: Packages that each copy must import afresh although they are shared by default. Only
+            packages with extension modules, redis, kazoo, kubernetes and what these import are shared. List
+            one if the service keeps its own state in that package's globals, or patches it.
 
     Returns:
         The specification of the protocol.
@@ -104,6 +111,7 @@ def service(
     Raises:
         UserError: The platform is not Linux, greenlet is not installed, `main` or a server cannot be imported
             by name, or an argument of `main` has no supported default.
+        NotSimulated: gevent or eventlet has patched the standard library.
 
     Example:
         In a module `my_service.py`:
@@ -134,11 +142,16 @@ def service(
                 "each node imports it by name, so it must be a top-level function of an importable module"
             )
             raise UserError(f"{function.__qualname__}: {reason}")
+    _refuse_monkey_patching(main)
     placement = _Placement(dict(servers or {}))
+    if fork_server.inside:
+        from sim.hosted import isolation
+
+        isolation.isolate(isolate)
 
     def create(host: Any, group: Group, parameters: Any, storage: Any) -> Process:
+        from sim.hosted.network import Addresses
         from sim.hosted.process import Service
-        from sim.hosted.sockets import Addresses
 
         server_nodes = placement.of(group.servers)
         program = next(
@@ -150,8 +163,8 @@ def service(
             )
         names = Addresses(tuple(dict.fromkeys((*group.contenders, *group.servers))), server_nodes)
         if program is not main:
-            return Service(host, names, program, {}, (), tuple(isolate))
-        return Service(host, names, main, _arguments(main, parameters), tuple(writes), tuple(isolate))
+            return Service(host, names, program, {}, ())
+        return Service(host, names, main, _arguments(main, parameters), tuple(writes), placement.api_server)
 
     roles = [Role("contender", "n", lambda parameters: parameters.nodes, create, NoStorage)]
     if servers:
@@ -166,9 +179,22 @@ def service(
         exclusive_leadership=True,
         guarantees=("uncaught_exception",),
         times_ns=(SECOND // 10, 10 * SECOND),
+        restart="kubelet",
         workload=OWN_WRITES if writes else None,
         runner=None if fork_server.inside else fork_server.call,
     )
+
+
+def _refuse_monkey_patching(main: Main) -> None:
+    """Refuse gevent and eventlet before the simulator uses the standard library that they have replaced."""
+    for package, module, patched in ("gevent", "monkey", "saved"), ("eventlet", "patcher", "already_patched"):
+        if getattr(sys.modules.get(f"{package}.{module}"), patched, None):
+            file = main.__code__.co_filename
+            line = next((n for n, text in enumerate(linecache.getlines(file), 1) if package in text), 1)
+            raise NotSimulated(
+                f"monkey patching by {package} is not simulated (called at {os.path.relpath(file)}:{line}); "
+                "leave it out in this test, so that the service uses threads"
+            )
 
 
 @dataclass(frozen=True, slots=True)
@@ -181,6 +207,14 @@ class _Placement:
     def count(self) -> int:
         """The total number of server nodes."""
         return sum(server.nodes if isinstance(server, Ensemble) else 1 for server in self.programs.values())
+
+    @property
+    def api_server(self) -> str | None:
+        """The host name of the Kubernetes API server, if there is one."""
+        names = (
+            name for name, server in self.programs.items() if server.__module__.endswith(".kubernetes_port")
+        )
+        return next(names, None)
 
     def of(self, nodes: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
         """Divide `nodes` among the servers, and return the nodes of each server by its name."""
@@ -280,6 +314,6 @@ async def synchronous(function: Callable[..., Any], *arguments: Any) -> Any:
 def _program() -> Any:
     from sim.hosted import stdlib_patches
 
-    if stdlib_patches.current is None or not hasattr(stdlib_patches.current, "service"):
+    if "service" not in getattr(stdlib_patches.current, "__dict__", ()):
         raise UserError("this function works only inside a simulated service: call it from `main`")
     return stdlib_patches.current

@@ -17,7 +17,7 @@ import subprocess
 import sys
 import time  # noqa: TID251  measures the CPU cost of a run; never affects the run itself
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from importlib import import_module
 from importlib.machinery import SourceFileLoader
@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from protocols import registry
 from protocols.api import ProtocolSpec
 from sim.engine import run_limits
-from sim.errors import BusyLoop, SimulatorError, UserError
+from sim.errors import BusyLoop, NotSimulated, SimulatorError, UserError
 
 if TYPE_CHECKING:
     from sim.scenario import Scenario
@@ -57,6 +57,9 @@ STARTUP_COST, EVENT_COST = 3000, 4
 """The cost of starting a hosted run, and of each of its events, in events of a built-in protocol."""
 HANG_TIMEOUT_S = 10
 """CPU seconds without progress of simulated time after which a program is considered hung."""
+IDLE_CPU_S = 0.001
+"""A program that uses less CPU time between two checks of its progress is blocked in a real system call."""
+_ERRORS = {"invalid": UserError, "refused": NotSimulated, "looped": BusyLoop, "failed": SimulatorError}
 
 
 # Client side ----------------------------------------------------------------------------------------
@@ -86,9 +89,9 @@ class ForkServer:
         atexit.register(self.close)
         self._channel.send((module, sys.path, dict(os.environ)))
         kind, reason = self._channel.recv()
-        if kind == "refused":
+        if kind in _ERRORS:
             self.close()
-            raise UserError(reason)
+            raise _ERRORS[kind](reason)
 
     def run(self, request: partial[Any]) -> Any:
         """Execute one run in a fork, add its cost to this process's totals, and return its result."""
@@ -102,12 +105,8 @@ class ForkServer:
                 self.close()  # after an interrupt, its pending reply would be mistaken for the next one
                 raise
         run_limits.add(*work)
-        if kind == "refused":
-            raise UserError(result)
-        if kind == "looped":
-            raise BusyLoop(result)
-        if kind == "failed":
-            raise SimulatorError(result)
+        if kind in _ERRORS:
+            raise _ERRORS[kind](result)
         return result
 
     def close(self) -> None:
@@ -142,13 +141,15 @@ def serve() -> None:
     global inside
     inside = True
     channel = Connection(os.dup(0))
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # a service has no input
     try:
-        module = _import(channel)
+        _import(channel)
     except Exception as error:
-        refused = str(error) if "not simulated" in str(error) else f"{type(error).__name__}: {error}"
-        channel.send(("refused", refused))
+        if "is not simulated" in str(error):
+            channel.send(("refused", str(error)))
+        else:
+            channel.send(("invalid", f"{type(error).__name__}: {error}"))
         return
-    _unload_user_modules(module)
     channel.send(("ready", ""))
     gc.collect()
     gc.freeze()
@@ -162,46 +163,39 @@ def serve() -> None:
             channel.send(("failed", f"a run ended with status {status}", 0, 0))
 
 
-def _import(channel: Connection) -> str:
-    """Import the engine, patch the standard library, import the service, and return its module name."""
+def _import(channel: Connection) -> None:
+    """Import the engine, patch the standard library, and import the service."""
     import psutil  # noqa: F401  for the memory limit; each fork would import it again
 
-    import sim.hosted.process
     import sim.run
     import sim.workloads.external_store  # noqa: F401
-    from sim.hosted import sockets, stdlib_patches, threads
+    from sim.hosted import files, isolation, process, signals, sockets, stdlib_patches, threads, tls, uncaught
 
-    for part in (stdlib_patches, threads, sockets):
-        part.install()
-    stdlib_patches.patch_imported_names(
-        (*stdlib_patches.OWN_PACKAGES, "importlib", "_frozen_importlib", "subprocess")
-    )
-    sys.stdout = sys.stderr = stdlib_patches.ServiceOutput()
     module, sys.path[:], environment = channel.recv()
     os.environ.update(environment | FIXED_ENVIRONMENT)
-    stdlib_patches.current = stdlib_patches.ImportContext()
-    try:
+    for part in (stdlib_patches, threads, signals, sockets, tls, files, uncaught, process, isolation):
+        part.install()
+    stdlib_patches.patch_imported_names(
+        (*stdlib_patches.OWN_PACKAGES, "importlib", "_frozen_importlib", "posix", "_io")
+    )
+    # This copy of the service only provides its specification. What it configures is discarded with it.
+    initial, loaded = isolation.Namespace.active, isolation.Namespace({"HOSTNAME": "import"})
+    isolation.isolate([module])
+    loaded.activate()
+    with stdlib_patches.running(stdlib_patches.ImportContext()):
         import_module(module)
-    finally:
-        stdlib_patches.current = None
-    stdlib_patches.install_stable_hashes()
-    return str(module)
-
-
-def _unload_user_modules(module: str) -> None:
-    """Remove the user's modules from `sys.modules`. Each program reimports them from cached bytecode."""
-    from sim.hosted.process import IsolatedModules
-
-    modules, codes = IsolatedModules(()), {}
     for name, value in vars(sys.modules[module]).items():
-        if isinstance(value, ProtocolSpec):  # so that looking it up does not import the module again
+        if type(value) is ProtocolSpec:  # so that looking it up does not import the module again
             registry.register(value, f"{module}:{name}")
-    for name, value in list(sys.modules.items()):
-        if name != "__main__" and modules.is_isolated(name, value):
-            loader = getattr(value, "__loader__", None)
-            if isinstance(loader, SourceFileLoader):
-                codes[loader.path] = loader.get_code(name)
-            del sys.modules[name]
+    initial.activate()
+    stdlib_patches.install_stable_hashes()
+    _cache_code(loaded.modules.values())
+
+
+def _cache_code(modules: Iterable[Any]) -> None:
+    """Keep the bytecode of these modules, which each process imports again."""
+    loaders = (getattr(module, "__dict__", {}).get("__loader__") for module in modules)
+    codes = {each.path: each.get_code(each.name) for each in loaders if isinstance(each, SourceFileLoader)}
     get_code = SourceFileLoader.get_code
     get_cached_code = lambda self, name: codes.get(self.path) or get_code(self, name)  # noqa: E731
     setattr(SourceFileLoader, "get_code", get_cached_code)  # noqa: B010
@@ -225,7 +219,6 @@ def _run_once(channel: Connection) -> NoReturn:
 def _outcome(request: partial[Any]) -> tuple[str, Any]:
     from sim.hosted import stdlib_patches
     from sim.hosted.process import Service
-    from sim.run import simulate
 
     sys.dont_write_bytecode = True
     scenario = request.args[0]
@@ -234,37 +227,39 @@ def _outcome(request: partial[Any]) -> tuple[str, Any]:
     _start_watchdog()
     gc.disable()  # else a killed program's `finally` blocks could run during another program's turn
     try:
-        result = request()
-    except UserError as error:
-        return "refused", str(error)
-    except BusyLoop as error:
-        return "looped", str(error)
-    except Exception:
-        return (
-            ("refused", stdlib_patches.refusals[0])
-            if stdlib_patches.refusals
-            else ("failed", traceback.format_exc())
-        )
+        return "done", request()
+    except Exception as error:
+        if stdlib_patches.refusals:
+            return "refused", stdlib_patches.refusals[0]
+        if isinstance(error, UserError | BusyLoop):
+            return "invalid" if isinstance(error, UserError) else "looped", str(error)
+        return "failed", traceback.format_exc()
     finally:
         stdlib_patches.current = None  # a refusal may have left it set; restore the real clock
-    if request.func is simulate and Service.first_error and not Service.leaderships:
-        reason = f"no node ever became leader; the first exception in the service was:\n{Service.first_error}"
-        return "refused", f"{scenario.protocol.name}: {reason}"
-    return "done", result
+        signal.setitimer(signal.ITIMER_REAL, 0)
 
 
 def _start_watchdog() -> None:
-    """Abort the run if a program keeps computing while simulated time does not advance."""
+    """Abort the run if a program keeps computing, or really blocks, while simulated time does not advance."""
     from sim.hosted import stdlib_patches
+    from sim.hosted.scheduler import Program
 
-    seen: list[Any] = [None]
+    seen: list[Any] = [None, 0.0, 0.0]  # a turn, and the CPU time when it was first and last seen
 
     def check_progress(*_: Any) -> None:
         program = stdlib_patches.current
-        now = program and (program.id, program.monotonic())
-        if now and now == seen[0]:
+        with stdlib_patches.running(None):
+            cpu_s = time.process_time()
+        now = isinstance(program, Program) and (program, program.now)
+        if not now or now != seen[0]:
+            seen[:2] = now, cpu_s
+        elif cpu_s - seen[1] >= HANG_TIMEOUT_S:
             stdlib_patches.refuse("busy waiting", "simulated time advances only while a program blocks")
-        seen[0] = now
+        elif cpu_s - seen[2] < IDLE_CPU_S:
+            stdlib_patches.refuse(
+                "a call that blocks in C", "use a pure-Python client or a stub in this test"
+            )
+        seen[2] = cpu_s
 
-    signal.signal(signal.SIGVTALRM, check_progress)
-    signal.setitimer(signal.ITIMER_VIRTUAL, HANG_TIMEOUT_S, HANG_TIMEOUT_S)
+    signal.signal(signal.SIGALRM, check_progress)
+    signal.setitimer(signal.ITIMER_REAL, HANG_TIMEOUT_S / 2, HANG_TIMEOUT_S / 2)

@@ -4,21 +4,29 @@ from __future__ import annotations
 
 import asyncio
 import datetime
+import functools
+import importlib.util
 import inspect
+import logging
+import os
 import signal
 import sys
 import threading
+import time  # noqa: TID251  only for the time zone
 import traceback
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager, suppress
 from importlib import import_module
-from types import ModuleType
+from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import SECOND, Handler, Stop
-from sim.errors import UserError
-from sim.hosted import stdlib_patches
-from sim.hosted.scheduler import Program
-from sim.hosted.sockets import Addresses, NetworkStack
+from protocols.api import MS, SECOND, Handler, Stop
+from sim.errors import NotSimulated, UserError
+from sim.hosted import isolation, signals, stdlib_patches, threads, uncaught
+from sim.hosted.files import Files, FileSystem
+from sim.hosted.network import Addresses, NetworkStack
+from sim.hosted.scheduler import Program, SteadyTimer, program
+from sim.hosted.stdlib_patches import UPTIME_NS, WALL_OFFSET_NS, own, running
 from sim.workloads.registry import RESOURCE
 from sim.workloads.resource import Effect
 
@@ -26,46 +34,12 @@ if TYPE_CHECKING:
     from sim.engine.node import NodeHost
 
 Main = Callable[..., Awaitable[Any] | None]
-RESTART_NS = SECOND
-"""The delay before a program that exited is restarted, as systemd or Kubernetes would do."""
-
-
-class IsolatedModules:
-    """One program's private copies of the user's modules, so that their globals die with the process.
-
-    `isolate` names installed packages that are treated in the same way.
-    """
-
-    def __init__(self, isolate: tuple[str, ...]) -> None:
-        self._isolate = isolate
-        self._modules: dict[str, ModuleType] = {}
-        self._count = 0
-
-    def is_isolated(self, name: str, module: ModuleType | None) -> bool:
-        """Return whether each program has its own copy of the module."""
-        top = name.partition(".")[0]
-        file = getattr(module, "__file__", None)
-        if top in self._isolate:
-            return True
-        return (
-            file is not None
-            and top not in stdlib_patches.OWN_PACKAGES
-            and not file.startswith(stdlib_patches.INSTALLED)
-        )
-
-    def enter(self) -> None:
-        """Put this program's copies into `sys.modules`."""
-        sys.modules.update(self._modules)
-        self._count = len(sys.modules)
-
-    def leave(self) -> None:
-        """Remove this program's copies from `sys.modules`, including any that it has just imported."""
-        if len(sys.modules) != self._count:
-            self._modules = {
-                name: module for name, module in sys.modules.items() if self.is_isolated(name, module)
-            }
-        for name in self._modules:
-            del sys.modules[name]
+POLL_NS = 10 * MS
+"""How often a leader is asked again if the function passed to `leading` reads a clock itself."""
+DRAIN_NS = SECOND
+"""How long the kernel may take to deliver what a process sent before it exited."""
+SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
+_POD_FILES = {"token": "token", "ca.crt": "certificate", "namespace": "default"}
 
 
 class Service:
@@ -76,8 +50,6 @@ class Service:
     instances: list[Service] = []  # noqa: RUF012  keeps finalizers of killed programs from running
     fenced = False
     """Whether the external store of this run checks fencing tokens."""
-    first_error = ""
-    """The traceback of the first exception that ended a program in this run."""
 
     def __init__(
         self,
@@ -86,94 +58,165 @@ class Service:
         main: Main,
         arguments: dict[str, Any],
         writes: tuple[str, ...],
-        isolate: tuple[str, ...],
+        api_server: str | None = None,
     ) -> None:
+        """Create the process. With the host name of a Kubernetes `api_server`, it runs in a pod."""
         Service.instances.append(self)
         self.host, self.main, self.arguments, self.writes = host, main, arguments, writes
-        self._node = host._node
-        self.program = program = Program(host, names.number(host.id), self._node.incarnation)
+        self._node = node = host._node
+        self.program = program = Program(host, names.number(host.id), node.incarnation)
         program.stack = stack = NetworkStack(host, program, names)
         program.service = self
-        modules = IsolatedModules(isolate)
-        program.enter, program.leave = modules.enter, self._after_turn(modules.leave)
-        self.handlers: dict[type, Handler] = {**stack.handlers, Stop: self._on_stop}
+        program.state[FileSystem] = files = FileSystem.of(node)
+        files.provide("/etc/hostname", f"{host.id}\n", program.wall())
+        environment = {"HOSTNAME": host.id}
+        if api_server is not None:
+            address = names.address[names.find(api_server, host.id)[0]]
+            environment |= {"KUBERNETES_SERVICE_HOST": address, "KUBERNETES_SERVICE_PORT": "8080"}
+            for name, text in _POD_FILES.items():
+                files.provide(f"{SERVICE_ACCOUNT}/{name}", text, program.wall())
+        self._namespace = isolation.Namespace(environment)
+        program.enter, program.leave = self._namespace.activate, self._after_turn
         self.is_leader: Callable[[], Any] = lambda: None
         self.term: int | None = None
         self._last_term = self._write_count = 0
-        self._expiry = host.timer("leads until", program.turn)
-        stores = [node for name in writes if ":" not in name for node in names.find(name, host.id)]
+        self._started = self._gone = False
+        # A deadline also passes while the process is paused: its code would see that when it resumes.
+        self._expiry = SteadyTimer(node, "leads until", self._recheck, in_kernel=False)
+        listeners = node.trace.of_node(host.id)
+        listeners["resumed"].append(lambda _: self._gone or program.resume())
+        listeners["crashed"].append(self._end)
+        node.trace.listen("run_ending", self._end)
+        stores = [store for name in writes if ":" not in name for store in names.find(name, host.id)]
         if stores:
-            stack.on_send = lambda node: self.write() if node in stores else None
+            stack.on_send = lambda peer: self.write() if peer in stores else None
+
+    @property
+    def handlers(self) -> dict[type, Handler]:
+        """The handlers of messages. `Stop` is among them only if SIGTERM does not simply kill the process."""
+        survives = not self._started or signals.is_handled(self.program, signal.SIGTERM)
+        return {**self.program.stack.handlers, **({Stop: self._on_stop} if survives else {})}
+
+    @contextmanager
+    def _inside(self) -> Iterator[None]:
+        """Run a block in the program's context, but outside its turn."""
+        previous, self.program.now = isolation.Namespace.active, self.host.now()
+        self._namespace.activate()
+        try:
+            with running(self.program):
+                yield
+        finally:
+            if stdlib_patches.current is not None:  # it has interrupted the turn of another program
+                previous.activate()
 
     # Lifecycle ----------------------------------------------------------------------------------
 
     def start(self) -> None:
         """Start the main thread."""
-        thread = threading.Thread(name="MainThread")
-        self.program.turn(lambda: self.program.start(thread, self._run))
+        self._started = True
+        self.program.turn(lambda: self.program.start(threading.Thread(name="MainThread"), self._run))
 
     def _run(self) -> None:
-        reason = "ended"
+        """Run `main`, and then exit as the interpreter does."""
+        reason = "exited with status 0"
         try:
-            main = getattr(import_module(self.main.__module__), self.main.__qualname__)
-            stdlib_patches.install_stable_hashes()
-            for target in self.writes:
-                if ":" in target:
-                    _count_calls_as_writes(target, self.write)
-            if inspect.iscoroutinefunction(main):
-                asyncio.run(main(**self.arguments))
-            else:
-                main(**self.arguments)
-        except SystemExit as exit_request:
-            reason = f"exited with {exit_request.code}"
+            self._call_main()
+        except SystemExit as request:
+            reason = self._report_exit(request)
         except BaseException as error:
-            reason = f"ended by {type(error).__name__}: {error}"[:200]
-            Service.first_error = Service.first_error or traceback.format_exc()
-            raise
-        finally:
-            self.exit(reason)
+            reason = f"ended by {type(error).__name__}"
+            uncaught.report(error)
+            with uncaught.reported():
+                sys.excepthook(*sys.exc_info())
+        with uncaught.reported():
+            threads.shut_down()
+        for function, args, kwargs in reversed(own(isolation.exit_functions)[:]):
+            with uncaught.reported():
+                function(*args, **kwargs)
+        with uncaught.reported():
+            logging.shutdown(logging._handlerList)  # type: ignore[attr-defined]
+        for file in list(own(Files).objects):
+            with suppress(OSError, ValueError):
+                file.flush()
+        self.exit(reason)
+
+    def _call_main(self) -> None:
+        sys.argv = [self.main.__module__]
+        for target in self.writes:
+            if ":" in target:
+                _count_calls_as_writes(target)
+        main = getattr(import_module(self.main.__module__), self.main.__qualname__)
+        if inspect.iscoroutinefunction(main):
+            asyncio.run(main(**self.arguments))
+        elif inspect.iscoroutine(result := main(**self.arguments)):  # a decorator hides that it is one
+            asyncio.run(result)
+
+    def _report_exit(self, request: SystemExit, frames: Any = None) -> str:
+        """Record an explicit exit, unless the process was told to stop. Return the reason for the trace."""
+        code = request.code
+        if not self._node.stopping:
+            uncaught.report(SystemExit(code or 0).with_traceback(request.__traceback__), frames)
+        return f"exited with status {code & 0xFF if isinstance(code, int) else int(code is not None)}"
+
+    def exit_at_once(self, status: int) -> None:
+        """Implement `os._exit`."""
+        self.exit(self._report_exit(SystemExit(status), traceback.extract_stack()))
 
     def exit(self, reason: str) -> None:
-        """End the process and schedule its restart."""
-        node, kernel = self._node, self._node.kernel
-        if not self.program.exited:
-            node.crash_after_step(reason)
-            kernel.call_at(node.now + RESTART_NS, lambda _: node.start())
+        """End the process. The kernel still delivers what it has sent, before its peers learn of the exit."""
+        stack, finish = self.program.stack, functools.partial(self.host.exit, reason)
+        self.host.follow(reason)
+        if stack.is_drained:
+            finish()
+        else:
+            stack.on_acknowledged = lambda: stack.is_drained and finish()
+            self.host.timer("exit", finish).set(DRAIN_NS)
         self.program.end()
 
     def _on_stop(self, source: str, stop: Stop) -> None:
-        """Deliver SIGTERM: run the program's handler, or stop at once if it has none."""
-        handler = self.program.signals.get(signal.SIGTERM)
-        if handler is None:
-            stop.done()
-        else:
-            self.program.turn(handler)
+        self.program.turn(lambda: signals.deliver(signal.SIGTERM))
+
+    def _end(self, _: str) -> None:
+        """Settle the accounts of a process that has ended, or whose run has."""
+        if self._gone:
+            return
+        self._gone = self.program.exited = True
+        with self._inside():
+            uncaught.report_unretrieved()
+            if files := self.program.state.get(Files):
+                with running(None):
+                    files.release()
+        if stdlib_patches.refusals:
+            raise NotSimulated(stdlib_patches.refusals[0])
 
     # Leadership ---------------------------------------------------------------------------------
 
     def leads(self) -> int | None:
         """Return the term that the program leads now, or None, as its own code would check before acting."""
-        stdlib_patches.current, self.program.now = self.program, self.host.now()
-        try:
+        if self.program.exited:
+            return None
+        with self._inside():
             return self._current_term()
-        finally:
-            stdlib_patches.current = None
 
     def _current_term(self) -> int | None:
         """Call `is_leader`, and return the term that the program leads, or None."""
+        readings = self.program.clock_readings
         try:
             value = self.is_leader()
+        except NotSimulated:
+            raise
         except Exception as error:
             raise UserError(
                 f"the function passed to `leading` raised {type(error).__name__}: {error}"
             ) from error
         if not value:
             return None
+        polled = self.program.clock_readings != readings
         remaining_ns = None if value is True else self._remaining_ns(value)
         if remaining_ns is not None and remaining_ns <= 0:
             return None
-        if remaining_ns is not None:
-            self._expiry.set(remaining_ns)
+        if polled or remaining_ns is not None:
+            self._expiry.set(min(remaining_ns or POLL_NS, POLL_NS) if polled else remaining_ns or 0)
         if type(value) is int:
             return value
         if Service.fenced:
@@ -184,20 +227,25 @@ class Service:
     def _remaining_ns(self, value: Any) -> int | None:
         """Return the time until `value` if it is a deadline, and None otherwise."""
         if isinstance(value, datetime.datetime):
+            if value.tzinfo is None and (time.timezone or time.altzone):
+                raise UserError("`leading`: a naive datetime is ambiguous outside UTC; return an aware one")
             value = value.replace(tzinfo=value.tzinfo or datetime.UTC).timestamp()
         if type(value) is not float:
             return None
         at_ns, program = round(value * SECOND), self.program
         # Wall clocks read about 1.7e9 seconds, whereas monotonic clocks start at one day.
-        return at_ns - (program.wall() if value > 1e9 else program.monotonic())
+        return at_ns - (program.wall_ns() + WALL_OFFSET_NS if value > 1e9 else program.now + UPTIME_NS)
 
-    def _after_turn(self, leave: Callable[[], None]) -> Callable[[], None]:
-        def after_turn() -> None:
-            leave()
-            if not self.program.exited and not stdlib_patches.refusals:
+    def _after_turn(self) -> None:
+        if files := self.program.state.get(Files):
+            files.refresh()
+        if not self.program.exited:
+            self._update_leadership()
+
+    def _recheck(self) -> None:
+        if not self.program.exited:
+            with self._inside():
                 self._update_leadership()
-
-        return after_turn
 
     def _update_leadership(self) -> None:
         """Report to the host if the program has gained or lost the leadership."""
@@ -208,6 +256,9 @@ class Service:
             self.host.follow("gave up")
         self.term = term
         if term is not None:
+            for other in Service.instances:  # a clock may have passed its deadline unnoticed
+                if other is not self and other.term is not None:
+                    other._recheck()
             Service.leaderships = max(Service.leaderships, term)
             self._last_term = term
             self.host.lead(term)
@@ -221,17 +272,59 @@ class Service:
         self.host.send(RESOURCE, Effect(self._last_term, self._write_count, (stdlib_patches.caller(),)))
 
 
-def _count_calls_as_writes(path: str, write: Callable[[], None]) -> None:
-    """Wrap `module:function` or `module:Class.method` so that each call first calls `write`."""
-    module, _, name = path.partition(":")
-    owner: Any = import_module(module)
-    *outer, last = name.split(".")
-    for attribute in outer:
-        owner = getattr(owner, attribute)
-    real = getattr(owner, last)
+@functools.cache
+def _count_calls_as_writes(path: str) -> None:
+    """Make each call of `module:function` or `module:Class.method` a write, in every copy of that module.
+
+    The function is wrapped as soon as its module is loaded, before another module can import it by name.
+    """
+    name = path.partition(":")[0]
+    isolation.after_import.setdefault(name, []).append(functools.partial(_wrap, path))
+    if name in sys.modules:
+        _wrap(path, sys.modules[name])
+    elif not _exists(name):
+        _reject(f"writes: there is no module {name!r}")
+
+
+def _exists(module: str) -> bool:
+    """Return whether a module exists, without importing its packages, which may need configuration."""
+    top, *parts = module.split(".")
+    spec = importlib.util.find_spec(top)
+    for part in parts:
+        spec = spec and PathFinder.find_spec(part, list(spec.submodule_search_locations or ()))
+    return spec is not None
+
+
+def _reject(message: str) -> None:
+    stdlib_patches.refusals.append(message)
+    program().end()
+
+
+def _wrap(path: str, module: Any) -> None:
+    *outer, last = path.partition(":")[2].split(".")
+    try:
+        owner = functools.reduce(getattr, outer, module)
+        declared = inspect.getattr_static(owner, last)
+    except AttributeError as error:
+        return _reject(f"writes: {path} does not exist ({error})")
+    kind = type(declared) if isinstance(declared, staticmethod | classmethod) else None
+    real = declared.__func__ if kind else declared
+
+    def count() -> None:
+        if isinstance(program(), Program) and path in program().service.writes:
+            program().service.write()
 
     def wrapper(*args: Any, **kwargs: Any) -> Any:
-        write()
+        count()
         return real(*args, **kwargs)
 
-    setattr(owner, last, wrapper)
+    async def async_wrapper(*args: Any, **kwargs: Any) -> Any:
+        return await wrapper(*args, **kwargs)
+
+    wrapped = functools.wraps(real)(async_wrapper if inspect.iscoroutinefunction(real) else wrapper)
+    setattr(owner, last, kind(wrapped) if kind else wrapped)
+
+
+def install() -> None:
+    """Replace `os._exit`, which would end the simulator."""
+    stdlib_patches.patch(os, "_exit", lambda status: program().service.exit_at_once(status))

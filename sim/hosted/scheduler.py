@@ -20,15 +20,38 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from greenlet import getcurrent, greenlet
 
 from protocols.api import SECOND
-from sim.errors import UserError
+from sim.engine.clock import NodeTimer
+from sim.errors import NotSimulated
 from sim.hosted import stdlib_patches
 from sim.hosted.stdlib_patches import UPTIME_NS, WALL_OFFSET_NS
 
 if TYPE_CHECKING:
-    from sim.engine.node import NodeHost
+    from sim.engine.node import Node, NodeHost
 
 T = TypeVar("T")
 MAX_WAIT_NS = 1 << 60
+READING_NS, READINGS_MAX_NS = 250, 50_000
+"""Each reading of a clock is this much later than the last, up to a limit within one instant.
+
+Code relies on clocks that never stand still: it divides by an elapsed time, or polls until that is positive.
+"""
+
+
+class SteadyTimer(NodeTimer):
+    """A timer that fires even while the process is paused. A freeze delays it if it is `in_kernel`."""
+
+    def __init__(self, node: Node, name: str, callback: Callable[[], None], in_kernel: bool) -> None:
+        self._node, self._in_kernel = node, in_kernel
+        super().__init__(name, node.kernel, node.clock, callback)
+
+    @property
+    def divert(self) -> Callable[[NodeTimer], None] | None:
+        """The node's diversion, if it applies to this timer."""
+        return self._diversion if self._in_kernel and self._node.frozen else None
+
+    @divert.setter
+    def divert(self, diversion: Callable[[NodeTimer], None] | None) -> None:
+        self._diversion = diversion
 
 
 class GreenThread(greenlet):  # type: ignore[misc]
@@ -38,15 +61,23 @@ class GreenThread(greenlet):  # type: ignore[misc]
     ident: int
 
 
+def green_thread() -> GreenThread | None:
+    """Return the calling thread, also from a greenlet of the program's own, as SQLAlchemy uses them."""
+    found = getcurrent()
+    while found is not None and not isinstance(found, GreenThread):
+        found = found.parent
+    return found
+
+
 class Waiter:
     """A blocked thread, which resumes when it is woken or its timeout expires."""
 
-    __slots__ = ("green_thread", "ready", "timed_out", "woken")
+    __slots__ = ("green_thread", "parked", "ready", "timed_out", "woken")
 
     def __init__(self, ready: deque[Waiter]) -> None:
         self.ready = ready
         self.green_thread = getcurrent()
-        self.woken = self.timed_out = False
+        self.woken = self.timed_out = self.parked = False
 
     def wake(self, timed_out: bool = False) -> bool:
         """Make the thread runnable. Return False if it was woken before."""
@@ -68,11 +99,19 @@ class Program:
         self.wall_ns = host.wall
         self.now = host.now()  # on the node's clock; it does not change while the program runs
         self.rng = stdlib_patches.Random(host.random.randrange(0, 1 << 62))
-        self.threads: dict[threading.Thread, None] = {}
+        self.threads: dict[threading.Thread, None] = {}  # those that are alive
+        self.main_thread: threading.Thread
+        self.state: dict[Any, Any] = {}  # see `stdlib_patches.own`
+        self.clock_readings = self._read_ns = 0
         self.stack: Any  # its sockets
         self.service: Any  # the `Service` that adapts it to the simulation
-        self.signals: dict[int, Callable[[], Any]] = {}
         self.exited = False
+        self._node = host._node
+        self._running = False
+        self._handlers: deque[Callable[[], Any]] = deque()  # of signals that have arrived
+        self._main: GreenThread | None = None
+        self._main_waiter: Waiter | None = None
+        self._green: dict[threading.Thread, GreenThread] = {}  # greenlet unwinds one that nothing refers to
         self._hub = getcurrent()
         self._ready: deque[Waiter] = deque()
         self._timers: list[tuple[int, int, Waiter]] = []
@@ -87,30 +126,40 @@ class Program:
     # Clocks -------------------------------------------------------------------------------------
 
     def monotonic(self) -> int:
-        """Return the node's monotonic clock, in nanoseconds since boot."""
-        return self.now + UPTIME_NS
+        """Read the node's monotonic clock, in nanoseconds since boot."""
+        self.clock_readings += 1
+        self._read_ns = min(max(self._read_ns + READING_NS, self.now), self.now + READINGS_MAX_NS)
+        return self._read_ns + UPTIME_NS
 
     def wall(self) -> int:
-        """Return the node's wall clock, in nanoseconds since the Unix epoch."""
-        return self.wall_ns() + WALL_OFFSET_NS
+        """Read the node's wall clock, in nanoseconds since the Unix epoch."""
+        return self.wall_ns() + WALL_OFFSET_NS + self.monotonic() - UPTIME_NS - self.now
+
+    def _deadline(self, seconds: float) -> int:
+        """Return when a wait ends, so that the clock shows that it took at least that long."""
+        return (
+            max(self.now, self._read_ns) + min(MAX_WAIT_NS, math.ceil(seconds * SECOND))
+            if seconds > 0
+            else self.now
+        )
 
     # Turns --------------------------------------------------------------------------------------
 
     def turn(self, first: Callable[[], Any] | None = None) -> None:
         """Call `first`, if given, then run threads until all of them are blocked."""
-        if self.exited:
+        if self.exited or self._node.paused:
             return
-        stdlib_patches.current, self.now = self, self.host.now()
+        stdlib_patches.current, self.now, self._running = self, self.host.now(), True
         self.enter()
         try:
             if first is not None:
                 first()
             self._run()
-        finally:
             self.leave()
-            stdlib_patches.current = None
+        finally:
+            stdlib_patches.current, self._running = None, False
         if stdlib_patches.refusals:
-            raise UserError(stdlib_patches.refusals[0])
+            raise NotSimulated(stdlib_patches.refusals[0])
 
     def notify(self) -> None:
         """Wake the threads in `wait_until`, so that they check their conditions again."""
@@ -118,8 +167,13 @@ class Program:
         idle, self._idle = self._idle, []
         for waiter in idle:
             waiter.wake()
-        if idle and stdlib_patches.current is not self:
+        if idle and not self._running:
             self.turn()
+
+    def resume(self) -> None:
+        """Run the threads that the kernel woke during a pause."""
+        if self._ready:
+            self._alarm.set(0)
 
     def _on_alarm(self) -> None:
         self._due = 0
@@ -132,7 +186,9 @@ class Program:
                 heappop(timers)[2].wake(timed_out=True)
             if not ready:
                 break
-            ready.popleft().green_thread.switch()
+            waiter = ready.popleft()
+            if waiter.parked:
+                waiter.green_thread.switch()
         if timers and timers[0][0] != self._due:
             self._due = timers[0][0]
             self._alarm.set(self._due - now)
@@ -145,13 +201,27 @@ class Program:
 
     def park(self, waiter: Waiter, seconds: float | None = None) -> bool:
         """Block until `waiter` is woken. Return False if `seconds` passed first."""
+        return self._park_until(waiter, None if seconds is None else self._deadline(seconds))
+
+    def _park_until(self, waiter: Waiter, deadline: int | None) -> bool:
         if waiter.green_thread is self._hub:
             stdlib_patches.refuse(
                 "blocking in the function passed to `leading`", "return state that the service already has"
             )
-        if seconds is not None:
-            after_ns = min(MAX_WAIT_NS, math.ceil(max(0, seconds) * SECOND))
-            heappush(self._timers, (self.now + after_ns, next(self._count), waiter))
+        if deadline is not None:
+            heappush(self._timers, (deadline, next(self._count), waiter))
+        in_main = green_thread() is self._main
+        while not waiter.woken:
+            if in_main:
+                self._main_waiter = waiter
+            waiter.parked = True
+            self._suspend()
+            waiter.parked = False
+            if in_main and self._handlers:
+                self._run_handlers()  # unless one raises, the wait continues (PEP 475)
+        return not waiter.timed_out
+
+    def _suspend(self) -> None:
         # The running loop and the hooks belong to the OS thread, which all greenlets share.
         if (loop := _get_running_loop()) is None:
             self._hub.switch()
@@ -162,7 +232,18 @@ class Program:
             self._hub.switch()
             _set_running_loop(loop)
             sys.set_asyncgen_hooks(*hooks)
-        return not waiter.timed_out
+
+    def interrupt(self, handler: Callable[[], Any]) -> None:
+        """Run the handler of a signal in the main thread, even if that is blocked."""
+        self._handlers.append(handler)
+        if green_thread() is self._main:
+            self._run_handlers()
+        elif self._main_waiter is not None:
+            self._ready.append(self._main_waiter)
+
+    def _run_handlers(self) -> None:
+        while self._handlers:
+            self._handlers.popleft()()
 
     def sleep(self, seconds: float) -> None:
         """Implement `time.sleep`: block the thread, including any event loop that it runs."""
@@ -177,45 +258,47 @@ class Program:
         """
         if seconds == 0:
             return ready()
-        deadline = None if seconds is None else self.now + min(MAX_WAIT_NS, math.ceil(seconds * SECOND))
+        deadline = None if seconds is None else self._deadline(seconds)
         while not (result := ready()):
-            remaining = None if deadline is None else (deadline - self.now) / SECOND
-            if remaining is not None and remaining <= 0:
+            if deadline is not None and deadline <= self.now:
                 break
             waiter = self.waiter()
             self._idle.append(waiter)
-            if not self.park(waiter, remaining):
+            if not self._park_until(waiter, deadline) and waiter in self._idle:
                 self._idle.remove(waiter)
         return result
 
     # Threads ------------------------------------------------------------------------------------
 
-    def start(self, thread: threading.Thread, run: Callable[[], Any]) -> None:
-        """Schedule `run` on a new green thread that represents `thread`."""
+    def start(self, thread: Any, run: Callable[[], Any]) -> None:
+        """Schedule `run` on a new green thread that represents `thread`. The first is the main thread."""
 
         def bootstrap() -> None:
-            try:
-                run()
-            except SystemExit:
-                pass
-            except Exception:
-                threading.excepthook(threading.ExceptHookArgs((*sys.exc_info(), thread)))
-            finally:
-                del self.threads[thread]
-                self.notify()
+            run()
+            self.finished(thread)
+            del self._green[thread]
 
         self.threads[thread] = None
-        green_thread = GreenThread(bootstrap, self._hub)
-        green_thread.thread, green_thread.ident = thread, self.pid * 1000 + next(self._count)
+        green = self._green[thread] = GreenThread(bootstrap, self._hub)
+        green.thread, green.ident = thread, self.pid * 1_000_000 + next(self._count)
+        thread._ident = thread._native_id = green.ident
+        thread._started.set()
+        if self._main is None:
+            self._main, self.main_thread = green, thread
         waiter = self.waiter()
-        waiter.green_thread = green_thread
+        waiter.green_thread, waiter.parked = green, True
         waiter.wake()
+
+    def finished(self, thread: threading.Thread) -> None:
+        """Wake the threads that join `thread`."""
+        del self.threads[thread]
+        self.notify()
 
     def end(self) -> None:
         """Stop running this program's threads. Does not return if one of them calls it."""
         self.exited = True
         if getcurrent() is not self._hub:
-            self._hub.switch()  # never resumed
+            self._suspend()
 
 
 def program() -> Program:

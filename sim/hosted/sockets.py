@@ -1,7 +1,6 @@
-"""Implements `socket`, `select` and the asyncio event loop on the simulated network.
+"""Implements `socket`, `select`, pipes and the asyncio event loop on the stack of `sim.hosted.network`.
 
-This module plays the part of a node's kernel: name resolution, ports, buffers, and TCP as modelled by
-`protocols.tcp`. Python's own socket files, event loop and transports run unmodified on top of it.
+Python's own socket files, event loop and transports run unmodified on top of it.
 """
 
 from __future__ import annotations
@@ -13,248 +12,93 @@ import os
 import select
 import selectors
 import socket
+import struct
+import sys
 import threading
-import zlib
-from asyncio.selector_events import BaseSelectorEventLoop
-from collections import deque
 from collections.abc import Callable
 from selectors import EVENT_READ as READ
 from selectors import EVENT_WRITE as WRITE
-from typing import TYPE_CHECKING, Any
+from typing import Any, NoReturn
 
-from protocols.api import SECOND, Handler, NodeId, Refused, message
-from protocols.tcp import (
-    Acknowledged,
-    Close,
-    Connection,
-    Connections,
-    Open,
-    Opened,
-    Reset,
-    Segment,
+from protocols.api import SECOND
+from sim.hosted import isolation, network, stdlib_patches
+from sim.hosted.network import ANY_ADDRESS, FIRST_FD, LOOPBACK, Datagram, Endpoint, is_loopback
+from sim.hosted.network import Data as Data
+from sim.hosted.scheduler import program
+from sim.hosted.stdlib_patches import own, patch, refuse, replace_attribute
+
+_LINGER = socket.SOL_SOCKET, socket.SO_LINGER
+_RECEIVE_TIMEOUT, _SEND_TIMEOUT = (
+    (socket.SOL_SOCKET, name) for name in (socket.SO_RCVTIMEO, socket.SO_SNDTIMEO)
 )
-from sim.hosted import stdlib_patches
-from sim.hosted.scheduler import Program, program
-
-if TYPE_CHECKING:
-    from sim.engine.node import NodeHost
-
-CONNECT_TIMEOUT_S = 127
-"""The time after which an unanswered connection attempt fails on Linux (tcp_syn_retries = 6)."""
-SEND_BUFFER_WRITES = 1000
-"""The number of unacknowledged writes that fills the send buffer of a connection."""
+_OPTIONS = {
+    *network.DEFAULT_OPTIONS, _LINGER, _RECEIVE_TIMEOUT, _SEND_TIMEOUT,
+    # These only tune what the model does not have: buffers, Nagle's algorithm, priorities and TIME_WAIT.
+    *((socket.SOL_SOCKET, name) for name in (socket.SO_REUSEADDR, socket.SO_REUSEPORT)),
+    *((socket.SOL_SOCKET, name) for name in (socket.SO_SNDBUF, socket.SO_RCVBUF)),
+    *((socket.IPPROTO_TCP, name) for name in (socket.TCP_NODELAY, socket.TCP_QUICKACK, socket.TCP_CORK)),
+    (socket.IPPROTO_IP, socket.IP_TOS),
+}  # fmt: skip
 
 
-@message
-class Data:
-    """The bytes of one write; empty for FIN. In a full trace, `line` is the source line that wrote them."""
-
-    data: bytes
-    line: str = ""
+def _fail(code: int) -> NoReturn:
+    raise OSError(code, os.strerror(code))
 
 
-@message
-class Datagram:
-    """A UDP datagram."""
-
-    port: int
-    reply_port: int
-    data: bytes
+def _endpoint(fd: int) -> Endpoint:
+    if 0 <= fd < FIRST_FD:
+        refuse("using a file or a real descriptor as a socket", "use a socket or os.pipe")
+    found: Endpoint = program().stack.files.get(fd) or _fail(errno.EBADF)
+    return found
 
 
-class Addresses:
-    """Name resolution. Each node has the address 10.0.0.N, and servers also have their host names."""
-
-    def __init__(self, nodes: tuple[NodeId, ...], servers: dict[str, tuple[NodeId, ...]]) -> None:
-        self.address = {node: f"10.0.0.{number}" for number, node in enumerate(nodes, 1)}
-        self._nodes: dict[str, tuple[NodeId, ...]] = {
-            address: (node,) for node, address in self.address.items()
-        }
-        self._nodes |= {node: (node,) for node in nodes} | servers
-
-    def number(self, node: NodeId) -> int:
-        """Return the last octet of the node's address."""
-        return int(self.address[node].rpartition(".")[2])
-
-    def find(self, name: Any, requester: NodeId) -> tuple[NodeId, ...]:
-        """Resolve a host name or address to nodes. Loopback addresses resolve to `requester`."""
-        name = name.decode() if isinstance(name, bytes) else name
-        if name in (None, "", "localhost", "127.0.0.1", "0.0.0.0", "::", "::1"):
-            return (requester,)
-        if name not in self._nodes:
-            known = ", ".join(host for host in self._nodes if not host.startswith("10."))
-            stdlib_patches.refuse(f"the host {name!r}", f"name it in `servers`; the known hosts are {known}")
-        return self._nodes[name]
+def _close(fd: int) -> None:
+    endpoint = _endpoint(fd)
+    del endpoint.stack.files[fd]
+    endpoint.release()
 
 
-class NetworkStack:
-    """The sockets, ports and connections of one program."""
-
-    def __init__(self, host: NodeHost, owner: Program, names: Addresses) -> None:
-        self.host, self.owner, self.names = host, owner, names
-        self.files: dict[int, Socket] = {}
-        self.ports: dict[tuple[int, int], Socket] = {}  # bound sockets, by type and port
-        self.on_send: Callable[[str], None] = lambda node: None  # called for each TCP write
-        trace = host._node.trace
-        self.send_blocked = False  # a send buffer was found full
-        self.digest, self.traced = trace.digest, trace.level == "full"
-        notifying_host: Any = _NotifyingHost(host, owner)
-        self.connections = Connections(notifying_host, self._delivered, self._lost, self._listens)
-        self._close_error: type[Exception] | None = TimeoutError
-        known = self.connections.handlers
-        notifying: dict[type, Handler] = {
-            **{kind: known[kind] for kind in (Opened, Segment)},
-            **{kind: self._with_close_error(known[kind], error) for kind, error in _CLOSE_ERRORS.items()},
-            Open: self._on_open,
-            Datagram: self._on_datagram,
-        }
-        self.handlers: dict[type, Handler] = {
-            **known,
-            Acknowledged: self._on_acknowledged,
-            **{kind: self._then_notify(handler) for kind, handler in notifying.items()},
-        }
-
-    def _then_notify(self, handler: Handler) -> Handler:
-        def handle(source: NodeId, packet: Any) -> None:
-            handler(source, packet)
-            self.owner.notify()
-
-        return handle
-
-    def _on_acknowledged(self, source: NodeId, packet: Acknowledged) -> None:
-        """Process an acknowledgement, and wake any thread that waits for buffer space."""
-        self.connections.on_acknowledged(source, packet)
-        if self.send_blocked:
-            self.send_blocked = False
-            self.owner.notify()
-
-    def _with_close_error(self, handler: Handler, error: type[Exception] | None) -> Handler:
-        """Wrap `handler` so that the connections that it closes fail with `error`."""
-
-        def handle(source: NodeId, packet: Any) -> None:
-            self._close_error = error
-            handler(source, packet)
-            self._close_error = TimeoutError
-
-        return handle
-
-    def _listens(self, port: str) -> bool:
-        return (socket.SOCK_STREAM, int(port)) in self.ports
-
-    def _on_open(self, source: NodeId, packet: Open) -> None:
-        known = list(self.connections)
-        self.connections.handlers[Open](source, packet)
-        for connection in self.connections:
-            if connection not in known:
-                listener = self.ports[socket.SOCK_STREAM, int(packet.service)]
-                accepted = Socket(stack=self)
-                accepted.join(connection, int(packet.service), 32_768 + connection.id % 28_232)
-                listener.backlog.append(accepted)
-
-    def _delivered(self, connection: Connection, packet: Data) -> None:
-        owner: Socket = connection.owner
-        if owner.closed and packet.data:
-            self.connections.close(connection)  # the socket is closed, so notify the peer
-        elif packet.data:
-            owner.inbox += packet.data
-        else:
-            owner.eof = True
-            owner.release_if_finished()
-
-    def _lost(self, connection: Connection) -> None:
-        owner: Socket = connection.owner
-        if self._close_error is not None and not owner.eof:
-            owner.error = errno.ETIMEDOUT if self._close_error is TimeoutError else errno.ECONNRESET
-            if not connection.opened and owner.error == errno.ECONNRESET:
-                owner.error = errno.ECONNREFUSED
-        elif not connection.opened:
-            owner.error = errno.ECONNREFUSED
-        owner.eof = True
-
-    def _on_datagram(self, source: NodeId, packet: Datagram) -> None:
-        receiver = self.ports.get((socket.SOCK_DGRAM, packet.port))
-        if receiver is not None:
-            receiver.datagrams.append((packet.data, (self.names.address[source], packet.reply_port)))
-
-
-# The connections of a killed process are closed just like those of one that exited.
-_CLOSE_ERRORS: dict[type, type[Exception] | None] = {
-    Refused: None,
-    Close: ConnectionError,
-    Reset: ConnectionError,
-}
-
-
-class _NotifyingHost:
-    """A host that notifies the program after each timer, since TCP timers can unblock its threads."""
-
-    def __init__(self, host: NodeHost, owner: Program) -> None:
-        self.host, self.owner = host, owner
-        self.id, self.now, self.send, self.connect = host.id, host.now, host.send, host.connect
-        self.attach = host.attach
-
-    def timer(self, name: str, callback: Callable[[], None]) -> Any:
-        def fire() -> None:
-            callback()
-            self.owner.notify()
-
-        return self.host.timer(name, fire)
+def _default_timeout() -> list[float | None]:
+    return [None]
 
 
 class Socket(socket.socket):
     """A subclass of `socket.socket` that replaces the methods implemented in C."""
 
-    def __init__(
-        self,
-        family: int = -1,
-        type: int = -1,
-        proto: int = -1,
-        fileno: int | None = None,
-        *,
-        stack: Any = None,
-    ) -> None:
-        if fileno is not None:
-            stdlib_patches.refuse("a socket from a file descriptor", "pass the socket object instead")
+    _fd = -1
+
+    def __init__(self, family: int = -1, type: int = -1, proto: int = -1, fileno: int | None = None) -> None:
         self._io_refs, self._closed = 0, False
         kind = socket.SOCK_STREAM if type == -1 else type & 0xF
         if family == socket.AF_INET6:
-            raise OSError(errno.EAFNOSUPPORT, os.strerror(errno.EAFNOSUPPORT))  # as a machine without IPv6
+            _fail(errno.EAFNOSUPPORT)  # as a machine without IPv6
         if kind not in (socket.SOCK_STREAM, socket.SOCK_DGRAM) or family not in (-1, socket.AF_INET):
-            stdlib_patches.refuse("a socket that is neither TCP nor UDP", "use a TCP address in this test")
-        self._kind, self._timeout_s = kind, socket.getdefaulttimeout()
-        self.stack: NetworkStack = stack or program().stack
-        self.connection: Connection | None = None
-        self.inbox = bytearray()
-        self.datagrams: deque[tuple[bytes, Any]] = deque()
-        self.backlog: deque[Socket] = deque()
-        self.other: Socket | None = None  # the other end of a socket pair
-        self.port = self.peer_port = 0
-        self.peer = ""
-        self.eof = self.fin_sent = self.closed = False
-        self.error = 0
-        files = self.stack.files
-        self._number = next(n for n in range(10, 1 << 20) if n not in files)
-        files[self._number] = self
+            refuse("a socket that is neither TCP nor UDP", "use a TCP address in this test")
+        stack = program().stack
+        self._end = Endpoint(stack, kind) if fileno is None else _endpoint(fileno)
+        self._fd = stack.open(self._end) if fileno is None else fileno
+        self._timeout_s = 0.0 if type != -1 and type & socket.SOCK_NONBLOCK else own(_default_timeout)[0]
 
-    def join(self, connection: Connection, port: int, peer_port: int) -> None:
-        """Attach this socket to `connection`."""
-        self.connection, connection.owner = connection, self
-        self.port, self.peer, self.peer_port = port, connection.peer, peer_port
+    def __del__(self) -> None:
+        if self._fd != -1 and program() is self._end.stack.owner and not program().exited:
+            self._real_close()
 
     # Properties and options ---------------------------------------------------------------------
 
     family = property(lambda self: socket.AF_INET)
-    type = property(lambda self: socket.SocketKind(self._kind))
-    proto = property(lambda self: 6 if self._kind == socket.SOCK_STREAM else 17)
+    type = property(lambda self: socket.SocketKind(self._end.kind))
+    proto = property(lambda self: 6 if self._end.kind == socket.SOCK_STREAM else 17)
     timeout = property(lambda self: self._timeout_s)
 
     def fileno(self) -> int:
         """Return the file descriptor, or -1 if the socket is closed."""
-        return -1 if self.closed else self._number
+        return self._fd
 
     def settimeout(self, value: float | None) -> None:
         """Set the timeout in seconds. 0 makes the socket non-blocking, and None disables the timeout."""
-        self._timeout_s = value
+        if value is not None and value < 0:
+            raise ValueError("Timeout value out of range")
+        self._timeout_s, self._open().blocking = None if value is None else float(value), value is None
 
     def gettimeout(self) -> float | None:
         """Return the timeout in seconds."""
@@ -262,89 +106,102 @@ class Socket(socket.socket):
 
     def setblocking(self, flag: bool) -> None:
         """Make the socket blocking without a timeout, or non-blocking."""
-        self._timeout_s = None if flag else 0.0
+        self.settimeout(None if flag else 0.0)
 
     def getblocking(self) -> bool:
         """Return whether the socket is blocking."""
         return self._timeout_s != 0
 
-    def setsockopt(self, *_: Any) -> None:
-        """Ignore the option. Connections always behave as with the Linux defaults."""
+    def setsockopt(self, level: int, option: int, value: Any, *_: Any) -> None:
+        """Set an option."""
+        end, key = self._open(), (level, option)
+        if key not in _OPTIONS:
+            refuse(f"the socket option {option} of level {level}", "do not set it in this test")
+        if key in network.DEFAULT_OPTIONS and not isinstance(value, int):
+            (value,) = struct.unpack("i", value)
+        if key in (network.KEEPIDLE, network.KEEPINTVL, network.KEEPCNT) and value < 1:
+            _fail(errno.EINVAL)
+        if key == _LINGER:
+            enabled, seconds = struct.unpack("ii", value)
+            end.aborts = bool(enabled) and not seconds
+        end.options[key] = value
+        end.watch()
 
-    def getsockopt(self, level: int, option: int, *_: Any) -> Any:
-        """Return and clear the pending error for SO_ERROR. All other options are 0."""
-        if option != socket.SO_ERROR:
-            return 0
-        error, self.error = self.error, 0
-        return error
+    def getsockopt(self, level: int, option: int, size: int = 0) -> Any:
+        """Return an option. Reading SO_ERROR clears it."""
+        end = self._open()
+        value = end.options.get((level, option), 0)
+        if (level, option) == (socket.SOL_SOCKET, socket.SO_ERROR):
+            value, end.error = end.error, 0
+        elif (level, option) == (socket.SOL_SOCKET, socket.SO_TYPE):
+            value = end.kind
+        elif (level, option) not in _OPTIONS:
+            refuse(f"the socket option {option} of level {level}", "do not read it in this test")
+        return value.to_bytes(size, sys.byteorder) if size and isinstance(value, int) else value
 
     def getsockname(self) -> Any:
         """Return the local address."""
-        return self.stack.names.address[self.stack.host.id], self.port
+        end = self._open()
+        is_chosen = end.address == ANY_ADDRESS and end.peer
+        return end.stack.names.address[end.stack.host.id] if is_chosen else end.address, end.port
 
     def getpeername(self) -> Any:
         """Return the remote address."""
-        if self.other is not None:
+        end = self._open()
+        if end.other is not None:
             return self.getsockname()
-        if not self.peer or (self.connection is not None and not self.connection.opened):
-            raise OSError(errno.ENOTCONN, os.strerror(errno.ENOTCONN))
-        return self.stack.names.address[self.peer], self.peer_port
+        if not end.peer or (end.connection is not None and not end.connection.opened):
+            _fail(errno.ENOTCONN)
+        return LOOPBACK if end.address == LOOPBACK else end.stack.names.address[end.peer], end.peer_port
 
-    # Readiness ----------------------------------------------------------------------------------
+    # Waiting ------------------------------------------------------------------------------------
 
-    @property
-    def readable(self) -> bool:
-        """Whether `recv` or `accept` would not block."""
-        return bool(self.inbox or self.eof or self.error or self.backlog or self.datagrams)
+    def _open(self) -> Endpoint:
+        return _fail(errno.EBADF) if self._fd == -1 else self._end
 
-    @property
-    def writable(self) -> bool:
-        """Whether `send` would not block, or a pending connection attempt has finished."""
-        connection = self.connection
-        if connection is None or self.eof or self.error:
-            return True
-        if not connection.opened:
-            return False
-        self.stack.send_blocked |= connection.unacknowledged >= SEND_BUFFER_WRITES
-        return connection.unacknowledged < SEND_BUFFER_WRITES
+    def _would_block(self) -> OSError:
+        return BlockingIOError(errno.EAGAIN, os.strerror(errno.EAGAIN))
 
-    def _wait(self, ready: Callable[[], bool]) -> None:
+    def _wait(self, ready: Callable[[], Any], flags: int = 0, option: Any = None) -> None:
+        """Block as the timeout, the flags of the call and a timeout `option` allow."""
+        end, seconds = self._open(), self._timeout_s
         if ready():
             return
-        if self._timeout_s == 0:
-            raise BlockingIOError(errno.EAGAIN, os.strerror(errno.EAGAIN))
-        if not program().wait_until(ready, self._timeout_s):
-            raise TimeoutError("timed out")
+        if seconds == 0 or (seconds is None and flags & socket.MSG_DONTWAIT):
+            raise self._would_block()
+        if seconds is None and option in end.options:
+            whole, microseconds = struct.unpack("ll", end.options[option])
+            seconds = whole + microseconds / 1e6 or None
+        end.references += 1  # closing the socket in another thread does not interrupt the call
+        try:
+            if not program().wait_until(ready, seconds):
+                raise self._would_block() if self._timeout_s is None else TimeoutError("timed out")
+        finally:
+            end.release()
 
     def _raise_pending_error(self) -> None:
-        if self.closed:
-            raise OSError(errno.EBADF, os.strerror(errno.EBADF))
-        if self.error:
-            error, self.error = self.error, 0
-            raise OSError(error, os.strerror(error))
+        if error := self._end.error:
+            self._end.error = 0
+            _fail(error)
 
     # Connecting ---------------------------------------------------------------------------------
 
     def connect(self, address: Any) -> None:
         """Connect to `address`. A non-blocking socket starts the attempt and raises EINPROGRESS."""
+        end, stack = self._open(), self._end.stack
         self._raise_pending_error()
-        stack = self.stack
-        node, port = stack.names.find(address[0], stack.host.id)[0], int(address[1])
-        self.peer, self.peer_port = node, port
-        if self._kind == socket.SOCK_DGRAM:
+        if end.connection is not None and end.connection.is_open:
+            _fail(errno.EISCONN if end.connection.opened else errno.EALREADY)
+        end.peer, end.peer_port = stack.names.find(address[0], stack.host.id)[0], int(address[1])
+        end.address = LOOPBACK if is_loopback(address[0]) else end.address
+        if end.kind == socket.SOCK_DGRAM:
             return
-        if self.connection is None:
-            connection = stack.connections.open(node, str(port))
-            self.join(connection, 32_768 + connection.id % 28_232, port)
+        connection = stack.connections.open(end.peer, str(end.peer_port))
+        end.eof = end.broken = False
+        end.join(connection, end.port or network.ephemeral_port(connection), end.peer_port)
         if self._timeout_s == 0:
-            raise BlockingIOError(errno.EINPROGRESS, os.strerror(errno.EINPROGRESS))
-        seconds = CONNECT_TIMEOUT_S if self._timeout_s is None else min(CONNECT_TIMEOUT_S, self._timeout_s)
-        if not program().wait_until(lambda: self.writable, seconds):
-            assert self.connection is not None
-            stack.connections.close(self.connection)
-            if seconds == CONNECT_TIMEOUT_S:
-                raise OSError(errno.ETIMEDOUT, os.strerror(errno.ETIMEDOUT))
-            raise TimeoutError("timed out")
+            _fail(errno.EINPROGRESS)
+        self._wait(lambda: end.writable)
         self._raise_pending_error()
 
     def connect_ex(self, address: Any) -> int:
@@ -357,81 +214,77 @@ class Socket(socket.socket):
 
     def bind(self, address: Any) -> None:
         """Bind to a port of this node. Port 0 selects a free one."""
-        port = int(address[1]) or next(
-            p for p in range(50_000, 60_000) if (self._kind, p) not in self.stack.ports
-        )
-        if (self._kind, port) in self.stack.ports:
-            raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
-        self.port = port
-        if self._kind == socket.SOCK_DGRAM:
-            self.stack.ports[self._kind, port] = self
+        end, stack = self._open(), self._end.stack
+        if stack.host.id not in stack.names.find(address[0], stack.host.id):
+            _fail(errno.EADDRNOTAVAIL)
+        port = int(address[1]) or next(p for p in range(50_000, 60_000) if (end.kind, p) not in stack.ports)
+        if stack.ports.setdefault((end.kind, port), end) is not end:
+            _fail(errno.EADDRINUSE)
+        end.address, end.port = _addresses(address[0] or ANY_ADDRESS, port)[0][4]
 
     def listen(self, backlog: int = 0) -> None:
         """Start accepting connections. The backlog is unlimited."""
-        self.stack.ports[self._kind, self.port] = self
+        if not self._open().port:
+            self.bind(("", 0))
+        self._end.listening = True
 
     def accept(self) -> tuple[socket.socket, Any]:
         """Return the next connection and its remote address."""
-        self._wait(lambda: bool(self.backlog or self.closed))
-        self._raise_pending_error()
-        accepted = self.backlog.popleft()
+        end = self._open()
+        self._wait(lambda: end.backlog or not end.listening, option=_RECEIVE_TIMEOUT)
+        if not end.backlog:
+            _fail(errno.EINVAL)
+        accepted = Socket(fileno=end.stack.open(end.backlog.popleft()))
         return accepted, accepted.getpeername()
 
     # Data ---------------------------------------------------------------------------------------
 
     def send(self, data: Any, flags: int = 0) -> int:
         """Send all of `data`, and return its length."""
-        if self._kind == socket.SOCK_DGRAM:
-            return self.sendto(data, (self.peer, self.peer_port))
+        end, data = self._open(), bytes(memoryview(data))
+        if end.kind == socket.SOCK_DGRAM:
+            return self.sendto(data, (end.peer or _fail(errno.EDESTADDRREQ), end.peer_port))
+        self._wait(lambda: end.writable, flags, _SEND_TIMEOUT)
         self._raise_pending_error()
-        data = bytes(data)
-        if self.other is not None:
-            self.other.inbox += data
-            self.stack.owner.notify()
-            return len(data)
-        if self.connection is None or self.fin_sent or not self.connection.is_open:
-            raise BrokenPipeError(errno.EPIPE, os.strerror(errno.EPIPE))
-        self._wait(lambda: self.writable)
-        self._transmit(data)
-        return len(data)
-
-    def _transmit(self, data: bytes) -> None:
-        stack, connection = self.stack, self.connection
-        assert connection is not None
-        if stack.digest is not None:
-            stack.digest.add((zlib.crc32(data),))
-        connection.send(Data(data, stdlib_patches.caller() if stack.traced else ""))
+        if end.broken or (end.connection is None and end.other is None):
+            _fail(errno.EPIPE)
         if data:
-            stack.on_send(connection.peer)
+            end.transmit(data)
+        return len(data)
 
     def sendall(self, data: Any, flags: int = 0) -> None:
         """Send all of `data`."""
-        self.send(data)
+        self.send(data, flags)
 
     def sendmsg(self, buffers: Any, *_: Any) -> int:
         """Send the concatenation of `buffers`."""
         return self.send(b"".join(buffers))
 
+    sendfile = socket.socket._sendfile_use_send  # type: ignore[attr-defined]
+
     def sendto(self, data: Any, *rest: Any) -> int:
         """Send a datagram."""
-        address = rest[-1]
-        if not self.port:
+        end, address = self._open(), rest[-1]
+        if not end.port:
             self.bind(("", 0))
-        stack = self.stack
-        (node, *_) = stack.names.find(address[0], stack.host.id)
-        stack.host.send(node, Datagram(int(address[1]), self.port, bytes(data)))
+        (node, *_) = end.stack.names.find(address[0], end.stack.host.id)
+        end.stack.host.send(node, Datagram(int(address[1]), end.port, bytes(data)))
         return len(data)
 
     def recv(self, size: int, flags: int = 0) -> bytes:
         """Return up to `size` bytes, or no bytes at the end of the stream."""
-        if self._kind == socket.SOCK_DGRAM:
-            return self.recvfrom(size)[0]
-        self._wait(lambda: self.readable)
-        if not self.inbox:
+        end = self._open()
+        if end.kind == socket.SOCK_DGRAM:
+            return self.recvfrom(size, flags)[0]
+        if end.connection is None and end.other is None:
+            _fail(errno.ENOTCONN)
+        needed = size if flags & socket.MSG_WAITALL and self._timeout_s is None else min(size, 1)
+        self._wait(lambda: len(end.inbox) >= needed or end.eof or end.read_shut, flags, _RECEIVE_TIMEOUT)
+        if not end.inbox:
             self._raise_pending_error()
-        data = bytes(self.inbox[:size])
+        data = bytes(end.inbox[:size])
         if not flags & socket.MSG_PEEK:
-            del self.inbox[:size]
+            del end.inbox[:size]
         return data
 
     def recv_into(self, buffer: Any, nbytes: int = 0, flags: int = 0) -> int:
@@ -442,72 +295,109 @@ class Socket(socket.socket):
 
     def recvfrom(self, size: int, flags: int = 0) -> tuple[bytes, Any]:
         """Return the next datagram and its source address."""
-        self._wait(lambda: bool(self.datagrams))
-        data, address = self.datagrams.popleft()
+        end = self._open()
+        if end.kind == socket.SOCK_STREAM:
+            return self.recv(size, flags), None
+        self._wait(lambda: end.datagrams, flags, _RECEIVE_TIMEOUT)
+        data, address = end.datagrams[0] if flags & socket.MSG_PEEK else end.datagrams.popleft()
         return data[:size], address
+
+    def recvmsg(self, *_: Any, **__: Any) -> NoReturn:
+        """Refuse the calls for ancillary data and for datagrams into buffers."""
+        refuse("this way of receiving", "use recv, recv_into or recvfrom")
+
+    recvmsg_into = recvfrom_into = recvmsg
 
     # Closing ------------------------------------------------------------------------------------
 
     def shutdown(self, how: int) -> None:
-        """Shut down one or both directions of the connection."""
-        if self.connection is None or not self.connection.is_open:
-            raise OSError(errno.ENOTCONN, os.strerror(errno.ENOTCONN))
+        """Shut down one or both directions. Unlike `close`, this wakes the threads that wait on it."""
+        end = self._open()
+        if end.listening and how != socket.SHUT_WR:
+            end.stop_listening()
+        elif end.other is None and (end.connection is None or (end.broken and not end.connection.is_open)):
+            _fail(errno.ENOTCONN)
+        end.read_shut |= how != socket.SHUT_WR
         if how != socket.SHUT_RD:
-            self._send_fin()
-        if how != socket.SHUT_WR:
-            self.eof = True
-
-    def _send_fin(self) -> None:
-        if not self.fin_sent:
-            self._transmit(b"")
-            self.fin_sent = True
-            self.release_if_finished()
-
-    def release_if_finished(self) -> None:
-        """Release the connection once both directions are closed."""
-        if self.connection is not None and self.fin_sent and self.eof:
-            self.stack.connections.close(self.connection)
+            end.send_fin()
+        end.stack.owner.notify()
 
     def _real_close(self, *_: Any) -> None:
-        if self.closed:
-            return
-        self.closed = True
-        self.stack.files.pop(self._number, None)
-        self.stack.ports = {key: bound for key, bound in self.stack.ports.items() if bound is not self}
-        if self.other is not None:
-            self.other.eof = True
-        elif self.connection is not None and self.connection.opened:
-            self._send_fin()
-        elif self.connection is not None:
-            self.stack.connections.close(self.connection)
-        self.stack.owner.notify()
+        fd, self._fd = self._fd, -1
+        if fd != -1 and self._end.stack.files.get(fd) is self._end:
+            del self._end.stack.files[fd]
+            self._end.release()
 
     def detach(self) -> int:
-        """Refuse, because a simulated file descriptor is useless without its socket."""
-        stdlib_patches.refuse("socket.detach", "pass the socket object instead")
+        """Close the object, but not its descriptor, and return that."""
+        fd, self._fd, self._closed = self._fd, -1, True
+        return fd
 
 
-def _socketpair(*_: Any) -> tuple[Socket, Socket]:
+def _socketpair(*_: Any, **__: Any) -> tuple[Socket, Socket]:
     """Return two connected sockets. Programs use them to wake a thread that is blocked in `select`."""
-    first, second = Socket(), Socket()
-    first.other, second.other = second, first
-    return first, second
+    first, second = program().stack.pair()
+    return Socket(fileno=first), Socket(fileno=second)
+
+
+# Descriptors ------------------------------------------------------------------------------------
+
+
+def _on_socket(method: Callable[..., Any]) -> Callable[..., Any]:
+    """Turn a method of `Socket` into a function of a descriptor."""
+
+    def call(fd: int, argument: Any) -> Any:
+        borrowed = Socket(fileno=fd)
+        borrowed._timeout_s = None if borrowed._end.blocking else 0.0
+        try:
+            return method(borrowed, argument)
+        finally:
+            borrowed.detach()
+
+    return call
+
+
+def _pipe(flags: int = 0) -> tuple[int, int]:
+    ends: tuple[int, int] = program().stack.pair()
+    for fd in ends:
+        _endpoint(fd).blocking = not flags & os.O_NONBLOCK
+    return ends
+
+
+def _control(fd: int, command: int, argument: int = 0) -> int:
+    """Implement `fcntl.fcntl`. Only O_NONBLOCK matters to a process that starts no others."""
+    if command == fcntl.F_SETFL:
+        _endpoint(fd).blocking = not argument & os.O_NONBLOCK
+    return os.O_RDWR | os.O_NONBLOCK * (not _endpoint(fd).blocking) if command == fcntl.F_GETFL else 0
+
+
+def _patch_for_descriptors(module: Any, name: str, simulated: Callable[..., Any]) -> None:
+    """Replace a function whose first argument is a descriptor, for those of sockets and pipes."""
+    real = getattr(module, name)
+
+    def call(file: Any, *arguments: Any) -> Any:
+        fd = _number(file)
+        if name == "write" and fd in (1, 2):
+            return stdlib_patches.ServiceOutput().write(*arguments)
+        return simulated(fd, *arguments) if fd >= FIRST_FD else real(file, *arguments)
+
+    patch(module, name, call)
 
 
 # I/O multiplexing -------------------------------------------------------------------------------
 
 
-def _file(file: Any) -> Socket:
-    number = file if isinstance(file, int) else file.fileno()
-    sock: Socket | None = program().stack.files.get(number)
-    if sock is None:
-        raise ValueError(f"Invalid file descriptor: {number}")
-    return sock
+def _number(file: Any) -> int:
+    return file if isinstance(file, int) else file.fileno()
 
 
 def _select(read: Any, write: Any, error: Any, timeout: float | None = None) -> Any:
     """Implement `select.select`."""
-    reading, writing = [(_file(file), file) for file in read], [(_file(file), file) for file in write]
+    if timeout is not None and timeout < 0:
+        raise ValueError("timeout must be non-negative")
+    if any(_number(file) < 0 for file in (*read, *write, *error)):
+        raise ValueError("file descriptor cannot be a negative integer (-1)")
+    reading, writing = ([(_endpoint(_number(file)), file) for file in files] for files in (read, write))
 
     def ready() -> Any:
         selected: Any = [e for s, e in reading if s.readable], [e for s, e in writing if s.writable], []
@@ -524,24 +414,31 @@ class Poll:
 
     def register(self, file: Any, mask: int = select.POLLIN | select.POLLOUT) -> None:
         """Watch `file` for the events in `mask`."""
-        self._masks[file if isinstance(file, int) else file.fileno()] = mask
+        self._masks[_number(file)] = mask
 
     modify = register
 
     def unregister(self, file: Any) -> None:
         """Stop watching `file`."""
-        del self._masks[file if isinstance(file, int) else file.fileno()]
+        del self._masks[_number(file)]
 
     def poll(self, timeout: float | None = None) -> list[tuple[int, int]]:
         """Return the ready descriptors and their events. `timeout` is in milliseconds."""
-        read = [number for number, mask in self._masks.items() if mask & select.POLLIN]
-        write = [number for number, mask in self._masks.items() if mask & select.POLLOUT]
         seconds = None if timeout is None or timeout < 0 else timeout / 1000
-        readable, writable, _ = _select(read, write, [], seconds)
-        events = {number: select.POLLIN for number in readable}
-        for number in writable:
-            events[number] = events.get(number, 0) | select.POLLOUT
-        return list(events.items())
+        return program().wait_until(
+            lambda: [(fd, now) for fd in self._masks if (now := self._events(fd))], seconds
+        )
+
+    def _events(self, fd: int) -> int:
+        if fd >= FIRST_FD and fd not in program().stack.files:
+            return select.POLLNVAL
+        end = _endpoint(fd)
+        wanted = select.POLLIN * end.readable | select.POLLOUT * end.writable | select.POLLRDHUP * end.eof
+        return (
+            wanted & self._masks[fd]
+            | select.POLLERR * bool(end.error)
+            | select.POLLHUP * (end.eof and end.broken)
+        )
 
 
 class Selector(selectors._BaseSelectorImpl):
@@ -553,6 +450,8 @@ class Selector(selectors._BaseSelectorImpl):
     def register(self, fileobj: Any, events: int, data: Any = None) -> Any:
         """Watch `fileobj` for `events`."""
         self._idle_at = -1
+        if (fd := self._fileobj_lookup(fileobj)) < FIRST_FD:  # type: ignore[attr-defined]
+            _endpoint(fd)
         return super().register(fileobj, events, data)
 
     def _ready(self) -> list[tuple[Any, int]]:
@@ -573,39 +472,40 @@ class Selector(selectors._BaseSelectorImpl):
 
     def select(self, timeout: float | None = None) -> list[tuple[Any, int]]:
         """Return the ready keys and their events. `timeout` is in seconds."""
-        return self._ready() if timeout == 0 else program().wait_until(self._ready, timeout)
+        return (
+            self._ready()
+            if timeout is not None and timeout <= 0
+            else program().wait_until(self._ready, timeout)
+        )
 
 
-class Loop(BaseSelectorEventLoop):
+class Loop(asyncio.SelectorEventLoop):
     """asyncio's own event loop, on a simulated selector."""
 
     def __init__(self) -> None:
+        self.owner = program()
         super().__init__(Selector())
-        self._owner = program()
 
     def time(self) -> float:
         """Return the value of `time.monotonic`."""
-        return (self._owner.now + stdlib_patches.UPTIME_NS) / SECOND
+        return float(self.owner.monotonic() / SECOND)
 
-    async def getaddrinfo(self, host: Any, port: Any, **_: Any) -> Any:
+    async def getaddrinfo(self, host: Any, port: Any, **kwargs: Any) -> Any:
         """Resolve a name directly. The standard implementation uses a worker thread."""
-        return _addresses(host, port)
-
-    def add_signal_handler(self, sig: int, callback: Any, *args: Any) -> None:  # type: ignore[override]
-        """Register `callback` for the signal."""
-        program().signals[sig] = lambda: self.call_soon_threadsafe(callback, *args)
-
-    def remove_signal_handler(self, sig: int) -> bool:
-        """Remove the handler of the signal, and return whether there was one."""
-        return program().signals.pop(sig, None) is not None
+        return _addresses(host, port, **kwargs)
 
 
 def _refused(name: str) -> Any:
-    return lambda *_, **__: stdlib_patches.refuse(f"loop.{name}", "use a TCP connection to a simulated node")
+    advice = (
+        stdlib_patches.ONE_PROCESS if "subprocess" in name else "use a TCP connection to a simulated node"
+    )
+    return lambda *_, **__: refuse(f"loop.{name}", advice)
 
 
 for _name in dir(Loop):
-    if _name.startswith(("subprocess_", "create_unix_", "connect_read", "connect_write", "sendfile")):
+    if _name.startswith(
+        ("subprocess_", "create_unix_", "connect_read", "connect_write", "sendfile", "sock_sendf")
+    ):
         setattr(Loop, _name, _refused(_name))
 
 
@@ -616,7 +516,7 @@ class LoopPolicy:
         """Return the loop of the calling thread. The main thread gets one on demand."""
         thread: Any = threading.current_thread()
         if getattr(thread, "event_loop", None) is None:
-            if thread.name != "MainThread":
+            if thread is not threading.main_thread():
                 raise RuntimeError(f"There is no current event loop in thread {thread.name!r}.")
             thread.event_loop = self.new_event_loop()
         return thread.event_loop
@@ -630,43 +530,67 @@ class LoopPolicy:
         """Return a loop on simulated sockets."""
         return Loop()
 
+    def get_child_watcher(self) -> NoReturn:
+        """Refuse, because there are no child processes."""
+        refuse("a subprocess", stdlib_patches.ONE_PROCESS)
 
-def _addresses(host: Any, port: Any, *_: Any, **__: Any) -> list[Any]:
-    stack = program().stack
-    addresses = [stack.names.address[node] for node in stack.names.find(host, stack.host.id)]
+
+def _addresses(
+    host: Any, port: Any, family: int = 0, type: int = 0, proto: int = 0, flags: int = 0
+) -> list[Any]:
+    """Implement `socket.getaddrinfo`."""
+    stack, host = program().stack, host.decode() if isinstance(host, bytes) else host
+    if family == socket.AF_INET6:
+        raise socket.gaierror(socket.EAI_ADDRFAMILY, "Address family for hostname not supported")
+    if host in (ANY_ADDRESS, "::") or (not host and flags & socket.AI_PASSIVE):
+        addresses = [ANY_ADDRESS]
+    elif not host or is_loopback(host):
+        addresses = [LOOPBACK]
+    else:
+        addresses = [stack.names.address[node] for node in stack.names.find(host, stack.host.id)]
     number = {"http": 80, "https": 443}.get(port, port) if isinstance(port, str) else port
-    return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (address, int(number or 0))) for address in addresses]
+    kind = (socket.SOCK_DGRAM, 17) if type == socket.SOCK_DGRAM else (socket.SOCK_STREAM, 6)
+    return [(socket.AF_INET, *kind, "", (address, int(number or 0))) for address in addresses]
 
 
 def _host(address: str) -> str:
-    name: str = program().stack.names.find(address, "")[0]
+    name: str = program().stack.names.find(address, "localhost")[0]
     return name
 
 
 def install() -> None:
-    """Replace the real sockets, selectors and event loop."""
-    control = fcntl.fcntl
-    stdlib_patches.replace_attribute(socket, "socket", Socket)
-    stdlib_patches.replace_attribute(socket, "SocketType", Socket)
-    stdlib_patches.replace_attribute(socket, "has_ipv6", False)
-    stdlib_patches.patch(
-        fcntl, "fcntl", lambda fd, *a: 0 if isinstance(fd, Socket) or fd >= 10 else control(fd, *a)
-    )
-    stdlib_patches.patch(select, "select", _select)
-    stdlib_patches.patch(select, "poll", Poll)
-    stdlib_patches.patch(
-        select, "epoll", lambda *_: stdlib_patches.refuse("select.epoll", "use selectors.DefaultSelector")
-    )
+    """Replace the real sockets, pipes, selectors and event loop."""
+    replace_attribute(socket, "socket", Socket)
+    replace_attribute(socket, "SocketType", Socket)
+    socket.has_ipv6 = False  # type: ignore[misc]
+    patch(socket, "socketpair", _socketpair)
+    patch(socket, "getdefaulttimeout", lambda: own(_default_timeout)[0])
+    patch(socket, "setdefaulttimeout", lambda seconds: own(_default_timeout).__setitem__(0, seconds))
+    patch(socket, "getaddrinfo", _addresses)
+    patch(socket, "gethostbyname", lambda host: _addresses(host, 0)[0][4][0])
+    patch(socket, "gethostbyname_ex", lambda host: (host, [], [at[4][0] for at in _addresses(host, 0)]))
+    patch(socket, "gethostbyaddr", lambda address: (_host(address), [], [address]))
+    patch(socket, "getnameinfo", lambda at, flags: (_host(at[0]), str(at[1])))
+    patch(os, "pipe pipe2", _pipe)
+    for module, name, simulated in (
+        (os, "read", _on_socket(Socket.recv)),
+        (os, "write", _on_socket(Socket.send)),
+        (os, "close", _close),
+        (os, "dup", lambda fd: program().stack.open(_endpoint(fd))),
+        (socket, "dup", lambda fd: os.dup(fd)),
+        (os, "set_blocking", lambda fd, flag: setattr(_endpoint(fd), "blocking", flag)),
+        (os, "get_blocking", lambda fd: _endpoint(fd).blocking),
+        (os, "set_inheritable", lambda fd, flag: None),
+        (os, "get_inheritable", lambda fd: False),
+        (fcntl, "fcntl", _control),
+    ):
+        _patch_for_descriptors(module, name, simulated)
+    patch(select, "select", _select)
+    patch(select, "poll", Poll)
+    stdlib_patches.refuse_calls(select, "epoll", "use selectors.DefaultSelector")
     for name in ("DefaultSelector", "PollSelector", "SelectSelector", "EpollSelector"):
-        stdlib_patches.replace_attribute(selectors, name, Selector)
+        replace_attribute(selectors, name, Selector)
     asyncio.events._event_loop_policy = LoopPolicy()  # type: ignore[attr-defined]
-    # A subclass defined in Python, so that `install_stable_hashes` can replace its hash.
-    stdlib_patches.replace_attribute(
-        asyncio.tasks, "Task", type("Task", (asyncio.Task,), {"__module__": "asyncio.tasks"})
-    )
-    stdlib_patches.patch(asyncio, "set_event_loop_policy", lambda policy: None)
-    stdlib_patches.patch(socket, "socketpair", _socketpair)
-    stdlib_patches.patch(socket, "getaddrinfo", _addresses)
-    stdlib_patches.patch(socket, "gethostbyname", lambda host: _addresses(host, 0)[0][4][0])
-    stdlib_patches.patch(socket, "gethostbyaddr", lambda address: (_host(address), [], [address]))
-    stdlib_patches.patch(socket, "getnameinfo", lambda at, flags: (_host(at[0]), str(at[1])))
+    patch(asyncio, "set_event_loop_policy", lambda policy: None)
+    replace_attribute(asyncio, "SelectorEventLoop", Loop)
+    isolation.after_import["uvloop"] = [lambda uvloop: setattr(uvloop, "Loop", Loop)]

@@ -3,22 +3,21 @@
 They are installed once, in the fork server. Each patched function delegates to `current`, the program whose
 turn it is. When `current` is None the simulator itself is running, and the real function is called.
 
-Calls that cannot be simulated are refused with their file and line. A service may catch the exception, so
-refusals are also recorded in `refusals`, which aborts the run: its result would not be trustworthy.
+Calls that cannot be simulated are refused with their file and line. A refusal is recorded in `refusals`, and
+aborts the run whatever the service catches: its result would not be trustworthy.
 """
 
 from __future__ import annotations
 
 import copyreg
+import ctypes.util
 import datetime
-import errno
 import gc
 import io
 import os
 import platform
 import random
 import resource
-import signal
 import socket
 import ssl
 import sys
@@ -26,17 +25,19 @@ import sysconfig
 import time
 import uuid
 import weakref
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from datetime import date as _date
 from datetime import datetime as _datetime
 from itertools import count
 from random import Random as _Random
-from typing import Any, NoReturn
+from types import BuiltinFunctionType, FunctionType
+from typing import Any, NoReturn, TypeVar
 
 from protocols.api import SECOND, NodeId
 from sim.errors import NotSimulated
 
+T = TypeVar("T")
 UPTIME_NS = 86_400 * SECOND
 """The initial reading of monotonic clocks. It is not 0, which programs often use to mean "never"."""
 WALL_OFFSET_NS = 123_456_789
@@ -46,7 +47,7 @@ OWN_PACKAGES = ("leadersim", "sim", "protocols", "analysis")
 
 
 class ImportContext:
-    """Stands in for a program while the service is first imported, before any node exists."""
+    """Stands in for a program while a module is imported that belongs to no node."""
 
     id: NodeId = "import"
     number = 0
@@ -54,6 +55,7 @@ class ImportContext:
 
     def __init__(self) -> None:
         self.rng = _Random(0)
+        self.state: dict[Any, Any] = {}
 
     def monotonic(self) -> int:
         """Return a fixed monotonic time, in nanoseconds."""
@@ -63,9 +65,11 @@ class ImportContext:
         """Return a fixed wall time, in nanoseconds since the Unix epoch."""
         return 1_700_000_000 * SECOND + WALL_OFFSET_NS
 
-    def sleep(self, seconds: float) -> None:
-        """Refuse to sleep, because the simulation has not started."""
-        refuse("time.sleep while modules are imported", "sleep in `main`")
+    def end(self) -> None:
+        """Do nothing, because there are no threads to stop."""
+
+    def __getattr__(self, name: str) -> NoReturn:
+        refuse("waiting or using the network while the service is loaded", "do that in `main`")
 
 
 current: Any = None
@@ -73,21 +77,64 @@ current: Any = None
 refusals: list[str] = []
 
 
+@contextmanager
+def running(context: Any) -> Iterator[None]:
+    """Make `context` current for the duration of a block. With None, the block sees the real functions."""
+    global current
+    previous, current = current, context
+    try:
+        yield
+    finally:
+        current = previous
+
+
+def own(make: Callable[[], T]) -> T:
+    """Return the current process's own result of `make`, which is called once for each process."""
+    if make not in current.state:
+        current.state[make] = make()
+    value: T = current.state[make]
+    return value
+
+
+def refusal(what: str, instead: str) -> str:
+    """Return the line that names a call, its source line, and what to do `instead`."""
+    prefix = "" if current is None or isinstance(current, ImportContext) else f"{current.id}: "
+    place = caller()
+    return f"{prefix}{what} is not simulated{f' (called at {place})' if place else ''}; {instead}"
+
+
 def refuse(what: str, instead: str) -> NoReturn:
-    """Abort the run with a message that names the call, its source line, and what to do `instead`."""
-    prefix = "" if current is None else f"{current.id}: "
-    refusals.append(f"{prefix}{what} is not simulated (called at {caller()}); {instead}")
+    """Abort the run with a `refusal`."""
+    refusals.append(refusal(what, instead))
+    if current is not None:
+        current.end()  # a thread stops here, so that no retry loop can catch the exception
     raise NotSimulated(refusals[-1])
+
+
+def refuse_calls(owner: Any, names: str, instead: str) -> None:
+    """Refuse the functions `names` (separated by spaces) of a module or class, if this Python has them."""
+    for name in names.split():
+        if hasattr(owner, name):
+            reason = f"{owner.__name__}.{name}", instead
+            patch(owner, name, lambda *_, reason=reason, **__: refuse(*reason))
 
 
 _STANDARD = tuple(sysconfig.get_path(name) for name in ("stdlib", "platstdlib"))
 _PACKAGES = tuple(sysconfig.get_path(name) for name in ("purelib", "platlib"))
-INSTALLED = _STANDARD + _PACKAGES
-_HERE = os.path.dirname(__file__) + os.sep
+HERE = os.path.dirname(__file__) + os.sep
+_ROOT = os.path.dirname(os.path.dirname(os.path.dirname(__file__))) + os.sep
+_SIMULATOR = (HERE, *(f"{_ROOT}{package}{os.sep}" for package in OWN_PACKAGES))
+_START_FOLDER = os.getcwd() + os.sep
+
+
+def short_path(file: str) -> str:
+    """Return the path of a source file relative to the working directory, or to its installation."""
+    file = file.rpartition("site-packages/")[2]
+    return file.removeprefix(_STANDARD[0] + os.sep).removeprefix(_START_FOLDER)
 
 
 def caller() -> str:
-    """Describe the innermost frame outside the standard library and this package.
+    """Describe the innermost frame outside the standard library and the simulator.
 
     If that frame is in an installed library, the user's frame that called the library is appended.
     """
@@ -95,27 +142,41 @@ def caller() -> str:
     locations: list[str] = []
     while frame is not None:
         file = frame.f_code.co_filename
-        is_library = file.startswith(_PACKAGES) and not file.startswith(_HERE)  # leadersim may be there too
-        if is_library > bool(locations) or not (is_library or file.startswith((_HERE, "<", *_STANDARD))):
-            file = file.removeprefix(os.getcwd() + os.sep).rpartition("site-packages/")[2]
-            locations.append(f"{file}:{frame.f_lineno} in {frame.f_code.co_name}")
+        is_library = file.startswith(_PACKAGES) and not file.startswith(_SIMULATOR)  # which may be there too
+        if is_library > bool(locations) or not (
+            is_library or file.startswith((*_SIMULATOR, "<", *_STANDARD))
+        ):
+            locations.append(f"{short_path(file)}:{frame.f_lineno} in {frame.f_code.co_name}")
         frame = frame.f_back if is_library or not locations else None
     return ", for ".join(locations)
 
 
-class ServiceOutput(io.TextIOBase):
-    """Replaces stdout and stderr. Only a full trace shows the output, prefixed with time and node."""
+class ServiceOutput(io.RawIOBase):
+    """The stdout and stderr of a process. Only a full trace shows the output, prefixed with time and node."""
 
+    name = "<stderr>"
     shown = False
-    _partial_line = ""
+    _partial_line = b""
 
-    def write(self, text: str) -> int:
-        """Buffer `text`, and print each completed line if output is shown."""
-        *lines, self._partial_line = (self._partial_line + text).split("\n")
-        if self.shown and current is not None and sys.__stderr__ is not None:
-            when = f"{(current.monotonic() - UPTIME_NS) / SECOND:9.3f} s  {current.id}  "
-            sys.__stderr__.writelines(f"{when}{line}\n" for line in lines)
-        return len(text)
+    def writable(self) -> bool:
+        """Return True."""
+        return True
+
+    def fileno(self) -> int:
+        """Return the descriptor of stderr."""
+        return 2
+
+    def write(self, data: Any) -> int:
+        """Buffer `data`, and print each completed line if output is shown."""
+        if self.shown and current is not None and _stderr is not None:
+            *lines, self._partial_line = (self._partial_line + bytes(data)).split(b"\n")
+            when = f"{vars(current).get('now', 0) / SECOND:9.3f} s  {current.id}  "
+            with running(None):  # a pager may block this
+                _stderr.writelines(f"{when}{line.decode(errors='replace')}\n" for line in lines)
+        return len(data)
+
+
+_stderr = sys.__stderr__
 
 
 # Patches ----------------------------------------------------------------------------------------
@@ -143,25 +204,45 @@ def _dispatcher(real: Callable[..., Any], simulated: Callable[..., Any]) -> Call
 
     dispatch.__name__ = dispatch.__qualname__ = getattr(real, "__name__", "dispatch")
     dispatch.__module__ = getattr(real, "__module__", "") or ""
-    return dispatch
+    return _Builtin(dispatch) if isinstance(real, BuiltinFunctionType) else dispatch
+
+
+class _Builtin(staticmethod):  # type: ignore[type-arg]
+    """Like a function written in C, it does not become a method when a class has it as an attribute."""
+
+    def __reduce__(self) -> str:
+        return self.__name__
 
 
 def patch_imported_names(excluded: tuple[str, ...]) -> None:
     """Update names bound before patching, as by `from time import monotonic`, except in `excluded`."""
+
+    def replaced(value: Any) -> Any:
+        original, replacement = _replaced.get(id(value), (value, value))
+        return replacement if original is value else value
+
     for module in [loaded for name, loaded in sys.modules.items() if not name.startswith(excluded)]:
         for key, value in list(getattr(module, "__dict__", {}).items()):
-            replacement = _replaced.get(id(value))
-            if replacement is not None and replacement[0] is value:
-                setattr(module, key, replacement[1])
+            if replaced(value) is not value:
+                setattr(module, key, replaced(value))
+    for function in gc.get_objects():  # and as by `def close(self, unlink=os.unlink)`
+        if (
+            type(function) is FunctionType
+            and function.__defaults__
+            and not str(function.__module__).startswith(excluded)
+        ):
+            function.__defaults__ = tuple(map(replaced, function.__defaults__))
 
 
 def _clock(clock: int) -> int:
-    return int(current.wall() if clock == time.CLOCK_REALTIME else current.monotonic())
+    return int(current.wall() if clock in (time.CLOCK_REALTIME, time.CLOCK_TAI) else current.monotonic())
 
 
 def _patch_time() -> None:
-    patch(time, "monotonic_ns perf_counter_ns process_time_ns thread_time_ns", lambda: current.monotonic())
-    patch(time, "monotonic perf_counter process_time thread_time", lambda: current.monotonic() / SECOND)
+    patch(time, "monotonic_ns perf_counter_ns", lambda: current.monotonic())
+    patch(time, "monotonic perf_counter", lambda: current.monotonic() / SECOND)
+    patch(time, "process_time_ns thread_time_ns", lambda: 0)  # computing takes no simulated time
+    patch(time, "process_time thread_time", lambda: 0.0)
     patch(time, "time_ns", lambda: current.wall())
     patch(time, "time", lambda: current.wall() / SECOND)
     patch(time, "clock_gettime_ns", _clock)
@@ -199,14 +280,13 @@ class Datetime(_datetime, metaclass=_StandIn):
     @classmethod
     def now(cls, tz: Any = None) -> Any:
         """Return the node's wall clock."""
-        microseconds = time.time_ns() // 1000
-        utc = _datetime(1970, 1, 1, tzinfo=datetime.UTC) + datetime.timedelta(microseconds=microseconds)
-        return utc.replace(tzinfo=None) if tz is None else utc.astimezone(tz)
+        seconds, microseconds = divmod(time.time_ns() // 1000, 1_000_000)
+        return cls.fromtimestamp(seconds, tz).replace(microsecond=microseconds)
 
     @classmethod
     def utcnow(cls) -> Any:
-        """Return the node's wall clock. Every node is in UTC."""
-        return cls.now()
+        """Return the node's wall clock in UTC."""
+        return cls.now(datetime.UTC).replace(tzinfo=None)
 
     @classmethod
     def today(cls) -> Any:
@@ -256,13 +336,20 @@ def _patch_random() -> None:
     replace_attribute(random, "Random", Random)
 
 
+def _uname() -> platform.uname_result:
+    """Implement `platform.uname`, which would cache the first node's name and start a subprocess."""
+    result = platform.uname_result(*os.uname())
+    vars(result)["processor"] = ""
+    return result
+
+
 def _patch_identity() -> None:
     patch(socket, "gethostname getfqdn", lambda *_: current.id)
-    patch(platform, "node", lambda: current.id)
     patch(os, "getpid", lambda: current.pid)
     patch(os, "getppid", lambda: 1)
     patch(resource, "getrusage", lambda prefix: resource.struct_rusage((0.0,) * 16))
     patch(os, "uname", lambda: os.uname_result(("Linux", current.id, "6.1.0", "#1", "x86_64")))
+    patch(platform, "uname", _uname)
     patch(os, "cpu_count", lambda: CPUS)
     patch(os, "sched_getaffinity", lambda pid: set(range(CPUS)))
     patch(os, "getloadavg", lambda: (0.0, 0.0, 0.0))
@@ -301,7 +388,7 @@ def install_stable_hashes() -> None:
         and not issubclass(obj, type)
         and not str(obj.__module__).startswith(OWN_PACKAGES)  # the simulator has no such sets
         and obj.__hash__ is object.__hash__
-        and not vars(obj).get("_is_protocol")  # `isinstance` would then require a hash
+        and not vars(obj).get("_is_protocol")  # `__hash__` would become a member that instances must have
     )
     for obj in objects:
         if type(obj) in classes:
@@ -314,56 +401,35 @@ def install_stable_hashes() -> None:
 
 # Refusals ---------------------------------------------------------------------------------------
 
-_ONE_PROCESS = "each node runs one process: add the other program to `servers`"
-_STUB_IT = "call it outside the simulation, or pass its result in"
+ONE_PROCESS = "each node runs one process: use threads, or add the other program to `servers`"
+STUB_IT = "call it outside the simulation, or pass its result in"
 _REFUSED = {
     # The advice for each refused audit event (docs.python.org, "Audit events table").
-    **dict.fromkeys(("subprocess.Popen", "os.posix_spawn", "os.spawn", "os.system"), _ONE_PROCESS),
-    **dict.fromkeys(("os.fork", "os.forkpty", "os.exec"), _ONE_PROCESS),
-    "os.kill": "use the faults `crash` and `stop` of a scenario",
-    **dict.fromkeys(("socket.__new__", "socket.connect", "socket.bind", "socket.sendto"), _STUB_IT),
-    **dict.fromkeys(("os.remove", "os.rename", "os.rmdir", "os.mkdir", "os.truncate"), _STUB_IT),
-    **dict.fromkeys(("os.link", "os.symlink", "os.chmod", "sqlite3.connect"), _STUB_IT),
+    **dict.fromkeys(("subprocess.Popen", "os.posix_spawn", "os.spawn", "os.system"), ONE_PROCESS),
+    **dict.fromkeys(("os.fork", "os.forkpty", "os.exec", "os.killpg"), ONE_PROCESS),
+    **dict.fromkeys(("socket.__new__", "socket.connect", "socket.bind", "socket.sendto"), STUB_IT),
+    # These are reached only by calls that `sim.hosted.files` does not replace.
+    **dict.fromkeys(("os.remove", "os.rename", "os.rmdir", "os.mkdir", "os.truncate", "os.link"), STUB_IT),
+    **dict.fromkeys(("os.symlink", "os.chmod", "os.chown", "os.setxattr"), STUB_IT),
 }
-_SOCKETS_IN_C = (
-    *("grpc._cython.cygrpc", "MySQLdb._mysql", "confluent_kafka.cimpl", "pycurl"),
-    *("psycopg2._psycopg", "psycopg_c.pq", "psycopg_binary.pq", "psycopg.pq._pq_ctypes"),
-)
-_FILES = "services have no simulated files yet: log to stderr, keep state in a server or in memory"
-_HOST_PATHS = ("/proc/", "/sys/", "/dev/", "/etc/machine-id/", "/etc/hostname/")
-_WRITING = os.O_WRONLY | os.O_RDWR | os.O_APPEND | os.O_CREAT | os.O_TRUNC
+audited: dict[str, Callable[..., None]] = {}
+"""The checks of further audit events. Each is called with the arguments of its event."""
 
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
-    """Audit hook that refuses file writes, subprocesses and real sockets, however they are reached."""
-    if current is None or (arguments and "__pycache__" in str(arguments[0])):
+    """Audit hook that refuses subprocesses, real sockets and real writes, however they are reached."""
+    if current is None:
         return
-    if event == "import" and arguments[0] in _SOCKETS_IN_C:
-        reason = f"{arguments[0]} is not simulated, since its sockets are in C (called at {caller()})"
-        raise ImportError(f"{reason}; use a pure-Python client or a stub in this test")
-    if event in ("open", "os.listdir", "os.scandir"):
-        path, flags = arguments[0], arguments[-1]
-        if path == os.devnull or isinstance(path, int):
-            return
-        if event == "open" and isinstance(flags, int) and flags & _WRITING:
-            refuse(f"writing {path}", _FILES)
-        if f"{path}/".startswith(_HOST_PATHS):
-            if isinstance(
-                current, ImportContext
-            ):  # psutil and others probe these paths and cope without them
-                raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), path)
-            refuse(f"reading {path}", _STUB_IT)
-    elif event in _REFUSED:
+    if event in audited:
+        audited[event](*arguments)
+    elif event in _REFUSED and not any("__pycache__" in path for path in arguments[:1] if type(path) is str):
         refuse(event, _REFUSED[event])
 
 
-def _refuse_calls() -> None:
-    advice = "give the service an address without TLS in this test, such as redis:// or http://"
-    for name in ("wrap_socket", "wrap_bio"):
-        patch(ssl.SSLContext, name, lambda *_, **__: refuse("TLS", advice))
-    for name in ("alarm", "setitimer", "pause", "sigwait", "sigtimedwait"):
-        reason = f"signal.{name}", "use threading.Timer or asyncio.sleep"
-        patch(signal, name, lambda *_, reason=reason: refuse(*reason))
+def _find_library(name: str, real: Any = ctypes.util.find_library) -> Any:
+    """Run `ctypes.util.find_library`, which starts ldconfig, on the real machine."""
+    with running(None):
+        return real(name)
 
 
 def install() -> None:
@@ -372,5 +438,6 @@ def install() -> None:
     _patch_datetime()
     _patch_random()
     _patch_identity()
-    _refuse_calls()
+    patch(ctypes.util, "find_library", _find_library)
+    patch(gc, "enable", lambda: None)  # a collection would run the finalizers of other programs
     sys.addaudithook(_audit)

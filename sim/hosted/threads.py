@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import _thread
+import multiprocessing.context
+import multiprocessing.process
+import multiprocessing.synchronize
 import queue
+import sys
 import threading
 from collections import deque
+from functools import partial
 from importlib import import_module
 from typing import Any
 
-from greenlet import getcurrent
-
-from sim.hosted import stdlib_patches
-from sim.hosted.scheduler import GreenThread, Program, Waiter, program
+from sim.hosted import isolation, stdlib_patches, uncaught
+from sim.hosted.scheduler import Program, Waiter, green_thread, program
 
 
 class Lock:
@@ -24,6 +27,10 @@ class Lock:
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
         """Acquire the lock, and return whether that succeeded."""
+        if timeout != -1 and not blocking:
+            raise ValueError("can't specify a timeout for a non-blocking call")
+        if timeout != -1 and timeout < 0:
+            raise ValueError("timeout value must be positive")
         if not self._held:
             self._held = True
             return True
@@ -31,10 +38,15 @@ class Lock:
             return False
         waiter = program().waiter()
         self._waiters.append(waiter)
-        if program().park(waiter, None if timeout < 0 else timeout):
-            return True  # `release` passed the lock directly to this thread
-        self._waiters.remove(waiter)
-        return False
+        try:  # `release` passes the lock directly to the thread that it wakes
+            acquired = program().park(waiter, None if timeout < 0 else timeout)
+        except BaseException:  # from the handler of a signal
+            if not waiter.wake() and not waiter.timed_out:
+                self.release()
+            raise
+        if not acquired and waiter in self._waiters:
+            self._waiters.remove(waiter)
+        return acquired
 
     def release(self) -> None:
         """Release the lock, passing it to the first waiter if there is one."""
@@ -67,7 +79,9 @@ class PerProgramLock:
         self._locks: dict[Any, Any] = {}
 
     def __getattr__(self, name: str) -> Any:
-        return getattr(self._own_lock(), name)
+        getattr(self._kind, name)
+        # Bound late, because a Condition keeps the methods of its lock.
+        return lambda *args, **kwargs: getattr(self._own_lock(), name)(*args, **kwargs)
 
     def _own_lock(self) -> Any:
         return self._locks.get(stdlib_patches.current) or self._locks.setdefault(
@@ -91,31 +105,63 @@ def _lock_factory(kind: Any) -> Any:
 def _start(thread: Any) -> None:
     if thread._started.is_set():
         raise RuntimeError("threads can only be started once")
-    thread._started.set()
-    program().start(thread, thread.run)
+    if program() is isolation.SHARED:
+        advice = "list that package in `isolate`"
+        stdlib_patches.refuse("a thread that a package shared by all nodes starts on import", advice)
+    if isinstance(program(), Program):  # otherwise the service is only being inspected
+        program().start(thread, partial(_run, thread))
+
+
+def _run(thread: threading.Thread) -> None:
+    try:
+        thread.run()
+    except BaseException as error:
+        if not isinstance(error, SystemExit):
+            uncaught.report(error)
+        with uncaught.reported():
+            threading.excepthook(threading.ExceptHookArgs((*sys.exc_info(), thread)))
 
 
 def _join(thread: Any, timeout: float | None = None) -> None:
+    if not thread._started.is_set():
+        raise RuntimeError("cannot join thread before it is started")
     if thread is _current_thread():
         raise RuntimeError("cannot join current thread")
     program().wait_until(lambda: not _is_alive(thread), timeout)
 
 
 def _is_alive(thread: Any) -> bool:
-    return thread in program().threads
+    return isinstance(program(), Program) and thread in program().threads
+
+
+def _main_thread() -> Any:
+    return program().main_thread if isinstance(program(), Program) else _current_thread()
+
+
+def _all_threads() -> list[Any]:
+    return list({_main_thread(): None} | (program().threads if isinstance(program(), Program) else {}))
 
 
 def _current_thread() -> Any:
-    green_thread = getcurrent()
-    return green_thread.thread if isinstance(green_thread, GreenThread) else _real_current_thread()
+    green = green_thread()
+    return _real_main_thread if green is None else green.thread
 
 
 def _ident() -> int:
-    green_thread = getcurrent()
-    return green_thread.ident if isinstance(green_thread, GreenThread) else 1
+    green = green_thread()
+    return 1 if green is None else green.ident
 
 
-_real_current_thread = threading.current_thread
+_real_main_thread = threading.main_thread()
+
+
+def shut_down() -> None:
+    """Wait for thread pools and non-daemon threads, as `threading._shutdown` does when Python exits."""
+    threading._SHUTTING_DOWN = True  # type: ignore[attr-defined]
+    for call in reversed(threading._threading_atexits):  # type: ignore[attr-defined]
+        call()
+    program().finished(program().main_thread)
+    program().wait_until(lambda: all(thread.daemon for thread in program().threads))
 
 
 def install() -> None:
@@ -127,16 +173,20 @@ def install() -> None:
     stdlib_patches.patch(threading, "get_ident get_native_id", _ident)
     stdlib_patches.patch(_thread, "get_ident", _ident)
     stdlib_patches.patch(threading, "current_thread", _current_thread)
-    stdlib_patches.patch(threading, "main_thread", lambda: next(iter(program().threads)))
-    stdlib_patches.patch(threading, "enumerate", lambda: list(program().threads))
-    stdlib_patches.patch(threading, "active_count", lambda: len(program().threads))
+    stdlib_patches.patch(threading, "main_thread", _main_thread)
+    stdlib_patches.patch(threading, "enumerate", _all_threads)
+    stdlib_patches.patch(threading, "active_count", lambda: len(_all_threads()))
     stdlib_patches.patch(threading.Thread, "start", _start)
     stdlib_patches.patch(threading.Thread, "join", _join)
     stdlib_patches.patch(threading.Thread, "is_alive", _is_alive)
-    stdlib_patches.patch(
-        _thread,
-        "start_new_thread",
-        lambda *_: stdlib_patches.refuse("_thread.start_new_thread", "use threading"),
-    )
+    stdlib_patches.refuse_calls(_thread, "start_new_thread interrupt_main", "use threading")
+    # multiprocessing's ThreadPool needs one of its locks, which within one process is an ordinary lock.
+    stdlib_patches.patch(multiprocessing.context.BaseContext, "Lock", lambda context: threading.Lock())
+    refusal = "multiprocessing", stdlib_patches.ONE_PROCESS
+    for owner, name in (
+        (multiprocessing.process.BaseProcess, "start"),
+        (multiprocessing.synchronize.SemLock, "__init__"),
+    ):
+        stdlib_patches.patch(owner, name, lambda *_, **__: stdlib_patches.refuse(*refusal))
     stdlib_patches.replace_attribute(threading, "local", import_module("_threading_local").local)
     stdlib_patches.replace_attribute(queue, "SimpleQueue", queue._PySimpleQueue)  # type: ignore[attr-defined]

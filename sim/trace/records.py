@@ -263,7 +263,7 @@ class FaultStarted:
 
 @record
 class ProcessRaised:
-    """A hosted program did not catch an exception, in any thread or task, or it exited with a failure status.
+    """A hosted program did not catch an exception, in any thread or task, or it exited of its own accord.
 
     There is one record for each occurrence; those with the same `exception` and `traceback` are the same
     finding. `exception` is the name of the class as Python prints it, and "SystemExit" for an exit.

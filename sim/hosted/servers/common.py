@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, NoReturn
 
 import h11
 
-from sim.errors import UserError
+from sim.errors import NotSimulated
 from sim.hosted import stdlib_patches
 
 
@@ -20,7 +20,7 @@ def refuse(server: str, what: str, instead: str) -> NoReturn:
     server does not cause.
     """
     stdlib_patches.refusals.append(f"servers.{server} does not implement {what}; {instead}")
-    raise UserError(stdlib_patches.refusals[0])
+    raise NotSimulated(stdlib_patches.refusals[0])
 
 
 class Request(NamedTuple):

@@ -6,6 +6,7 @@ import asyncio
 import concurrent.futures
 import datetime
 import hashlib
+import io
 import logging
 import multiprocessing
 import os
@@ -17,6 +18,7 @@ import secrets
 import select
 import signal
 import socket
+import sqlite3
 import ssl
 import subprocess
 import tempfile
@@ -131,6 +133,8 @@ ANSWERED: dict[str, Callable[[], Any]] = {
     "cpu_count": os.cpu_count,
     "processors of multiprocessing": multiprocessing.cpu_count,
     "getloadavg": os.getloadavg,
+    "tempfile": tempfile.mkdtemp,
+    "stat of /proc": lambda: os.path.exists("/proc/self"),
     "get_ident": threading.get_ident,
     "a thread pool": lambda: in_a_thread(time.monotonic),
     "threading.local": own_to_its_thread,
@@ -143,18 +147,20 @@ REFUSED: dict[str, Callable[[], Any]] = {
     "os.system": lambda: os.system("true"),
     "os.fork": os.fork,
     "multiprocessing": lambda: multiprocessing.Process(target=print).start(),
-    "os.kill": lambda: os.kill(1, 0),
-    "writing a file": lambda: Path("kept").write_text("state"),
-    "tempfile": tempfile.mkstemp,
-    "os.mkdir": lambda: Path("kept").mkdir(),
+    "a process pool": lambda: concurrent.futures.ProcessPoolExecutor().submit(print),
+    "os.kill": lambda: os.kill(1, signal.SIGTERM),
+    "a write past the simulated files": lambda: io.FileIO("kept", "w"),
+    "os.symlink": lambda: Path("kept").symlink_to("elsewhere"),
+    "sqlite3": lambda: sqlite3.connect("kept"),
+    "a socket option": lambda: socket.socket().setsockopt(socket.IPPROTO_TCP, socket.TCP_SYNCNT, 1),
+    "select on a file": lambda: select.select([0], [], []),
     "/proc": lambda: Path("/proc/uptime").read_text(),
     "processes": lambda: os.listdir("/proc"),
     "/dev/urandom": lambda: Path("/dev/urandom").read_bytes(),
     "a host outside": lambda: socket.getaddrinfo("example.org", 80),
-    "TLS": lambda: ssl.create_default_context().wrap_socket(socket.socket()),
     "a Unix socket": lambda: socket.socket(socket.AF_UNIX),
     "epoll": select.epoll,
-    "setitimer": lambda: signal.setitimer(signal.ITIMER_REAL, 1),
+    "setitimer": lambda: signal.setitimer(signal.ITIMER_VIRTUAL, 1),
 }
 
 

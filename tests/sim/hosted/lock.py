@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-import os
+import posix
 import time
 from typing import Any
 
@@ -42,8 +42,8 @@ def thread(lease: float = 5.0, checked: bool = False) -> None:
 
 
 def leaking() -> None:
-    """Write a value that is not simulated: the start time of the real process."""
-    Redis("redis").set("started", os.stat("/proc/self").st_mtime_ns)
+    """Write a value that is not simulated: the number of the real process."""
+    Redis("redis").set("started", posix.getpid())
     time.sleep(3600)
 
 
@@ -63,12 +63,6 @@ def paying() -> None:
         time.sleep(0.5)
 
 
-def failing() -> None:
-    """Raise immediately."""
-    raise RuntimeError("no configuration")
-
-
-FAILING = service(failing)
 PAYING = service(paying, {"redis": servers.redis}, writes=["tests.sim.hosted.lock:pay"])
 LEAKING = service(leaking, {"redis": servers.redis})
 COROUTINE = service(coroutine, {"redis": servers.redis})

@@ -53,5 +53,5 @@ def test_library_whose_sockets_are_in_c_is_refused_by_name(
         "import psycopg2\nfrom tests.sim.hosted.lock import THREAD\n"
     )
 
-    with pytest.raises(UserError, match=r"psycopg2._psycopg is not simulated.* in C \(called at .*; use a"):
+    with pytest.raises(UserError, match=r"psycopg2._psycopg is not simulated \(called at .* in C, so use a"):
         leadersim.run(scenario("", []) | {"protocol": {"name": "with_a_database:THREAD"}})

@@ -10,7 +10,7 @@ import leadersim
 from leadersim.loading import from_dict
 from sim.errors import UserError
 from sim.run import excerpt, simulate
-from sim.trace.records import AnomalyDetected, Crashed
+from sim.trace.records import AnomalyDetected, Exited
 from tests.sim.hosted.lock import paying
 from tests.sim.hosted.test_locks import CUT, scenario
 
@@ -30,19 +30,11 @@ def test_stale_writes_of_a_service_are_counted_with_their_line() -> None:
 def test_a_program_that_ends_is_started_again() -> None:
     """When the leader is isolated, `reacquire` eventually raises and the process exits."""
     result = leadersim.run(scenario("PAYING", CUT))
-    ended = [record.cause for record in result.records if type(record) is Crashed]
+    ended = [record.reason for record in result.records if type(record) is Exited]
 
     assert ended
     assert all(cause.startswith("ended by ") for cause in ended)
     assert result.metrics["leader_changes"] == 1
-
-
-def test_a_service_that_never_runs_shows_its_traceback() -> None:
-    """Otherwise the run would only report that there was no leader."""
-    with pytest.raises(
-        UserError, match=r"(?s)no node ever became leader.*lock.py.*RuntimeError: no configuration"
-    ):
-        leadersim.run(scenario("FAILING", []))
 
 
 def test_a_store_cannot_refuse_leaders_without_tokens() -> None:

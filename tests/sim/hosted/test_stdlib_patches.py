@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from sim.errors import NotSimulated, UserError
+from sim.errors import NotSimulated
 from sim.hosted import fork_server, stdlib_patches
 from tests.sim.hosted.asking import ANSWERED, REFUSED
 
@@ -68,11 +68,12 @@ def test_answers_depend_on_the_seed_and_on_the_node(capfd: pytest.CaptureFixture
 @pytest.mark.parametrize("question", REFUSED)
 def test_refusal_names_call_file_and_line_and_a_way_out(question: str) -> None:
     """The run is aborted even if the service catches the exception."""
-    with pytest.raises(UserError, match="is not simulated") as refused:
+    with pytest.raises(NotSimulated, match="is not simulated") as refused:
         leadersim.run(asking(refused=question))
 
     assert "n1: " in str(refused.value)
     assert "tests/sim/hosted/asking.py:" in str(refused.value)
+    assert "\n" not in str(refused.value)
     assert "; " in str(refused.value)
 
 
@@ -83,11 +84,3 @@ def test_refusal_does_not_name_an_installed_leadersim(monkeypatch: pytest.Monkey
 
     with pytest.raises(NotSimulated, match=r"called at tests/sim/hosted/test_stdlib_patches.py:\d+ in test"):
         stdlib_patches.refuse("a question", "do not ask")
-
-
-def test_there_is_no_proc_while_packages_are_imported(monkeypatch: pytest.MonkeyPatch) -> None:
-    """psutil reads /proc on import, and copes if it is missing."""
-    monkeypatch.setattr(stdlib_patches, "current", stdlib_patches.ImportContext())
-
-    with pytest.raises(FileNotFoundError):
-        stdlib_patches._audit("open", ("/proc/stat", "r", 0))

@@ -1,0 +1,518 @@
+"""The file system of a node: an overlay in memory on top of the real one, which is only read.
+
+The content of a file is an anonymous file of the real kernel (memfd_create(2)). Descriptors, file objects and
+locks therefore work unchanged, and only the functions that take a path are replaced.
+
+What a process has written survives its crash, as the page cache does. A failure of the machine keeps only
+what was synced. As on ext4, syncing anything also commits all earlier changes to directories.
+"""
+
+from __future__ import annotations
+
+import builtins
+import errno
+import fcntl
+import io
+import os
+import stat
+import weakref
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from itertools import count
+from typing import TYPE_CHECKING, Any, NoReturn
+
+from protocols.api import SECOND, record
+from sim.engine.disk import DiskFull
+from sim.hosted import isolation, stdlib_patches
+from sim.hosted.scheduler import Program, program
+from sim.hosted.stdlib_patches import ServiceOutput, own, patch, running
+
+if TYPE_CHECKING:
+    from sim.engine.node import Node
+
+_OF_THE_HOST = ("/proc/", "/sys/", "/dev/", "/etc/machine-id/")
+"""Paths that would reveal the real machine. They do not exist, and reading them is refused."""
+_WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
+_inode_numbers = count(1)
+LOCK_POLL_S = 0.01
+
+
+class _Refused(Exception):
+    """Carries the arguments of a refusal out of code that runs unpatched."""
+
+
+def _fail(code: int, path: Any) -> NoReturn:
+    raise OSError(code, os.strerror(code), os.fspath(path))
+
+
+class Inode:
+    """A file or directory of the overlay."""
+
+    def __init__(self, mode: int, mtime_ns: int, content: bytes = b"") -> None:
+        self.mode, self.mtime_ns, self.number = mode, mtime_ns, next(_inode_numbers)
+        self.is_folder = stat.S_ISDIR(mode)
+        self.synced = content
+        self.fd = os.memfd_create("file")
+        self.restore()
+
+    def __del__(self, close: Any = os.close) -> None:
+        close(self.fd)
+
+    def restore(self) -> None:
+        """Discard what has not been synced."""
+        os.ftruncate(self.fd, 0)
+        os.pwrite(self.fd, self.synced, 0)
+        os.utime(self.fd, ns=(0, 0))
+
+    def refresh(self, now_ns: int) -> int:
+        """Note the time if the file has been written, which the real kernel shows. Return its size."""
+        real = os.fstat(self.fd)
+        if real.st_mtime_ns:
+            self.mtime_ns = now_ns
+            os.utime(self.fd, ns=(0, 0))
+        return real.st_size
+
+
+@record
+class Sync:
+    """What one fsync makes durable: all names, and the content of some files."""
+
+    entries: dict[str, Inode | None]
+    contents: dict[Inode, bytes]
+
+
+class FileSystem:
+    """The overlay of one machine. It is the image of the node's disk, and implements `Storage`."""
+
+    def __init__(self, boots: int = 0) -> None:
+        self.entries: dict[str, Inode | None] = {}  # by absolute path; None hides a real file
+        self._durable: dict[str, Inode | None] = {}
+        self._boots = boots
+
+    @staticmethod
+    def of(node: Node) -> FileSystem:
+        """Return the files with which a process starts on the node."""
+        if not isinstance(node.disk.image, FileSystem):
+            node.disk.image = FileSystem(node.boots)
+        files = node.disk.image
+        if files._boots != node.boots:
+            files.entries, files._boots = dict(files._durable), node.boots
+            for inode in filter(None, files.entries.values()):
+                inode.restore()
+        return files
+
+    def apply(self, record: Sync) -> None:
+        """Complete an fsync."""
+        self._durable = record.entries
+        for inode, content in record.contents.items():
+            inode.synced = content
+
+    def copy(self) -> FileSystem:
+        """Return the same object, because the page cache outlives a process."""
+        return self
+
+    def provide(self, path: str, text: str, now_ns: int) -> None:
+        """Add a file that the machine has from the start, and its folders."""
+        path = folder = os.path.realpath(path)
+        while not os.path.isdir(folder := os.path.dirname(folder)):
+            self.entries.setdefault(folder, Inode(stat.S_IFDIR | 0o755, now_ns))
+        self.entries.setdefault(path, Inode(stat.S_IFREG | 0o644, now_ns, text.encode()))
+
+
+class Files:
+    """One process's view of its file system. The public methods replace the functions of `os`.
+
+    They run unpatched, so a call of `os` in them reaches the real machine.
+    """
+
+    def __init__(self) -> None:
+        self._context = stdlib_patches.current
+        self.system: FileSystem = self._context.state.get(FileSystem) or FileSystem()
+        self._cwd, self._umask = _START_FOLDER, 0o022
+        self._open: dict[int, tuple[str, Inode | None, int]] = {}  # path, inode, and the real inode's number
+        self.objects: weakref.WeakKeyDictionary[Any, None] = weakref.WeakKeyDictionary()  # open for writing
+
+    # Paths and descriptors ----------------------------------------------------------------------
+
+    def _resolve(self, path: Any, dir_fd: int | None = None) -> str:
+        if isinstance(path, int):
+            return self._descriptor(path)[0]
+        if not (name := os.fsdecode(path)):
+            _fail(errno.ENOENT, path)
+        start = self._cwd if dir_fd is None else self._descriptor(dir_fd)[0]
+        folder, name = os.path.split(os.path.normpath(os.path.join(start, name)))
+        return os.path.join(os.path.realpath(folder), name)
+
+    def _descriptor(self, fd: int) -> tuple[str, Inode | None]:
+        """Return the path of a descriptor and its inode in the overlay, or "" if it was opened otherwise."""
+        path, inode, number = self._open.get(fd, ("", None, 0))
+        return (path, inode) if os.fstat(fd).st_ino == number else ("", None)
+
+    def is_real(self, full: str) -> bool:
+        """Return whether the overlay neither has nor hides a path."""
+        while full not in self.system.entries and full != (parent := os.path.dirname(full)):
+            full = parent
+        return full not in self.system.entries
+
+    def _mode(self, full: str) -> int:
+        """Return the mode of a path, or 0 if it does not exist."""
+        with suppress(FileNotFoundError, NotADirectoryError):
+            return self.stat(full).st_mode
+        return 0
+
+    def _require_folder(self, full: str, path: Any) -> None:
+        if not stat.S_ISDIR(mode := self._mode(full)):
+            _fail(errno.ENOTDIR if mode else errno.ENOENT, path)
+
+    def _create(self, full: str, path: Any, mode: int) -> Inode:
+        self._require_folder(os.path.dirname(full), path)
+        inode = self.system.entries[full] = Inode(mode & ~self._umask, self._context.wall())
+        return inode
+
+    def _inode(self, path: Any, dir_fd: int | None = None) -> Inode:
+        """Return the inode of an existing path, which is copied into the overlay if it is a real file."""
+        if isinstance(path, int) and (inode := self._descriptor(path)[1]):
+            return inode
+        full, found = self._resolve(path, dir_fd), self.stat(path, dir_fd=dir_fd)
+        if self.is_real(full):
+            if not stat.S_ISREG(found.st_mode):
+                raise _Refused(f"changing {full}, which exists on this computer,", "create a new folder")
+            with open(full, "rb") as file:
+                self.system.entries[full] = Inode(found.st_mode, self._context.wall(), file.read())
+        return self.system.entries[full]  # type: ignore[return-value]
+
+    def _hide(self, full: str) -> None:
+        self.system.entries.pop(full, None)
+        if self.is_real(full) and os.path.lexists(full):
+            self.system.entries[full] = None
+
+    def refresh(self) -> None:
+        """Note the time of the writes of this turn, and forget the descriptors that were closed."""
+        for fd, (_, inode, _) in list(self._open.items()):
+            with running(None):
+                if inode is not None:
+                    inode.refresh(self._context.wall())
+                with suppress(OSError):
+                    if self._descriptor(fd)[0]:
+                        continue
+            del self._open[fd]
+
+    def release(self) -> None:
+        """Release the descriptors and locks of a process that has ended. Its buffers are lost."""
+        self.refresh()
+        with open(os.devnull, "wb") as nowhere:
+            for fd in self._open:
+                os.dup2(nowhere.fileno(), fd)  # not closed, since file objects still have the number
+
+    def to_sync(self, fd: int | None) -> Sync:
+        """Return what an fsync of the descriptor makes durable, or with None a sync of everything."""
+        entries = self.system.entries
+        inodes = filter(None, entries.values() if fd is None else [self._descriptor(fd)[1]])
+        contents = {inode: os.pread(inode.fd, os.fstat(inode.fd).st_size, 0) for inode in inodes}
+        return Sync(dict(entries), contents)
+
+    # The functions of `os` ----------------------------------------------------------------------
+
+    def open(self, path: Any, flags: int, mode: int = 0o777, *, dir_fd: int | None = None) -> int:
+        """Open a file, and return a real descriptor."""
+        full = self._resolve(path, dir_fd)
+        if full == os.devnull:
+            return os.open(full, flags)
+        if f"{full}/".startswith(_OF_THE_HOST) and not _is_probing(self._context):
+            raise _Refused(f"opening {path}", stdlib_patches.STUB_IT)
+        existing = self._mode(full)
+        if existing and flags & os.O_CREAT and flags & os.O_EXCL:
+            _fail(errno.EEXIST, path)
+        if stat.S_ISDIR(existing) and flags & _WRITING:
+            _fail(errno.EISDIR, path)
+        if flags & os.O_DIRECTORY:
+            self._require_folder(full, path)
+        if not existing and flags & os.O_CREAT:
+            self._create(full, path, stat.S_IFREG | mode)
+        elif not existing:
+            _fail(errno.ENOENT, path)
+        inode = self._inode(full) if flags & _WRITING or not self.is_real(full) else None
+        source = full if inode is None else "/" if inode.is_folder else f"/proc/self/fd/{inode.fd}"
+        fd = os.open(source, flags & ~(os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW))
+        self._open[fd] = full, inode, os.fstat(fd).st_ino
+        return fd
+
+    def stat(self, path: Any, *, dir_fd: int | None = None, follow_symlinks: bool = True) -> os.stat_result:
+        """Return the status of a path or descriptor."""
+        if isinstance(path, int):
+            if (inode := self._descriptor(path)[1]) is None:
+                return os.fstat(path)
+        else:
+            full = self._resolve(path, dir_fd)
+            if self.is_real(full) and (full == os.devnull or not f"{full}/".startswith(_OF_THE_HOST)):
+                try:
+                    return os.stat(full, follow_symlinks=follow_symlinks)
+                except OSError as error:
+                    _fail(error.errno or 0, path)
+            if (inode := self.system.entries.get(full)) is None:
+                parent = self.system.entries.get(os.path.dirname(full))
+                _fail(errno.ENOTDIR if parent and not parent.is_folder else errno.ENOENT, path)
+        size, links = inode.refresh(self._context.wall()), list(self.system.entries.values()).count(inode)
+        times = {f"st_{kind}time": inode.mtime_ns / SECOND for kind in "amc"}
+        times |= {f"st_{kind}time_ns": inode.mtime_ns for kind in "amc"}
+        fields = inode.mode, inode.number, 0, links, os.getuid(), os.getgid(), size
+        return os.stat_result((*fields, *[inode.mtime_ns // SECOND] * 3), times | {"st_blksize": 4096})  # type: ignore[call-arg]
+
+    fstat = stat
+
+    def lstat(self, path: Any, *, dir_fd: int | None = None) -> os.stat_result:
+        """Return the status of a path, without following a symbolic link."""
+        return self.stat(path, dir_fd=dir_fd, follow_symlinks=False)
+
+    def access(self, path: Any, mode: int, *, dir_fd: int | None = None, **_: Any) -> bool:
+        """Return whether the path exists and, if asked, is executable. Everything may be read and written."""
+        existing = self._mode(self._resolve(path, dir_fd)) if os.fspath(path) else 0
+        return bool(existing & 0o111 if mode & os.X_OK else existing)
+
+    def listdir(self, path: Any = None) -> list[Any]:
+        """Return the names in a folder, sorted so that they are the same on every computer."""
+        full = self._resolve("." if path is None else path)
+        if f"{full}/".startswith(_OF_THE_HOST) and not _is_probing(self._context):
+            raise _Refused(f"listing {path}", stdlib_patches.STUB_IT)
+        self._require_folder(full, full if isinstance(path, int | None) else path)
+        names = dict.fromkeys(os.listdir(full) if self.is_real(full) else (), True)
+        for entry, inode in self.system.entries.items():
+            if os.path.dirname(entry) == full:
+                names[os.path.basename(entry)] = inode is not None
+        convert = os.fsencode if isinstance(path, bytes) else str
+        return [convert(name) for name in sorted(names) if names[name]]
+
+    def scandir(self, path: Any = None) -> _Entries:
+        """Return the entries of a folder."""
+        prefix = "" if isinstance(path, int) else os.fspath("." if path is None else path)
+        names, folder = self.listdir(path), self._resolve("." if path is None else path)
+        return _Entries([_Entry(name, os.path.join(prefix, name), folder) for name in names])
+
+    def mkdir(self, path: Any, mode: int = 0o777, *, dir_fd: int | None = None) -> None:
+        """Create a folder."""
+        if self._mode(full := self._resolve(path, dir_fd)):
+            _fail(errno.EEXIST, path)
+        self._create(full, path, stat.S_IFDIR | mode)
+
+    def rmdir(self, path: Any, *, dir_fd: int | None = None) -> None:
+        """Remove an empty folder."""
+        self._require_folder(full := self._resolve(path, dir_fd), path)
+        if self.listdir(full):
+            _fail(errno.ENOTEMPTY, path)
+        for entry in [entry for entry in self.system.entries if entry.startswith(f"{full}/")]:
+            del self.system.entries[entry]
+        self._hide(full)
+
+    def unlink(self, path: Any, *, dir_fd: int | None = None) -> None:
+        """Remove a file."""
+        if stat.S_ISDIR(self.lstat(path, dir_fd=dir_fd).st_mode):
+            _fail(errno.EISDIR, path)
+        self._hide(self._resolve(path, dir_fd))
+
+    remove = unlink
+
+    def link(self, src: Any, dst: Any, *, src_dir_fd: Any = None, dst_dir_fd: Any = None, **_: Any) -> None:
+        """Give a file another name."""
+        inode, new = self._inode(src, src_dir_fd), self._resolve(dst, dst_dir_fd)
+        if inode.is_folder or self._mode(new):
+            _fail(errno.EPERM if inode.is_folder else errno.EEXIST, dst)
+        self._require_folder(os.path.dirname(new), dst)
+        self.system.entries[new] = inode
+
+    def rename(self, src: Any, dst: Any, *, src_dir_fd: Any = None, dst_dir_fd: Any = None) -> None:
+        """Move a file or folder, replacing what is at `dst`."""
+        inode, entries = self._inode(src, src_dir_fd), self.system.entries
+        old, new = self._resolve(src, src_dir_fd), self._resolve(dst, dst_dir_fd)
+        self._require_folder(os.path.dirname(new), dst)
+        if new.startswith(f"{old}/"):
+            _fail(errno.EINVAL, dst)
+        if entries.get(new) is inode:
+            return
+        if self._mode(new):
+            (self.rmdir if inode.is_folder else self.unlink)(new)
+        for entry in [entry for entry in entries if f"{entry}/".startswith(f"{old}/")]:
+            entries[new + entry.removeprefix(old)] = entries.pop(entry)
+        self._hide(old)
+
+    replace = rename
+
+    def chmod(self, path: Any, mode: int, *, dir_fd: int | None = None, **_: Any) -> None:
+        """Set the permissions, which are shown but not enforced."""
+        inode = self._inode(path, dir_fd)
+        inode.mode = stat.S_IFMT(inode.mode) | stat.S_IMODE(mode)
+
+    fchmod = chmod
+
+    def utime(self, path: Any, times: Any = None, *, ns: Any = None, dir_fd: Any = None, **_: Any) -> None:
+        """Set the time of modification."""
+        inode, now_ns = self._inode(path, dir_fd), self._context.wall()
+        inode.refresh(now_ns)
+        inode.mtime_ns = ns[1] if ns else round(times[1] * SECOND) if times else now_ns
+
+    def truncate(self, path: Any, length: int) -> None:
+        """Set the size of a file."""
+        os.ftruncate(self._inode(path).fd, length)
+
+    ftruncate = truncate
+
+    def listxattr(self, *_: Any, **__: Any) -> list[str]:
+        """Return the extended attributes, of which there are none."""
+        return []
+
+    def chdir(self, path: Any) -> None:
+        """Change the working directory."""
+        self._require_folder(full := self._resolve(path), full)
+        self._cwd = full
+
+    fchdir = chdir
+
+    def getcwd(self) -> str:
+        """Return the working directory."""
+        return self._cwd
+
+    def umask(self, mask: int) -> int:
+        """Set the mask of permissions, and return the previous one."""
+        previous, self._umask = self._umask, mask
+        return previous
+
+    def flock(self, file: Any, operation: int) -> None:
+        """Lock a file of the overlay without blocking."""
+        if self._descriptor(file if isinstance(file, int) else file.fileno())[1] is None:
+            raise _Refused("locking a file of this computer", "open the file for writing")
+        fcntl.flock(file, operation | fcntl.LOCK_NB)
+
+
+_START_FOLDER = os.getcwd()
+
+
+def _is_probing(context: Any) -> bool:
+    """Return whether a module is being imported. Many look for /proc then, and cope without it."""
+    return not isinstance(context, Program) or bool(context.state.get(isolation.imports_in_progress))
+
+
+class _Entry:
+    """Replaces `os.DirEntry`."""
+
+    def __init__(self, name: Any, path: Any, folder: str) -> None:
+        self.name, self.path, self._full = name, path, os.path.join(folder, os.fsdecode(name))
+
+    def __fspath__(self) -> Any:
+        return self.path
+
+    def stat(self, *, follow_symlinks: bool = True) -> os.stat_result:
+        return os.stat(self._full, follow_symlinks=follow_symlinks)
+
+    def inode(self) -> int:
+        return os.lstat(self._full).st_ino
+
+    def is_symlink(self) -> bool:
+        return os.path.islink(self._full)
+
+    def is_junction(self) -> bool:
+        return False
+
+    def is_dir(self, *, follow_symlinks: bool = True) -> bool:
+        return os.path.isdir(self._full) and (follow_symlinks or not self.is_symlink())
+
+    def is_file(self, *, follow_symlinks: bool = True) -> bool:
+        return os.path.isfile(self._full) and (follow_symlinks or not self.is_symlink())
+
+
+class _Entries(io.IOBase):
+    """The result of `os.scandir`: an iterator that is also a context manager."""
+
+    def __init__(self, entries: list[_Entry]) -> None:
+        self._entries: Iterator[Any] = iter(entries)
+
+    def __next__(self) -> Any:
+        return next(self._entries)
+
+
+# Patches ----------------------------------------------------------------------------------------
+
+
+def _unpatched(method: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a function that calls a method of the current process's `Files`."""
+
+    def call(*args: Any, **kwargs: Any) -> Any:
+        files = own(Files)
+        try:
+            with running(None):
+                return method(files, *args, **kwargs)
+        except _Refused as refused:
+            stdlib_patches.refuse(*refused.args)
+
+    return call
+
+
+def _open(file: Any, mode: str = "r", *args: Any, opener: Any = None, **kwargs: Any) -> Any:
+    """Implement the built-in `open`."""
+    context = stdlib_patches.current
+    if file in (1, 2, "/dev/stdout", "/dev/stderr"):
+        return ServiceOutput() if "b" in mode else isolation.output()
+    if isinstance(file, int) and isinstance(context, Program) and file in context.stack.files:
+        stdlib_patches.refuse("a file object for a pipe or socket", "use os.read and os.write")
+
+    def open_descriptor(path: Any, flags: int) -> Any:
+        with running(context):
+            return os.open(path, flags, 0o666) if opener is None else opener(path, flags)
+
+    with running(None):
+        opened = open(file, mode, *args, opener=open_descriptor, **kwargs)  # noqa: SIM115
+    if opened.writable():
+        own(Files).objects[opened] = None
+    return opened
+
+
+def _sync(file: Any = None) -> None:
+    """Implement `os.fsync` and `os.sync`, which take as long as the node's disk does."""
+    owner, fd = program(), file if isinstance(file, int | None) else file.fileno()
+    if not isinstance(owner, Program):
+        return
+    disk, record = owner.host._node.disk, _unpatched(Files.to_sync)(fd)
+    disk.durable = lambda count: owner.notify()
+    try:
+        disk.save(record)
+    except DiskFull:
+        raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC)) from None
+    owner.wait_until(lambda: all(pending is not record for pending in disk.unsynced))
+
+
+def _flock(file: Any, operation: int) -> None:
+    while True:
+        try:
+            _unpatched(Files.flock)(file, operation)
+            return
+        except BlockingIOError:
+            if operation & fcntl.LOCK_NB:
+                raise
+        program().sleep(LOCK_POLL_S)
+
+
+def _audit_open(path: Any, mode: Any, flags: int) -> None:
+    """Refuse what reaches the real machine past the overlay, such as `io.FileIO`."""
+    if isinstance(path, int) or path == os.devnull or "__pycache__" in (name := os.fsdecode(path)):
+        return
+    if flags & _WRITING or name.startswith(_OF_THE_HOST) or not own(Files).is_real(name):
+        stdlib_patches.refuse(f"opening {name} in this way", "use the built-in `open` or os.open")
+
+
+def _audit_sqlite(database: Any) -> None:
+    if database not in (":memory:", b":memory:") and "mode=memory" not in os.fsdecode(database):
+        stdlib_patches.refuse("an SQLite database in a file", 'use ":memory:" in this test')
+
+
+def install() -> None:
+    """Replace the functions that take a path."""
+    names = (
+        "open stat fstat lstat access listdir scandir mkdir rmdir unlink remove link rename replace chmod "
+        "fchmod utime truncate ftruncate listxattr chdir fchdir getcwd umask"
+    )
+    for name in names.split():
+        patch(os, name, _unpatched(getattr(Files, name)))
+    patch(io, "open", _open)
+    builtins.open = io.open
+    patch(os, "fsync fdatasync sync", _sync)
+    patch(fcntl, "flock", _flock)
+    stdlib_patches.refuse_calls(os, "mkfifo mknod statvfs eventfd openpty", stdlib_patches.STUB_IT)
+    stdlib_patches.audited |= {"open": _audit_open, "sqlite3.connect": _audit_sqlite}

@@ -1,0 +1,286 @@
+"""Gives each process its own modules, environment and logging, although all run in one interpreter.
+
+Every process imports its own copy of every package, so that globals are private and die with the process. The
+exceptions are *shared*: the standard library, the simulator, packages with extension modules (which cannot be
+loaded twice), those in `STATELESS`, and whatever a shared package refers to. The state that the standard
+library keeps for a process is exchanged when another process takes its turn.
+"""
+
+from __future__ import annotations
+
+import atexit
+import concurrent.futures.thread
+import io
+import logging
+import os
+import sys
+import tempfile
+import threading
+import time  # noqa: TID251  only for the time zone
+import warnings
+import weakref
+from collections.abc import Callable, Iterable
+from copy import copy
+from importlib import import_module
+from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
+from itertools import count
+from pathlib import Path
+from types import FunctionType, ModuleType
+from typing import Any
+
+from sim.hosted import stdlib_patches
+from sim.hosted.stdlib_patches import ImportContext, ServiceOutput, own, patch, running
+
+STATELESS = ("redis", "kazoo", "kubernetes", "kubernetes_asyncio", "six")
+"""Packages that are shared to save the time of importing them. They keep nothing about a node in globals."""
+_IN_C = "its sockets are in C", "use a pure-Python client or a stub in this test"
+_OWN_LOOP = "it has its own event loop", "use asyncio or threads in this test"
+UNAVAILABLE = {
+    **dict.fromkeys(("grpc", "MySQLdb._mysql", "confluent_kafka.cimpl", "pycurl", "zmq"), _IN_C),
+    **dict.fromkeys(
+        ("psycopg2._psycopg", "psycopg_c.pq", "psycopg_binary.pq", "psycopg.pq._pq_ctypes"), _IN_C
+    ),
+    **dict.fromkeys(("trio", "gevent", "eventlet"), _OWN_LOOP),
+}
+"""Modules that cannot be simulated, with the reason and the advice."""
+SHARED = ImportContext()
+"""The context in which shared modules are imported."""
+after_import: dict[str, list[Callable[[ModuleType], None]]] = {}
+"""Functions that adapt a module each time that it is loaded, by the name of the module."""
+
+_is_shared: dict[str, bool] = {}
+"""The decision for each top-level package that has been seen."""
+_always_isolated: set[str] = set()
+_bootstrap: Any = import_module("importlib._bootstrap")
+
+
+class Unavailable(ModuleNotFoundError):
+    """A module in `UNAVAILABLE` was imported. A library for which it is optional does without it."""
+
+
+# Modules ----------------------------------------------------------------------------------------
+
+
+def isolate(packages: Iterable[str]) -> None:
+    """Give each process its own copy of these packages, whatever they contain."""
+    for package in packages:
+        _always_isolated.add(_top(package))
+        _is_shared[_top(package)] = False
+
+
+def _top(name: object) -> str:
+    return str(name).partition(".")[0]
+
+
+def _share(package: str) -> None:
+    """Share an isolated package from now on, and the packages to which it refers."""
+    if _is_shared.get(package) is False and package not in _always_isolated:
+        _is_shared[package] = True
+        for name in [name for name in sys.modules if _top(name) == package]:
+            _share_references(sys.modules[name])
+
+
+def _share_references(module: ModuleType) -> None:
+    """Share what a shared module has imported, since its classes must be the same for all of their users."""
+    for value in list(getattr(module, "__dict__", {}).values()):
+        if issubclass(type(value), ModuleType):
+            _share(_top(object.__getattribute__(value, "__dict__").get("__name__")))
+        elif issubclass(type(value), type | FunctionType):
+            _share(_top(getattr(value, "__module__", "")))
+
+
+def _must_be_shared(spec: ModuleSpec) -> bool:
+    if stdlib_patches.current in (None, SHARED) or _top(spec.name) in STATELESS:
+        return True
+    with running(None):
+        folders = map(Path, spec.submodule_search_locations or ())
+        extensions = (
+            file for folder in folders for depth in ("*.so", "*/*.so") for file in folder.glob(depth)
+        )
+        return (spec.origin or "").endswith(tuple(EXTENSION_SUFFIXES)) or any(extensions)
+
+
+def _load(spec: ModuleSpec, real: Any = _bootstrap._load_unlocked) -> ModuleType:
+    """Execute a module, in the context that it belongs to. This replaces the last step of `import`."""
+    context, package = stdlib_patches.current, _top(spec.name)
+    if context is not None and spec.name in UNAVAILABLE:
+        reason, advice = UNAVAILABLE[spec.name]
+        raise Unavailable(stdlib_patches.refusal(spec.name, f"{reason}, so {advice}"), name=spec.name)
+    if package not in _is_shared:
+        _is_shared[package] = _must_be_shared(spec)
+    shared, stack = _is_shared[package], [] if context is None else own(imports_in_progress)
+    stack.append(spec.name)
+    try:
+        with running(SHARED if shared and context is not None else context):
+            module: ModuleType = real(spec)
+    finally:
+        stack.pop()
+    if shared:
+        _share_references(module)
+    for adapt in after_import.get(spec.name, ()):
+        adapt(module)
+    if not stack and not isinstance(context, ImportContext | None):
+        stdlib_patches.install_stable_hashes()
+    return module
+
+
+def imports_in_progress() -> list[str]:
+    """Return an empty list. A process's `own` one has the names of the modules that it is executing."""
+    return []
+
+
+def _is_isolated(name: str, module: object) -> bool:
+    """Return whether an entry of `sys.modules` belongs to a process. It may be an alias of another one."""
+    shared = _is_shared.get(_top(name))
+    if shared is None:
+        shared = _is_shared.get(_top(getattr(module, "__dict__", {}).get("__name__")), True)
+    return not shared
+
+
+# The state of the standard library ----------------------------------------------------------------
+
+
+def output(_: object = None) -> io.TextIOWrapper:
+    """Return a stream to the output of the current process."""
+    return io.TextIOWrapper(ServiceOutput(), "utf-8", "backslashreplace", write_through=True)  # type: ignore[type-var]
+
+
+_GLOBALS: list[tuple[dict[str, Any], str, Callable[[Any], Any]]] = [
+    (vars(owner), name, make)
+    for owner, names, make in (
+        (sys, "stdout stderr", output),
+        (sys, "argv excepthook unraisablehook", copy),
+        (os.environ, "_data", copy),
+        (os.environb, "_data", copy),
+        (threading, "excepthook _threading_atexits _SHUTTING_DOWN", copy),
+        (threading, "_counter", lambda _: count(1).__next__),
+        (concurrent.futures.thread, "_shutdown", copy),
+        (concurrent.futures.thread, "_threads_queues", lambda _: weakref.WeakKeyDictionary()),
+        (logging, "_handlers _handlerList _logRecordFactory _loggerClass", copy),
+        (logging, "_startTime", copy),
+        (warnings, "filters showwarning", copy),
+        (tempfile, "tempdir _name_sequence", lambda _: None),
+        (_bootstrap, "_module_locks", lambda _: {}),  # a process may block in the middle of an import
+    )
+    for name in names.split()
+]
+"""The globals that belong to a process: their namespace, their name, and how a new process gets its value."""
+
+
+class Namespace:
+    """The modules and the globals of one process."""
+
+    active: Namespace
+    _initial: list[Any]
+    """The values of `_GLOBALS` before any process ran."""
+
+    def __init__(self, environment: dict[str, str]) -> None:
+        self.modules: dict[str, ModuleType] = {}
+        self.exported: set[bytes] = set()  # the environment variables that it has changed
+        self._count = -1
+        self._values = [make(value) for (_, _, make), value in zip(_GLOBALS, self._initial, strict=True)]
+        # `os.environ` and `os.environb` are views of one dictionary.
+        first, second = (index for index, (_, name, _) in enumerate(_GLOBALS) if name == "_data")
+        self._values[second] = self._values[first]
+        self._values[first].update({os.fsencode(key): os.fsencode(text) for key, text in environment.items()})
+
+    def activate(self) -> None:
+        """Put this process's modules and globals in place of those of the process that ran last."""
+        previous = Namespace.active
+        if previous is self:
+            return
+        previous._deactivate()
+        Namespace.active = self
+        sys.modules.update(self.modules)
+        self._count = len(sys.modules)
+        for (names, name, _), value in zip(_GLOBALS, self._values, strict=True):
+            names[name] = value
+        if previous.exported or self.exported:
+            _export(previous.exported | self.exported)
+
+    def _deactivate(self) -> None:
+        self._values = [names[name] for names, name, _ in _GLOBALS]
+        if len(sys.modules) != self._count:
+            self.modules = {
+                name: module for name, module in sys.modules.items() if _is_isolated(name, module)
+            }
+        for name in self.modules:
+            if not _is_shared.get(_top(name)):
+                sys.modules.pop(name, None)
+
+
+def _export(variables: set[bytes]) -> None:
+    """Show these variables of the active process to code written in C."""
+    with running(None):
+        for name in variables:
+            if name in os.environb:
+                os.putenv(name, os.environb[name])
+            else:
+                os.unsetenv(name)
+    if b"TZ" in variables:
+        time.tzset()
+
+
+class _PerProcess:
+    """An attribute of shared objects of which each process has its own copy."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+
+    def __get__(self, obj: Any, owner: type | None = None) -> Any:
+        if obj is None:
+            return self
+        context, key = stdlib_patches.current, (obj, self._name)
+        if context is None or context is SHARED:
+            return vars(obj)[self._name]
+        if key not in context.state:
+            context.state[key] = copy(vars(obj)[self._name])
+        return context.state[key]
+
+    def __set__(self, obj: Any, value: Any) -> None:
+        context = stdlib_patches.current
+        if context is None or context is SHARED or self._name not in vars(obj):
+            vars(obj)[self._name] = value
+        else:
+            context.state[obj, self._name] = value
+
+
+def _get_logger(manager: Any, name: str, real: Any = logging.Manager.getLogger) -> Any:
+    """Return a logger. One that only other processes had created cannot have been disabled by this one."""
+    logger, state = real(manager, name), stdlib_patches.current.state
+    if (logger, "created") not in state and (logger, "created") not in SHARED.state:
+        state[logger, "created"], logger.disabled = True, False
+    return logger
+
+
+def exit_functions() -> list[tuple[Any, Any, Any]]:
+    """Return an empty list. A process's `own` one has the calls that it registered with `atexit`."""
+    return []
+
+
+def _register(function: Any, /, *args: Any, **kwargs: Any) -> Any:
+    own(exit_functions).append((function, args, kwargs))
+    return function
+
+
+def _unregister(function: Any) -> None:
+    own(exit_functions)[:] = [call for call in own(exit_functions) if call[0] != function]
+
+
+def install() -> None:
+    """Share the modules that are loaded, and isolate what is loaded or configured from now on."""
+    packages = *map(_top, sys.modules), *sys.stdlib_module_names, *stdlib_patches.OWN_PACKAGES
+    _is_shared.update(dict.fromkeys(packages, True))
+    _bootstrap._load_unlocked = _load
+    for name in ("level", "handlers", "filters", "propagate", "disabled", "_cache"):
+        setattr(logging.Logger, name, _PerProcess(name))
+    logging.Manager._disable = _PerProcess("_disable")  # type: ignore[attr-defined]
+    patch(logging.Manager, "getLogger", _get_logger)
+    patch(atexit, "register", _register)
+    patch(atexit, "unregister", _unregister)
+    weakref.finalize._registered_with_atexit = True  # type: ignore[attr-defined]  # it has those of all processes
+    for event in ("os.putenv", "os.unsetenv"):
+        stdlib_patches.audited[event] = lambda name, *_: Namespace.active.exported.add(os.fsencode(name))
+    sys.stdout, sys.stderr = output(), output()
+    Namespace._initial = [names[name] for names, name, _ in _GLOBALS]
+    Namespace.active = Namespace({})
