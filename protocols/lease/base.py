@@ -274,7 +274,6 @@ class Contender:
         self._release_at: int | None = None
         self._resignation = host.timer("resignation", self._on_resignation)
         self._known: tuple[NodeId, int] | None = None
-        self._stopping = False
         self._serial = 0
         # Distinguishes this incarnation's requests from earlier ones that may still be in flight.
         self._session = host.random.randrange(0, 1 << 62)
@@ -298,9 +297,7 @@ class Contender:
         raise NotImplementedError
 
     def _on_stop(self, source: NodeId, stop: Stop) -> None:
-        if not self._stopping:
-            self._stopping = True
-            self._script.switch(self._shut_down(stop))
+        self._script.switch(self._shut_down(stop))
 
     def _shut_down(self, stop: Stop) -> Script:
         term = self.term
@@ -372,16 +369,22 @@ class Contender:
 
     # Keeping the leadership, and giving it up ----------------------------------------------------
 
-    def keep(self, hold_for_ns: int, interval_ns: int, retry: Callable[[], int]) -> Script:
+    def keep(
+        self, hold_for_ns: int, interval_ns: int, retry: Callable[[], int], fixed_rate: bool = False
+    ) -> Script:
         """Renew the lease periodically until the leadership is lost or given up. Use with `yield from`.
 
         Args:
             hold_for_ns: Release the lease after this many nanoseconds; 0 keeps it indefinitely.
             interval_ns: The time between renewals, in nanoseconds.
             retry: Returns the delay in nanoseconds before a failed renewal is retried.
+            fixed_rate: Count both delays from the start of the last renewal, instead of its end.
 
         Yields:
             The waits between renewals, and those of `renew` and `release`.
+
+        Returns:
+            Whether the lease was given up. The caller should then wait, to let another contender acquire it.
         """
         self.begin_tenure(hold_for_ns)
         pause = interval_ns
@@ -391,8 +394,13 @@ class Contender:
                 term = self.term
                 self.lose("released")  # before releasing, to avoid split brain (client-go, ReleaseOnCancel)
                 yield from self.release(term)
-            elif self.term is not None:
+                return True
+            if self.term is not None:
+                began = self.host.now()
                 pause = interval_ns if (yield from self.renew(self.term)) else retry()
+                if fixed_rate:
+                    pause = max(began + pause - self.host.now(), 0)
+        return False
 
     def renew(self, term: int) -> Script:
         """Ask the service to extend the lease. Subclasses that use `keep` implement this as a generator.
@@ -549,6 +557,16 @@ def hold_for_parameter() -> Any:
         "How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.",
         0,
         kind="hold_time",
+    )
+
+
+def release_on_stop_parameter(default: bool) -> Any:
+    """Declare the parameter `release_on_stop`. Libraries do not handle SIGTERM, so theirs is off."""
+    return parameter(
+        default,
+        "flag",
+        "The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor "
+        "waits for the lock to expire.",
     )
 
 

@@ -30,7 +30,6 @@ from protocols.api import (
 )
 from protocols.lease.base import (
     VALIDITY,
-    Contender,
     Image,
     RequestId,
     assume_bounds,
@@ -40,15 +39,19 @@ from protocols.lease.base import (
     one_of,
     pause_bound_parameter,
     rate_bound_parameter,
+    release_on_stop_parameter,
     renewed_in_time,
     server_role,
     shortened,
     unsafe_parameter,
 )
+from protocols.lease.connections import Listener, TcpContender
 from protocols.script import Script, Sleep
 
 TIMES = ("statement", "transaction", "client")
 METHODS = ("update", "select-then-update")
+NEED_EVERY_COMMIT = ("exclusive_leadership", "election_safety", "token_order", "monotone_term", "convergence")
+"""The guarantees that end when an asynchronous standby is promoted, because it may have an old term."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,10 +129,11 @@ class DatabaseRowParameters:
         0,
     )
     synchronous: bool = parameter(
-        True,
+        False,
         "flag",
         "Use synchronous replication: the primary acknowledges a commit only after the connected standby "
-        "has stored it. Disabling this is unsafe if there is a standby.",
+        "has stored it. PostgreSQL does not by default, so a failover can lose the lease.",
+        requires="replicas",
         kind="safeguard",
         mitigation=(True, "each write waits for the standby"),
     )
@@ -143,6 +147,7 @@ class DatabaseRowParameters:
         1,
     )
     hold_for: int = hold_for_parameter()
+    release_on_stop: bool = release_on_stop_parameter(True)
     unsafe: bool = unsafe_parameter()
 
     @property
@@ -181,11 +186,22 @@ def check(parameters: DatabaseRowParameters) -> Iterator[str]:
             "method: under READ COMMITTED, two clients may both see a free row and both update it; use a "
             "single conditional UPDATE (update)"
         )
+
+
+def notices(parameters: DatabaseRowParameters) -> Iterator[str]:
+    """Yield a warning if a failover of the database can lose the lease."""
     if parameters.replicas and not parameters.synchronous:
         yield (
-            "synchronous: an asynchronous standby may be promoted without the commit that granted the "
-            "current lease"
+            "replication is asynchronous, as by default in PostgreSQL: a promoted standby may lack the "
+            "current lease, and grant it again with the same term; synchronous: true prevents this"
         )
+
+
+def conditions(parameters: DatabaseRowParameters) -> dict[str, Assumptions | None]:
+    """Return the guarantees that hold only until an asynchronous standby is promoted."""
+    if parameters.unsafe or parameters.synchronous or not parameters.replicas:
+        return {}
+    return dict.fromkeys(NEED_EVERY_COMMIT, Assumptions())
 
 
 def assume(parameters: DatabaseRowParameters) -> Assumptions:
@@ -383,8 +399,11 @@ class Database:
         self._ship = host.timer("ship", self._on_ship)
         self._alive = host.timer("keep alive", self._on_keep_alive)
         self._silence = host.timer("silence", self._promote)
+        self.clients = Listener(
+            host, dict.fromkeys((Claim, Extend, Select, Overwrite, Surrender), self.on_statement)
+        )
         self.handlers: Mapping[type, Handler] = {
-            **dict.fromkeys((Claim, Extend, Select, Overwrite, Surrender), self.on_statement),
+            **self.clients.handlers,
             Committed: self.on_committed,
             Wal: self.on_wal,
             WalAck: self.on_wal_ack,
@@ -405,7 +424,7 @@ class Database:
     def on_statement(self, source: NodeId, statement: Statement) -> None:
         """Begin a single-statement transaction, queueing it if the row is locked."""
         if not self.primary:
-            self.host.send(source, RowReply(statement.request, False, None))
+            self.clients.reply(source, RowReply(statement.request, False, None))
             return
         began = self.host.wall()
         if self._locked and not isinstance(statement, Select):
@@ -447,7 +466,7 @@ class Database:
         if written and self.connected and self.parameters.synchronous and self.standby is not None:
             self._unacknowledged.append((self.row.serial, source, reply))
         else:
-            self.host.send(source, reply)
+            self.clients.reply(source, reply)
 
     # Replication --------------------------------------------------------------------------------
 
@@ -497,7 +516,7 @@ class Database:
             self._ship_later()
         while self._unacknowledged and self._unacknowledged[0][0] <= ack.serial:
             _, client, reply = self._unacknowledged.popleft()
-            self.host.send(client, reply)
+            self.clients.reply(client, reply)
 
     # Failover -----------------------------------------------------------------------------------
 
@@ -534,6 +553,8 @@ class Database:
         if self.parameters.synchronous and not self.synced:
             self._listen()
             return
+        for guarantee in conditions(self.parameters):
+            self.host.note("condition_broken", guarantee)
         self.timeline += 1
         self.primary, self.connected, self.complete = True, False, False
         self.host.save(Promoted(self.timeline, True, False))
@@ -547,13 +568,13 @@ class Database:
 # The client ---------------------------------------------------------------------------------------
 
 
-class RowContender(Contender):
+class RowContender(TcpContender):
     """A contender that leads while it owns the row. The row's term is its fencing token."""
 
-    replies = (RowReply,)
-
     def __init__(self, host: Host, group: Group, parameters: DatabaseRowParameters, image: Any) -> None:
-        super().__init__(host, "wall" if parameters.time == "client" else "monotonic")
+        super().__init__(
+            host, "wall" if parameters.time == "client" else "monotonic", parameters.release_on_stop
+        )
         self.parameters = parameters
         self.servers = group.servers
         self._server = 0  # index of the presumed primary
@@ -564,9 +585,11 @@ class RowContender(Contender):
         retry = min(parameters.renew_interval, parameters.poll_interval)
         yield from self.stagger(parameters.poll_interval)
         while True:
-            if not (yield from self._take()):
+            taken = yield from self._take()
+            if not taken or (
+                yield from self.keep(parameters.hold_for, parameters.renew_interval, lambda: retry)
+            ):
                 yield Sleep(parameters.poll_interval)
-            yield from self.keep(parameters.hold_for, parameters.renew_interval, lambda: retry)
 
     def _take(self) -> Script:
         """Try to claim the row with the configured method, and return whether that succeeded."""
@@ -592,15 +615,14 @@ class RowContender(Contender):
         return reply is not None and self.settle(term, reply.changed, self._valid_until(sent))
 
     def release(self, term: int | None) -> Script:
-        """Release the row, then wait one poll interval so that another contender can acquire it."""
+        """Release the row."""
         if term is not None:
             yield from self._ask(Surrender(self.next_request(), self.host.id, term))
-            yield Sleep(self.parameters.poll_interval)
 
     def _ask(self, statement: Any) -> Script:
         """Return the primary's reply. If there is none, switch to the next server and return None."""
         server = self.servers[self._server]
-        reply = yield self.call(server, statement, self.parameters.request_timeout)
+        reply = yield from self.ask(server, statement, self.parameters.request_timeout)
         if reply is None or reply.row is None:
             self._server = (self._server + 1) % len(self.servers)
             return None
@@ -636,4 +658,6 @@ SPEC = ProtocolSpec(
     assume=assume,
     exclusive_leadership=True,
     presets=(POSTGRES_ROW,),
+    conditions=conditions,
+    notices=notices,
 )

@@ -8,7 +8,7 @@ Source: awslabs/amazon-dynamodb-lock-client, AmazonDynamoDBLockClient.java and i
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -16,7 +16,6 @@ from protocols.api import (
     SECOND,
     Assumptions,
     Group,
-    Handler,
     Host,
     NodeId,
     ProtocolSpec,
@@ -26,18 +25,19 @@ from protocols.api import (
 )
 from protocols.lease.base import (
     CLOCKS,
-    Contender,
     Image,
     RequestId,
     clock_must_not_step,
     contender_role,
     hold_for_parameter,
     one_of,
+    release_on_stop_parameter,
     seconds,
     server_role,
     unsafe_parameter,
 )
-from protocols.script import Call, Script, Sleep
+from protocols.lease.connections import Listener, TcpContender
+from protocols.script import Script, Sleep
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,10 +63,23 @@ class DynamoDbParameters:
     refresh_period: int = parameter(
         SECOND, "duration", "Interval at which a waiting contender reads the lock.", 1, kind="poll"
     )
+    additional_time_to_wait: int = parameter(
+        SECOND,
+        "duration",
+        "How much longer than one lease duration acquireLock waits before it gives up "
+        "(additionalTimeToWaitForLock). The application calls it again, which starts the wait anew.",
+        1,
+    )
     request_timeout: int = parameter(
+        30 * SECOND,
+        "duration",
+        "How long a contender waits for a reply (socketTimeout in the AWS SDK for Java).",
+        1,
+    )
+    connect_timeout: int = parameter(
         2 * SECOND,
         "duration",
-        "How long a contender waits for a reply before it treats the request as failed.",
+        "How long a contender waits for a connection (connectionTimeout in the SDK).",
         1,
     )
     clock: str = parameter(
@@ -76,6 +89,7 @@ class DynamoDbParameters:
         choices=CLOCKS,
     )
     hold_for: int = hold_for_parameter()
+    release_on_stop: bool = release_on_stop_parameter(False)
     unsafe: bool = unsafe_parameter()
 
 
@@ -158,14 +172,15 @@ class Table:
         stored = image.last(Stored)
         self.host = host
         self.item = stored.item if stored else None
-        self.handlers: Mapping[type, Handler] = {GetItem: self.on_get, PutItem: self.on_put}
+        self.clients = Listener(host, {GetItem: self.on_get, PutItem: self.on_put})
+        self.handlers = self.clients.handlers
 
     def start(self) -> None:
         """Do nothing: the table only reacts to requests."""
 
     def on_get(self, source: NodeId, asked: GetItem) -> None:
         """Answer with the item."""
-        self.host.send(source, ItemReply(asked.request, self.item))
+        self.clients.reply(source, ItemReply(asked.request, self.item))
 
     def on_put(self, source: NodeId, asked: PutItem) -> None:
         """Write if the condition holds."""
@@ -173,7 +188,7 @@ class Table:
         if ok:
             self.item = asked.item
             self.host.save(Stored(asked.item))
-        self.host.send(source, PutReply(asked.request, ok))
+        self.clients.reply(source, PutReply(asked.request, ok))
 
     def _holds(self, asked: PutItem) -> bool:
         version = None if self.item is None else self.item.record_version_number
@@ -183,16 +198,14 @@ class Table:
 # The client ---------------------------------------------------------------------------------------
 
 
-class LockClient(Contender):
+class LockClient(TcpContender):
     """A contender that leads for one lease duration after sending its last successful write.
 
     Its term is the version with which it acquired the lock, although heartbeats change the stored version.
     """
 
-    replies = (ItemReply, PutReply)
-
     def __init__(self, host: Host, group: Group, parameters: DynamoDbParameters, image: Any) -> None:
-        super().__init__(host, parameters.clock)
+        super().__init__(host, parameters.clock, parameters.release_on_stop)
         self.parameters = parameters
         self.server = group.servers[0]
         self.seen: LockItem | None = None  # lockTryingToBeAcquired, or the holder's own item
@@ -204,17 +217,20 @@ class LockClient(Contender):
         yield from self.stagger(self.parameters.refresh_period)
         while True:
             yield from self._acquire()
-            yield from self.keep(self.parameters.hold_for, period, lambda: period)
+            if (yield from self.keep(self.parameters.hold_for, period, lambda: period, fixed_rate=True)):
+                yield Sleep(self.parameters.refresh_period)
 
     def _acquire(self) -> Script:
-        """Poll every refresh_period until the lock is acquired (acquireLock)."""
-        self.seen = None
-        while self.term is None:
-            reply = yield self._ask(GetItem(self.next_request()))
+        """Poll every refresh_period until the lock is acquired, or the time is up (acquireLock)."""
+        self.seen, parameters = None, self.parameters
+        deadline = self.clock() + parameters.lease_duration + parameters.additional_time_to_wait
+        while True:
+            reply = yield from self._ask(GetItem(self.next_request()))
             if reply is not None and self._may_take(reply.item):
                 yield from self._take(reply.item)
-            if self.term is None:
-                yield Sleep(self.parameters.refresh_period)
+            if self.term is not None or self.clock() > deadline:
+                return
+            yield Sleep(parameters.refresh_period)
 
     def _may_take(self, item: LockItem | None) -> bool:
         """Return whether the lock is absent, or its version has not changed for a full lease duration."""
@@ -241,15 +257,14 @@ class LockClient(Contender):
         return ok is not None and self.settle(term, ok, until, "stolen")
 
     def release(self, term: int | None) -> Script:
-        """Delete the item (releaseLock), then wait so that another contender can acquire the lock."""
+        """Delete the item (releaseLock)."""
         if term is not None:
             yield from self._put(None, self.seen)
-            yield Sleep(self.parameters.refresh_period)
 
     def _put(self, item: LockItem | None, old: LockItem | None) -> Script:
         """Replace `old` with `item`. Return whether that succeeded, or None on a timeout."""
         expected = None if old is None else old.record_version_number
-        reply = yield self._ask(PutItem(self.next_request(), item, expected))
+        reply = yield from self._ask(PutItem(self.next_request(), item, expected))
         if reply is not None and reply.ok:
             self.seen = item
         return None if reply is None else reply.ok
@@ -258,8 +273,10 @@ class LockClient(Contender):
         version = self.host.random.randrange(1, 1 << 62)
         return LockItem(self.host.id, self.parameters.lease_duration, version, 0)
 
-    def _ask(self, message: Any) -> Call:
-        return self.call(self.server, message, self.parameters.request_timeout)
+    def _ask(self, message: Any) -> Script:
+        if not (yield from self.connect(self.server, self.parameters.connect_timeout)):
+            return None
+        return (yield from self.ask(self.server, message, self.parameters.request_timeout))
 
 
 SPEC = ProtocolSpec(

@@ -253,7 +253,7 @@ def conditions(parameters: KubernetesParameters) -> dict[str, Assumptions | None
     if parameters.unsafe:
         return {}
     safe = parameters.is_leader == "callbacks" and parameters.acting < parameters.waiting
-    return {"exclusive_leadership": Assumptions() if safe else None}
+    return dict.fromkeys(("exclusive_leadership", "token_order"), Assumptions() if safe else None)
 
 
 # Messages -----------------------------------------------------------------------------------------
@@ -523,10 +523,12 @@ class LeaderElector(TcpContender):
 
     def _write(self, request: CreateLease | UpdateLease, deadline: int | None) -> Script:
         """Acquire or renew the Lease with this request, and return whether that succeeded."""
-        sent = self.host.now()
+        compared = request.record.as_compared()
+        if compared != self._changed[0]:
+            self._changed = compared, self.host.now()
         written = self._written((yield from self._ask(request, deadline)))
         if written:
-            self._watch_margin(request.record.as_compared(), sent)
+            self._watch_margin()
         return written
 
     def _written(self, reply: WriteReply | None) -> bool:
@@ -536,19 +538,21 @@ class LeaderElector(TcpContender):
         self._observed_now()
         return True
 
-    def _watch_margin(self, written: LeaderElectionRecord, sent: int) -> None:
-        """Report if this leadership outlasts the Lease because a reply was late. client-go does not do this.
+    def _watch_margin(self) -> None:
+        """Report if this leadership outlasts the Lease because a write succeeded late.
 
-        The simulator measures the delay of packets, which does not include the time that TCP takes to
-        retransmit one. A standby counts from the first write that looks like this one.
+        This is not part of client-go. The simulator measures the delay of packets, but a write is also late
+        if TCP retransmits its reply, or if it repeats the renewal time of a write that timed out. A standby
+        counts from the first write that looks like this one.
         """
-        if written != self._changed[0]:
-            self._changed = written, sent
         late = self.host.now() - self._changed[1] - self._slack
-        if late > 0:
-            self._margin.set(max(self.parameters.acting - late, 0))
-        else:
+        if late <= 0:
             self._margin.cancel()
+        elif late < self.parameters.acting:
+            self._margin.set(self.parameters.acting - late)
+        else:  # a successor may lead already
+            self.host.note("condition_broken", "exclusive_leadership")
+            self.host.note("condition_broken", "token_order")
 
     def _on_margin_used(self) -> None:
         if self.term is not None:

@@ -7,7 +7,7 @@ sequencer (Burrows, OSDI 2006, §2.4) and Kleppmann's fencing token ("How to do 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -15,7 +15,6 @@ from protocols.api import (
     SECOND,
     Assumptions,
     Group,
-    Handler,
     Host,
     NodeId,
     ProtocolSpec,
@@ -26,7 +25,6 @@ from protocols.api import (
 from protocols.lease.base import (
     CLOCKS,
     VALIDITY,
-    Contender,
     Image,
     RequestId,
     assume_bounds,
@@ -38,12 +36,14 @@ from protocols.lease.base import (
     one_of,
     pause_bound_parameter,
     rate_bound_parameter,
+    release_on_stop_parameter,
     renewed_in_time,
     seconds,
     server_role,
     shortened,
     unsafe_parameter,
 )
+from protocols.lease.connections import Listener, TcpContender
 from protocols.script import Script, Sleep
 
 WAITERS = ("poll", "notify")
@@ -116,6 +116,7 @@ class LockParameters:
         mitigation=("notify", "the server notifies each waiter"),
     )
     hold_for: int = hold_for_parameter()
+    release_on_stop: bool = release_on_stop_parameter(True)
     unsafe: bool = unsafe_parameter()
 
     @property
@@ -398,8 +399,10 @@ class LockTable:
 class Waiters:
     """The queue of contenders that wait for the lock. The longest waiter is notified when it is free."""
 
-    def __init__(self, host: Host, parameters: LockParameters, remaining: Callable[[], int]) -> None:
-        self._host = host
+    def __init__(
+        self, host: Host, clients: Listener, parameters: LockParameters, remaining: Callable[[], int]
+    ) -> None:
+        self._clients = clients
         self._notify = parameters.waiters == "notify"
         self._remaining = remaining  # returns the remaining lease time in ns; at most 0 if the lock is free
         self._requests: dict[NodeId, RequestId] = {}  # by owner, the longest waiting first
@@ -422,7 +425,7 @@ class Waiters:
         """Notify the longest waiter that the lock is free."""
         owner = next(iter(self._requests), None)
         if owner is not None:
-            self._host.send(owner, Available(self._requests.pop(owner)))
+            self._clients.reply(owner, Available(self._requests.pop(owner)))
 
     def watch_expiry(self) -> None:
         """Schedule a notification for when the lease expires."""
@@ -448,13 +451,12 @@ class LockServer:
         self.parameters = parameters
         self.clock = clock_of(host, parameters.server_clock)
         self.table = LockTable()
-        self.waiters = Waiters(host, parameters, lambda: self.table.expires_at - self.clock())
+        commands = dict.fromkeys((Acquire, Renew, Release), self.on_command)
+        self.clients = Listener(host, {**commands, Watch: self.on_watch})
+        self.handlers = self.clients.handlers
+        self.waiters = Waiters(host, self.clients, parameters, lambda: self.table.expires_at - self.clock())
         self._image = image
         self._silent_until = 0  # when every lease granted before a crash has expired
-        self.handlers: Mapping[type, Handler] = {
-            **dict.fromkeys((Acquire, Renew, Release), self.on_command),
-            Watch: self.on_watch,
-        }
 
     def start(self) -> None:
         """Recover from disk, and wait for any lease that may still be held to expire.
@@ -492,7 +494,7 @@ class LockServer:
             self.waiters.notify_next()
         if isinstance(asked, Acquire) and asked.notify and not answer.done:
             self.waiters.add(asked)
-        self.host.send(source, answer.reply(asked))
+        self.clients.reply(source, answer.reply(asked))
 
     def on_watch(self, source: NodeId, asked: Watch) -> None:
         """Queue the contender, and notify the longest waiter immediately if the lock is free."""
@@ -508,17 +510,15 @@ class LockServer:
 # The client ---------------------------------------------------------------------------------------
 
 
-class LockContender(Contender):
+class LockContender(TcpContender):
     """A contender that leads while it holds the lock. The fencing token is its term.
 
     With a replicated service, it sends requests to the presumed leader, follows redirects immediately, and
     switches to the next server after a timeout.
     """
 
-    replies = (AcquireReply, RenewReply, Released, Available, Elsewhere)
-
     def __init__(self, host: Host, group: Group, parameters: LockParameters, image: Any) -> None:
-        super().__init__(host, parameters.client_clock)
+        super().__init__(host, parameters.client_clock, parameters.release_on_stop)
         self.parameters = parameters
         self.servers = group.servers
         self.server: NodeId = group.servers[0]
@@ -530,7 +530,8 @@ class LockContender(Contender):
         yield from self.stagger(parameters.poll_interval)
         while True:
             yield from self._acquire()
-            yield from self.keep(parameters.hold_for, parameters.renew_interval, lambda: retry)
+            if (yield from self.keep(parameters.hold_for, parameters.renew_interval, lambda: retry)):
+                yield Sleep(parameters.poll_interval)
 
     def _acquire(self) -> Script:
         parameters = self.parameters
@@ -560,10 +561,9 @@ class LockContender(Contender):
         return reply is not None and self.settle(token, reply.renewed, self._valid_until(sent))
 
     def release(self, token: int | None) -> Script:
-        """Release the lock, then wait one poll interval so that another contender can acquire it."""
+        """Release the lock."""
         if token is not None:
             yield from self._ask(Release(self.next_request(), token))
-            yield Sleep(self.parameters.poll_interval)
 
     def _valid_until(self, sent: int) -> int:
         """Return the local expiry time of a lease that was requested at `sent`."""
@@ -574,7 +574,7 @@ class LockContender(Contender):
         """Send a request, following redirects. Return the reply, or None on a timeout or without a leader."""
         for _ in self.servers:
             # An `Available` notification may overtake the refusal, and must not count as the reply.
-            reply = yield self.call(self.server, message, self.parameters.request_timeout, but=Available)
+            reply = yield from self.ask(self.server, message, self.parameters.request_timeout, but=Available)
             if type(reply) is not Elsewhere:
                 if reply is None:
                     self._turn()

@@ -30,6 +30,7 @@ from protocols.lease.base import (
     check_rate_bound,
     pause_bound_parameter,
     rate_bound_parameter,
+    release_on_stop_parameter,
     renewed_in_time,
     seconds,
     shortened,
@@ -91,6 +92,7 @@ class PaxosLeaseParameters:
         0,
         kind="hold_time",
     )
+    release_on_stop: bool = release_on_stop_parameter(True)
     unsafe: bool = unsafe_parameter()
 
     @property
@@ -197,7 +199,7 @@ class PaxosLeaseNode(Contender):
     replies = (Promise, ProposeAccepted, Rejected)
 
     def __init__(self, host: Host, group: Group, parameters: PaxosLeaseParameters, image: Image) -> None:
-        super().__init__(host)
+        super().__init__(host, release_on_stop=parameters.release_on_stop)
         restarted = image.last(Restarted)
         self.parameters = parameters
         self.nodes = group.contenders
@@ -278,21 +280,23 @@ class PaxosLeaseNode(Contender):
             yield from self.stagger(parameters.backoff)
             if self.accepted is not None and self.accepted.owner != self.host.id:
                 yield Sleep(parameters.max_lease)  # woken when the accepted lease is over
-            elif (yield from self._propose()):
+            elif (yield from self._propose()) and (
                 yield from self.keep(parameters.hold_for, parameters.renew_interval, self._backoff)
+            ):
+                self._giving_way = True
+                yield Sleep(parameters.lease)
+                self._giving_way = False
 
     def renew(self, term: Ballot) -> Script:
         """Extend the lease with a new ballot."""
         return (yield from self._propose())
 
     def release(self, term: Ballot | None) -> Script:
-        """Send the release to all acceptors, then wait so that another node can acquire the lease."""
+        """Send the release to all acceptors."""
         if term is not None:
             for node in self.nodes:
                 self.host.send(node, Release(term))
-        self._giving_way = True
-        yield Sleep(self.parameters.lease)
-        self._giving_way = False
+        yield from ()
 
     def _propose(self) -> Script:
         """Prepare and propose once; return whether a majority accepted in time."""

@@ -21,31 +21,34 @@ from protocols.api import (
     Host,
     NodeId,
     ProtocolSpec,
+    Stop,
     message,
     parameter,
     record,
 )
 from protocols.lease.base import (
     CLOCKS,
+    NEVER,
     PPM,
-    Contender,
     Image,
     RequestId,
     clock_must_not_step,
     contender_role,
     hold_for_parameter,
     one_of,
+    release_on_stop_parameter,
     seconds,
     server_role,
     unsafe_parameter,
 )
+from protocols.lease.connections import Listener, TcpContender
 from protocols.script import Script, Sleep
 
 PRECISION = 2 * MS
 """Added to the drift: 1 ms for Redis' expiry precision and 1 ms for short leases (redlock-rb, redlock.rb)."""
 
 
-PERSISTENCE = ("none", "everysec", "always")
+PERSISTENCE = ("none", "snapshot", "everysec", "always")
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,19 +111,22 @@ class RedlockParameters:
         "indefinitely.",
     )
     persistence: str = parameter(
-        "none",
+        "snapshot",
         "text",
-        "What a Redis node persists across a restart: nothing (none), all but the last second (everysec), "
-        "or every write (always).",
+        "What a Redis node persists across a restart: nothing (none), a snapshot on SIGTERM only, as stock "
+        "Redis does (snapshot), or an append-only file with all but the last second (everysec) or with every "
+        "write (always).",
         choices=PERSISTENCE,
         kind="safeguard",
         mitigation=("always", "each write waits for the disk"),
     )
     restart_wait: bool = parameter(
-        True,
+        False,
         "flag",
-        "After a restart, a Redis node ignores requests for ttl (delayed restart). Required for safety "
-        "unless persistence is always.",
+        "After a restart, a Redis node ignores requests for ttl (delayed restart). Redis has no such "
+        "setting, so the operator must arrange it. It is required for safety unless persistence is always.",
+        kind="safeguard",
+        mitigation=(True, "a restarted node stays out for one ttl"),
     )
     client_clock: str = parameter(
         "monotonic",
@@ -129,12 +135,18 @@ class RedlockParameters:
         choices=CLOCKS,
     )
     hold_for: int = hold_for_parameter()
+    release_on_stop: bool = release_on_stop_parameter(False)
     unsafe: bool = unsafe_parameter()
 
     @property
     def majority(self) -> int:
         """Return how many nodes must agree."""
         return self.quorum or self.servers // 2 + 1
+
+    @property
+    def forgets(self) -> bool:
+        """Return whether a node that has crashed may grant a lock again that is still held."""
+        return not self.restart_wait and self.persistence != "always"
 
     @property
     def drift(self) -> int:
@@ -179,24 +191,31 @@ def check(parameters: RedlockParameters) -> Iterator[str]:
             "count_elapsed: the key starts to expire on the first node before the last node is asked, so "
             "the elapsed time must be subtracted"
         )
-    if not parameters.restart_wait and parameters.persistence != "always":
+
+
+def notices(parameters: RedlockParameters) -> Iterator[str]:
+    """Yield a warning if the Redis nodes are set up as they are by default."""
+    if parameters.forgets:
         yield (
-            "restart_wait: a restarted node that has forgotten a lock grants it to another client; it must "
-            f"wait for {seconds(ttl)}, or use persistence: always"
+            "a Redis node that crashes forgets its locks and grants them again at once, as stock Redis does, "
+            "which allows split brain; restart_wait: true or persistence: always prevents this"
         )
 
 
 def conditions(parameters: RedlockParameters) -> dict[str, Assumptions | None]:
-    """Return the conditions under which some client eventually holds the lock.
+    """Return the conditions under which at most one client, and eventually one, holds the lock.
 
-    A quorum larger than a majority tolerates fewer crashed nodes. Clients that do not release partial locks
-    can block each other indefinitely.
+    A node that `forgets` ends the first guarantee when it restarts. A quorum larger than a majority tolerates
+    fewer crashed nodes. Clients that do not release partial locks can block each other indefinitely.
     """
+    found: dict[str, Assumptions | None] = {}
+    if parameters.forgets and not parameters.unsafe:
+        found["exclusive_leadership"] = Assumptions()
     if not parameters.release_failed:
-        return {"convergence": None}
-    if parameters.quorum > parameters.servers // 2 + 1:
-        return {"convergence": Assumptions(down_at_once=parameters.servers - parameters.quorum)}
-    return {}
+        found["convergence"] = None
+    elif parameters.quorum > parameters.servers // 2 + 1:
+        found["convergence"] = Assumptions(down_at_once=parameters.servers - parameters.quorum)
+    return found
 
 
 def assume(parameters: RedlockParameters) -> Assumptions:
@@ -254,6 +273,11 @@ class Done:
     ok: bool
 
 
+@message
+class Flushed:
+    """Sent by a node to itself on shutdown, to learn when its key is durable."""
+
+
 @record
 class Key:
     """The key's value (None if the key is absent) and its expiry on the node's wall clock."""
@@ -279,21 +303,39 @@ class RedisNode:
         self._silent_until = 0
         self._fsync = host.timer("fsync", self._on_fsync)
         self._dirty = False
-        self.handlers: Mapping[type, Handler] = {
-            SetIfAbsent: self.on_set_if_absent,
-            ExtendIfEqual: self.on_extend_if_equal,
-            DeleteIfEqual: self.on_delete_if_equal,
-        }
+        self.clients = Listener(
+            host,
+            {
+                SetIfAbsent: self.on_set_if_absent,
+                ExtendIfEqual: self.on_extend_if_equal,
+                DeleteIfEqual: self.on_delete_if_equal,
+            },
+        )
+        self.handlers: Mapping[type, Handler] = self.clients.handlers
+        if parameters.persistence in ("snapshot", "everysec"):
+            self.handlers = {
+                **self.handlers,
+                Stop: self.on_stop,
+                Flushed: lambda source, _: host.exit("stopped"),
+            }
 
     def start(self) -> None:
         """After a restart that may have lost a lock, ignore requests for one TTL."""
         parameters = self.parameters
         if not self._restarted:
             self.host.save(self.key)  # marks later starts as restarts, even without persistence
-        elif parameters.restart_wait and parameters.persistence != "always":
+        elif parameters.forgets:
+            self.host.note("condition_broken", "exclusive_leadership")
+        elif parameters.persistence != "always":
             self._silent_until = self.host.now() + parameters.ttl
         if parameters.persistence == "everysec":
             self._fsync.set(SECOND)
+
+    def on_stop(self, source: NodeId, stop: Stop) -> None:
+        """Stop serving, and write the snapshot or flush the append-only file before exiting."""
+        self._silent_until = NEVER
+        self.host.save(self.key)
+        self.host.send(self.host.id, Flushed())
 
     def on_set_if_absent(self, source: NodeId, asked: SetIfAbsent) -> None:
         """Set the key if there is none."""
@@ -319,7 +361,7 @@ class RedisNode:
             self._dirty = True
             if self.parameters.persistence == "always":
                 self.host.save(key)
-        self.host.send(source, Done(request, ok))
+        self.clients.reply(source, Done(request, ok))
 
     def _value(self, now: int) -> int | None:
         return self.key.value if now < self.key.expires_at else None
@@ -334,13 +376,11 @@ class RedisNode:
 # The client ---------------------------------------------------------------------------------------
 
 
-class RedlockContender(Contender):
+class RedlockContender(TcpContender):
     """A contender that leads while its lock on a majority is valid. The lock's value is its term."""
 
-    replies = (Done,)
-
     def __init__(self, host: Host, group: Group, parameters: RedlockParameters, image: Any) -> None:
-        super().__init__(host, parameters.client_clock)
+        super().__init__(host, parameters.client_clock, parameters.release_on_stop)
         self.parameters = parameters
         self.servers = group.servers
 
@@ -356,8 +396,8 @@ class RedlockContender(Contender):
                 # A random delay keeps clients from splitting the nodes between them repeatedly (step 5).
                 yield from self.stagger(parameters.retry_delay)
             else:
-                yield from self.keep(parameters.hold_for, parameters.renew_interval, lambda: retry)
-                yield from self._unlock(value)
+                if not (yield from self.keep(parameters.hold_for, parameters.renew_interval, lambda: retry)):
+                    yield from self._unlock(value)
                 yield Sleep(parameters.retry_delay)
 
     def _lock(self) -> Script:
@@ -377,6 +417,11 @@ class RedlockContender(Contender):
         extended = yield from self._ask_all(lambda request: ExtendIfEqual(request, value, ttl))
         return extended >= self.parameters.majority and self.settle(value, True, self._valid_until(start))
 
+    def release(self, value: int | None) -> Script:
+        """Unlock all nodes, unless the lock has expired."""
+        if value is not None:
+            yield from self._unlock(value)
+
     def _unlock(self, value: int) -> Script:
         """Unlock all nodes, including those that seemed not to grant the lock: a reply may have been lost."""
         yield from self._ask_all(lambda request: DeleteIfEqual(request, value))
@@ -385,7 +430,7 @@ class RedlockContender(Contender):
         """Send the command to each node in turn (step 2), and return the number of successes."""
         agreed = 0
         for server in self.servers:
-            reply = yield self.call(server, command(self.next_request()), self.parameters.node_timeout)
+            reply = yield from self.ask(server, command(self.next_request()), self.parameters.node_timeout)
             agreed += reply is not None and reply.ok
         return agreed
 
@@ -406,6 +451,7 @@ SPEC = ProtocolSpec(
     assume=assume,
     exclusive_leadership=True,
     conditions=conditions,
+    notices=notices,
     ordered_terms=False,
     independent_servers=True,
 )

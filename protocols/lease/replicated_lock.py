@@ -6,12 +6,13 @@ the time that elapsed on the leader since its previous command. README.md shows 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
-from protocols.api import Entry, Handler, NodeId, ProtocolSpec, parameter, record
+from protocols.api import Entry, NodeId, ProtocolSpec, parameter, record
 from protocols.lease.base import assume_bounds, clock_of, contender_role
+from protocols.lease.connections import Listener
 from protocols.lease.lock_server import (
     Acquire,
     Answer,
@@ -105,12 +106,11 @@ class LockService(NoService):
         self.member = member
         self.host = member.host
         self.clock = clock_of(self.host, parameters.server_clock)
-        self.waiters = Waiters(self.host, parameters, self._remaining)
+        commands = dict.fromkeys((Acquire, Renew, Release), self.on_command)
+        self.clients = Listener(self.host, {**commands, Watch: self.on_watch})
+        self.handlers = self.clients.handlers
+        self.waiters = Waiters(self.host, self.clients, parameters, self._remaining)
         self._stamped_at = 0  # the local time up to which elapsed time has been proposed
-        self.handlers: Mapping[type, Handler] = {
-            **dict.fromkeys((Acquire, Renew, Release), self.on_command),
-            Watch: self.on_watch,
-        }
 
     def became_leader(self, term: int) -> None:
         """Start counting time. Earlier leaders' time is in the log, and the gap since is not counted."""
@@ -140,7 +140,7 @@ class LockService(NoService):
             if outcome == "ok":
                 if isinstance(asked, Acquire) and asked.notify and not result.done:
                     self.waiters.add(asked)
-                self.host.send(source, result.reply(asked))
+                self.clients.reply(source, result.reply(asked))
 
         if not self._leads(source, asked):
             return
@@ -162,7 +162,7 @@ class LockService(NoService):
     def _leads(self, source: NodeId, asked: Command | Watch) -> bool:
         """Return whether this server is the leader. If it is not, redirect the client."""
         if not self.member.is_leader:
-            self.host.send(source, Elsewhere(asked.request, self.member.leader_id))
+            self.clients.reply(source, Elsewhere(asked.request, self.member.leader_id))
         return self.member.is_leader
 
     @property

@@ -3,7 +3,7 @@ schema: 2
 name: redlock-restart-waits
 description: A Redis node restarts without its data, and grants nothing until every lock that it may have forgotten has expired.
 duration: 20s
-protocol: {name: redlock, ttl: 10s, persistence: none, restart_wait: true, node_timeout: 20ms}
+protocol: {name: redlock, ttl: 10s, restart_wait: true, node_timeout: 20ms}
 network: {latency: 1ms}
 workload: {name: external-store, rate: 20/s}
 faults:

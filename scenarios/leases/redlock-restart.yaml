@@ -3,7 +3,7 @@ schema: 2
 name: redlock-restart
 description: A Redis node in the holder's majority restarts without its data. A second client acquires the lock.
 duration: 20s
-protocol: {name: redlock, ttl: 10s, persistence: none, restart_wait: false, unsafe: true, node_timeout: 20ms}
+protocol: {name: redlock, ttl: 10s, node_timeout: 20ms}
 network: {latency: 1ms}
 workload: {name: external-store, rate: 20/s}
 faults:
@@ -13,7 +13,6 @@ faults:
   - {at: 5.3s, crash: s3, restart_after: 10ms}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations: 0
+  split_brain_time: "> 0s"
   stale_writes: "> 0"
-  detail.violations.assumptions_broken: ">= 1"
   detail.stale_leaders: ">= 1"

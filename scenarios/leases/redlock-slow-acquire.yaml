@@ -15,6 +15,6 @@ expect:
   detail.violations: 0
   stale_writes: "> 0"
   detail.violations.assumptions_broken: ">= 1"
-  # n1 asks the five nodes in sequence and counts 2 s from the last reply, which arrives 1.25 s after the start. The
-  # lock has expired on three nodes 2.5 s after the start, and n2, which retries every 200 ms, acquires it.
-  detail.stale_leaders.longest: [300ms, 800ms]
+  # n1 connects to the five nodes and asks them in sequence, and counts 2 s from the last reply, which arrives 2.5 s
+  # after the start. The lock has expired on three nodes after 3.25 s, and n2, which retries every 200 ms, acquires it.
+  detail.stale_leaders.longest: [1s, 1.3s]

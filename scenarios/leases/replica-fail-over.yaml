@@ -5,13 +5,13 @@ description: The primary database crashes before the lease reaches its asynchron
 duration: 20s
 protocol:
   {name: database-row, nodes: 3, ttl: 6s, renew_interval: 2s, poll_interval: 250ms, replicas: 1, synchronous: false,
-   replication_delay: 6s, promote_after: 500ms, unsafe: true}
+   replication_delay: 6s, promote_after: 500ms}
 network: {latency: {uniform: [1ms, 2ms]}}
 workload: {name: database-primary, rate: 40/s, work: 10ms}
 faults:
   - {at: 3s, crash: s1}
 preconditions: [detail.leaderships >= 2]
 expect:
-  detail.violations.assumptions_broken: ">= 1"
+  detail.stale_leaders: ">= 1"
   # The replica has no record of the lease, so terms restart and fencing cannot distinguish the two holders.
   same_term: ">= 1"

@@ -297,7 +297,7 @@ class RenewsAnything(LockServer):
     def on_command(self, source: NodeId, asked: Command) -> None:
         if isinstance(asked, Renew) and self.table.grant is not None:
             self.table.expires_at = self.clock() + self.table.grant.ttl
-            self.host.send(source, RenewReply(asked.request, True))
+            self.clients.reply(source, RenewReply(asked.request, True))
         else:
             super().on_command(source, asked)
 
@@ -427,9 +427,9 @@ LOCK_SERVER: dict[str, Mutant] = {
         "a release frees the lock of any holder (Redlock: 'signed' with a random string)",
         "lock-server",
         two_leaders,
-        # A release that arrives when the next one holds the lock already.
+        # A release that arrives when the next one holds the lock already. It follows the renewal at 10 s.
         {
-            "faults": [{"at": "10s", "cut": {"from": "n1", "to": "servers"}, "mode": "hold", "for": "45s"}],
+            "faults": [{"at": "13s", "cut": {"from": "n1", "to": "servers"}, "mode": "hold", "for": "45s"}],
             "duration": "120s",
         },
         server=ReleasesAnything,
@@ -495,7 +495,7 @@ DATABASES: dict[str, Mutant] = {
             "duration": "60s",
         },
         wrong_settings={"synchronous": False, "replication_delay": "500ms"},
-        settings={"replicas": 1},
+        settings={"replicas": 1, "synchronous": True},
     ),
     "L19": Mutant(
         "clients write their own time into the row, and compare with it",
@@ -608,6 +608,7 @@ MAJORITIES: dict[str, Mutant] = {
         two_leaders,
         forgetting("8s"),
         wrong_settings={"restart_wait": False},
+        settings={"restart_wait": True},
     ),
     "L12": Mutant(
         "a node restarts without the last second (fsync every second)",
@@ -615,6 +616,7 @@ MAJORITIES: dict[str, Mutant] = {
         two_leaders,
         forgetting("220ms"),
         wrong_settings={"restart_wait": False, "persistence": "everysec"},
+        settings={"restart_wait": True},
     ),
     "L14": Mutant(
         "the validity ignores the time that locking took",

@@ -140,7 +140,7 @@ def test_the_time_of_the_client_is_believed() -> None:
 
 def test_a_synchronous_commit_waits_for_the_standby() -> None:
     """27.2.8: the reply leaves when the standby has it on its disk."""
-    solo = database(replicas=1)
+    solo = database(replicas=1, synchronous=True)
     solo.sent()
     solo.hear(claim("n1"), "n1")
     assert [type(message) for message in solo.sent()] == [Committed]
@@ -154,7 +154,7 @@ def test_a_synchronous_commit_waits_for_the_standby() -> None:
 
 def test_an_asynchronous_commit_does_not() -> None:
     """27.2: the reply leaves at once, and a crash may lose the commit."""
-    solo = database(replicas=1, synchronous=False, unsafe=True)
+    solo = database(replicas=1)
 
     assert run(solo, claim("n1")).changed
 
@@ -183,7 +183,7 @@ def test_a_standby_that_nobody_waits_for_does_not() -> None:
     """It may lack a commit whose client has its reply."""
     image = Image()
     image.apply(Promoted(2, primary=False, synced=False))
-    solo = database("s2", image, replicas=1)
+    solo = database("s2", image, replicas=1, synchronous=True)
     solo.rest("silence")
     assert run(solo, claim("n1")).row is None
     solo.hear(KeepAlive(2, 0, complete=True), "s1")
@@ -197,7 +197,7 @@ def test_a_primary_that_restarted_does_not_take_its_standby_for_complete() -> No
     image = Image()
     image.apply(Promoted(2, primary=True, synced=False))
     image.apply(Row("n1", 4, TTL, 7))
-    solo = database(image=image, replicas=1)
+    solo = database(image=image, replicas=1, synchronous=True)
     assert solo.sent() == [KeepAlive(2, 7, complete=False)]
     solo.hear(WalAck(2, 7), "s2")
     solo.rest("keep alive")
@@ -207,7 +207,7 @@ def test_a_primary_that_restarted_does_not_take_its_standby_for_complete() -> No
 
 def test_an_old_primary_gives_way_to_a_newer_timeline() -> None:
     """It forgets the commits that only it had (pg_rewind)."""
-    solo = database(replicas=1, synchronous=False, unsafe=True)
+    solo = database(replicas=1)
     run(solo, claim("n1"))
     solo.hear(KeepAlive(2, 0, complete=False), "s2")
 

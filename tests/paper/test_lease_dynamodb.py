@@ -73,7 +73,7 @@ def test_a_lock_is_stolen_when_its_version_has_not_changed_for_its_lease() -> No
 
 def test_a_changed_version_is_waited_for_anew() -> None:
     """The holder is alive: it sends heartbeats."""
-    solo = client()
+    solo = client(additional_time_to_wait=60 * SECOND)
     for version in range(1, 60):
         assert sees(solo, item(version)) is None
         solo.rest()
@@ -111,6 +111,17 @@ def test_the_lock_counts_from_the_send_of_the_last_write() -> None:
     solo.hear(PutReply(asked.request, True))
 
     assert solo.process.valid_until == sent + 20 * SECOND
+
+
+def test_heartbeats_are_sent_at_a_fixed_rate() -> None:
+    """run: the background thread sleeps for the heartbeat period minus the time that the heartbeat took."""
+    solo = holder()
+    solo.sent()
+    solo.rest()
+    solo.pass_time(2 * SECOND)
+    solo.hear(PutReply(solo.asked().request, True))
+
+    assert solo.rest() == 3 * SECOND
 
 
 def test_a_stolen_lock_is_lost_with_the_next_heartbeat() -> None:

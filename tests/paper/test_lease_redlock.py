@@ -153,7 +153,7 @@ def _restarted() -> Image:
 @pytest.mark.parametrize(("wait", "answer"), [(True, []), (False, [Done((2, 1), True)])])
 def test_a_restarted_node_stays_out_for_the_longest_lock(wait: bool, answer: list[Done]) -> None:
     """Performance, crash recovery and fsync: delayed restarts."""
-    solo = node(_restarted(), restart_wait=wait, unsafe=True)
+    solo = node(_restarted(), restart_wait=wait)
     solo.sent()
     solo.hear(SetIfAbsent((2, 1), 2, 10 * SECOND), "n2")
     assert solo.sent() == answer

@@ -13,6 +13,7 @@ from sim.trace.records import Followed, Started
 from tests.support.lease import outcome, takeover_s, world_of
 
 NETWORK = {"latency": "2ms"}
+STOP = [{"at": "1s", "stop": "leader"}]
 
 
 def losses(seed: int = 1, **blocks: Any) -> int:
@@ -52,8 +53,7 @@ def test_a_rollout_is_fast_only_with_release_on_cancel(
     preset: str, shortest_s: float, longest_s: float
 ) -> None:
     """A standby polls every 2 to 4.4 s; kube-scheduler was replaced in 1.4 to 3.8 s."""
-    settings, stop = {"preset": preset, "nodes": 2}, [{"at": "1s", "stop": "leader"}]
-    layout = world_of("kubernetes", settings=settings, network=NETWORK, faults=stop)
+    layout = world_of("kubernetes", settings={"preset": preset, "nodes": 2}, network=NETWORK, faults=STOP)
 
     for seed in range(10):
         assert shortest_s < (takeover_s(layout, seed, 30 * SECOND) or 0) < longest_s
@@ -113,14 +113,31 @@ def test_a_short_lease_has_split_brain_because_of_whole_seconds() -> None:
     assert "these timers allow split brain" in notices("kubernetes", **settings)
 
 
-def test_a_retransmitted_reply_is_not_taken_for_a_bug() -> None:
-    """The reply to the renewal at 20 s arrives at 26.2 s, so the leader outlasts its Lease by 3.2 s."""
+@pytest.mark.parametrize("timeout", ["60s", "5s"])
+def test_a_late_renewal_is_not_taken_for_a_bug(timeout: str) -> None:
+    """The renewal at 20 s succeeds at 26.2 s, so the leader outlasts its Lease by 3.2 s.
+
+    Either its reply is retransmitted, or it times out and is repeated with the same renewal time.
+    """
     faults = [
         {"at": "19s", "cut": {"from": "servers", "to": "leader"}, "for": "6s"},
         {"at": "27s", "isolate": "leader"},
     ]
-    settings = {"nodes": 25, "timeout_rule": "none"}
+    settings = {"nodes": 25, "request_timeout": timeout}
     found = outcome(world_of("kubernetes", settings=settings, network=NETWORK, faults=faults, duration="45s"))
+
+    assert found.overlap_s > 0
+    assert found.violated == frozenset()
+
+
+def test_an_acquisition_that_is_confirmed_after_its_expiry_is_not_taken_for_a_bug() -> None:
+    """The fuzzer found this: the reply is retransmitted after 25 s, when another contender leads."""
+    faults = [
+        {"at": "5s", "crash": "leader"},
+        {"when": {"event": "campaigned"}, "times": 1, "cut": {"from": "s1", "to": "that node"}, "for": "20s"},
+    ]
+    settings = {"timeout_rule": "none"}
+    found = outcome(world_of("kubernetes", settings=settings, network=NETWORK, faults=faults, duration="60s"))
 
     assert found.overlap_s > 0
     assert found.violated == frozenset()
@@ -148,3 +165,66 @@ def test_the_presets_of_schema_1_still_load() -> None:
     values = {"schema": 1, "duration": "1min", "protocol": protocol}
 
     assert from_dict(values).protocol.preset == "kube-controller-manager"
+
+
+# The other protocols ------------------------------------------------------------------------------
+
+OVER_TCP = ("lock-server", "replicated-lock", "database-row", "dynamodb")
+
+
+@pytest.mark.parametrize("protocol", [*OVER_TCP, "redlock", "paxos-lease"])
+@pytest.mark.parametrize("releases", [True, False])
+def test_stop_hands_over_or_says_that_it_does_not(protocol: str, releases: bool) -> None:
+    """Standbys poll at least once a second, and every lease has more than 4 s left."""
+    layout = world_of(protocol, settings={"release_on_stop": releases}, network=NETWORK, faults=STOP)
+    took = takeover_s(layout, 1, 3 * SECOND)
+
+    assert took is not None
+    assert took < 1.1 if releases else took > 4
+    assert ("SIGTERM" in notices(protocol, STOP, release_on_stop=releases)) != releases
+
+
+@pytest.mark.parametrize("protocol", OVER_TCP)
+def test_a_lost_request_is_retransmitted(protocol: str) -> None:
+    """The holder would not ask again before its request timeout, which here outlasts the lease."""
+    settings, lost = {"nodes": 1, "request_timeout": "40s"}, cut("11s", at="4s")
+    found = outcome(world_of(protocol, settings=settings, network=NETWORK, faults=[lost], duration="40s"))
+
+    assert (found.gap_s, found.leader_at_end) == (0, True)
+
+
+@pytest.mark.parametrize(
+    ("fault", "settings", "split"),
+    [
+        ("crash", {}, True),
+        ("stop", {}, False),
+        ("stop", {"persistence": "none"}, True),
+        ("crash", {"restart_wait": True}, False),
+        ("crash", {"persistence": "always"}, False),
+    ],
+)
+def test_stock_redis_forgets_a_lock_when_it_crashes(
+    fault: str, settings: dict[str, Any], split: bool
+) -> None:
+    """It saves a snapshot on SIGTERM, and has no append-only file (redis.conf)."""
+    faults = [{"at": "1s", fault: "servers", "restart_after": "500ms"}]
+    world: dict[str, Any] = {"network": NETWORK, "disk": {"fsync": "1ms"}, "duration": "4s"}
+    found = outcome(world_of("redlock", settings=settings, faults=faults, **world))
+
+    assert (found.overlap_s > 0, found.violated) == (split, frozenset())
+    assert ("forgets its locks" in notices("redlock", **settings)) == (fault == "stop" or split)
+
+
+def test_a_standby_database_is_asynchronous_unless_it_is_configured() -> None:
+    """PostgreSQL's synchronous_standby_names is empty by default."""
+    assert "replication is asynchronous" in notices("database-row", replicas=1)
+    assert notices("database-row", replicas=1, synchronous=True) == notices("database-row") == ""
+
+
+@pytest.mark.parametrize(("wait", "shortest_s", "longest_s"), [("1s", 30, 43), ("1h", 15, 22)])
+def test_a_dynamodb_standby_starts_its_wait_anew(wait: str, shortest_s: float, longest_s: float) -> None:
+    """acquireLock gives up after 21 s and forgets what it saw, so a failover takes up to two leases."""
+    settings, crash = {"nodes": 2, "additional_time_to_wait": wait}, [{"at": "1s", "crash": "leader"}]
+    layout = world_of("dynamodb", settings=settings, network=NETWORK, faults=crash)
+
+    assert shortest_s < max(takeover_s(layout, 1, at * SECOND) or 0 for at in range(22, 44, 3)) < longest_s

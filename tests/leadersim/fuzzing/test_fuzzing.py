@@ -330,8 +330,8 @@ def test_a_healed_cluster_without_a_leader_gets_more_steps() -> None:
         "liveness": {"heal_at": "10s", "within": "590s", "without": "leader"},
     }  # fmt: skip
 
-    # Two contenders ask every 3.2 s on average, in three steps or four: 1,100 to 1,500 in all.
-    assert getattr(check_case(case, steps=600), "property", None) == "convergence"
+    # Two contenders ask every 3.2 s on average, in five steps or six: 1,900 to 2,300 in all.
+    assert getattr(check_case(case, steps=900), "property", None) == "convergence"
     assert check_case(case, steps=200) is None
 
 

@@ -95,9 +95,10 @@ def test_redlock_guarantees_no_holder_without_its_quorum() -> None:
 
 
 def test_a_standby_that_asks_often_does_not_put_its_commits_off() -> None:
-    """It asks every 100 ms. The claim is sent within 10 ms, and answered 300 ms and four hops later."""
+    """It asks every 100 ms. The client connects within 10 ms, and is answered 300 ms and six hops later."""
     settings = {
         "replicas": 1,
+        "synchronous": True,
         "replication_delay": "300ms",
         "promote_after": "400ms",
         "poll_interval": "10ms",
@@ -105,4 +106,4 @@ def test_a_standby_that_asks_often_does_not_put_its_commits_off() -> None:
     cluster = at(world(protocol={"name": "database-row", "nodes": 1, **settings}), 1000)
 
     (led,) = of(cluster, Led)
-    assert 304 * MS <= led.at_ns <= 314 * MS
+    assert 306 * MS <= led.at_ns <= 316 * MS
