@@ -67,7 +67,10 @@ class Topology:
         scenario, protocol, group = self.scenario, self.protocol, self.group
         polls = [getattr(self.parameters, poll.name) for poll in fields_of_kind(self.parameters, "poll")]
         # Clients add jitter to their polling interval: up to 120 % in client-go.
-        poll_ns = 3 * max((max(poll) if isinstance(poll, tuple) else poll for poll in polls), default=0)
+        poll_ns = 3 * max(
+            (max(poll) if isinstance(poll, tuple) else poll for poll in polls if not isinstance(poll, str)),
+            default=0,
+        )
         liveness = scenario.liveness
         return RunStarted(
             0, scenario.name, protocol.name, 0, scenario.duration_ns,
