@@ -5,6 +5,7 @@ The scenario format belongs to a lower layer than the metrics, so this module is
 
 from __future__ import annotations
 
+import logging
 import os
 from collections.abc import Mapping
 from pathlib import Path
@@ -20,12 +21,16 @@ from sim.scenario.loading import build, find, read_document
 from sim.schema import yaml_document
 from sim.schema.trust import Trust, Trusted
 
+_log = logging.getLogger("leadersim.notices")
+
 
 @checked
 def load(
     scenario: Source, overrides: Overrides = (), protocol: str | None = None, *, trusted: Trusted = True
 ) -> Scenario:
     """Read and validate a scenario, or make a changed copy of one.
+
+    The `notices` of a file are logged at level INFO, which is how the command line prints them.
 
     Args:
         scenario: A `Scenario`, the path of a YAML file, the name of a shipped scenario such as
@@ -65,6 +70,8 @@ def load(
     trust = Trust(Path(path).parent, trusted)
     loaded = build(Scenario, read_document(path, trust), trust, changes, protocol, METRICS)
     loaded._file = model.File(str(scenario), protocol, tuple(changes))
+    for notice in loaded.notices:
+        _log.info("%s: %s", loaded.name, notice)
     return loaded
 
 

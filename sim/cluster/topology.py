@@ -66,6 +66,7 @@ class Topology:
         """The first record of a run with seed 0."""
         scenario, protocol, group = self.scenario, self.protocol, self.group
         polls = [getattr(self.parameters, poll.name) for poll in fields_of_kind(self.parameters, "poll")]
+        polls = [poll for poll in polls if not isinstance(poll, str)]  # such as `waiters: notify`
         # Clients add jitter to their polling interval: up to 120 % in client-go.
         poll_ns = 3 * max(
             (max(poll) if isinstance(poll, tuple) else poll for poll in polls if not isinstance(poll, str)),

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 import leadersim
+from leadersim.cli import status
 from leadersim.errors import ScenarioError
 from leadersim.loading import from_dict
 from protocols.api import MS
@@ -34,6 +35,12 @@ def test_a_capped_session_is_reported_and_the_cap_can_be_raised() -> None:
     assert raised.notices == ()
     leaders = [{r.node for r in leadersim.run(case).records if type(r) is Led} for case in (capped, raised)]
     assert list(map(len, leaders)) == [2, 1]
+
+
+def test_the_command_prints_the_notice(capsys: pytest.CaptureFixture[str]) -> None:
+    status(["run", str(CAPPED)])
+
+    assert "the servers cap it at 40s" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
