@@ -26,7 +26,7 @@ STORED = (
     "assumptions",
     "runs",
 )
-"""The tables that a sweep keeps. `runs` is last, because its part of a directory marks the others as complete."""
+"""The tables that a sweep keeps. `runs` is last, because its file marks the others as complete."""
 
 
 def summarise(summaries: Sequence[Summary], purpose: Purpose, goal: str) -> Summary | Comparison:
@@ -66,7 +66,9 @@ class Sweep:
     @cached_property
     @with_columns
     def runs(self) -> pd.DataFrame:
-        """A DataFrame with one row per run. `leadersim.runs` lists the metrics, which follow these columns:
+        """A DataFrame with one row per run.
+
+        The metrics, which `leadersim.runs` lists, follow these columns:
 
         {columns of key}
         {columns of outcome}
@@ -76,7 +78,9 @@ class Sweep:
     @cached_property
     @with_columns
     def outages(self) -> pd.DataFrame:
-        """A DataFrame with one row per outage of any run. The columns are:
+        """A DataFrame with one row per outage of any run.
+
+        The columns are:
 
         {columns of key}
         {columns of outages}
@@ -91,7 +95,9 @@ class Sweep:
     @cached_property
     @with_columns
     def split_brain(self) -> pd.DataFrame:
-        """A DataFrame with one row per split-brain incident of any run. The columns are:
+        """A DataFrame with one row per split-brain incident of any run.
+
+        The columns are:
 
         {columns of key}
         {columns of split_brain}

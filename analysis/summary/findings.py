@@ -1,4 +1,4 @@
-"""The sentences of a `Summary`, in order of severity. No other module words a conclusion about runs."""
+"""The sentences of a `Summary`, in order of severity."""
 
 from __future__ import annotations
 
@@ -9,37 +9,35 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from analysis.formatting import format_duration, format_value
 from analysis.measures.columns import Row
+from analysis.measures.metrics import anomaly_metric
 
 if TYPE_CHECKING:
+    from analysis.summary.distribution import Distribution
     from analysis.summary.summary import Summary
 
 Kind = Literal[
     "violation", "anomaly", "split_brain", "no_leader", "untested", "outage", "availability", "margin"
 ]
 
-ANOMALY_NOUNS = {
-    "lost_writes": ("lost write", "lost writes"),
-    "stale_writes": ("stale write", "stale writes"),
-    "detail.anomalies.updates_overwritten": ("overwritten update", "overwritten updates"),
-    "detail.anomalies.two_in_critical_section": ("overlapping critical section", "overlapping critical sections"),
-    "detail.anomalies.jobs_run_twice": ("duplicate job", "duplicate jobs"),
-    "detail.anomalies.jobs_missed": ("missed job", "missed jobs"),
-    "detail.anomalies.waiters_never_told": ("overlong wait for the lock", "overlong waits for the lock"),
-    "detail.anomalies.duplicate_numbers": ("reused configuration number", "reused configuration numbers"),
-    "detail.anomalies.older_after_newer": ("configuration applied out of order", "configurations applied out of order"),
-    "detail.anomalies.admitted_over_limit": ("request over the limit", "requests over the limit"),
-    "detail.anomalies.late_starts": ("late job", "late jobs"),
-    "detail.anomalies.refused_below_limit": ("request refused below the limit", "requests refused below the limit"),
-}  # fmt: skip
+_NOUNS = {
+    "updates_lost": "lost write{s}",
+    "stale_writes": "stale write{s}",
+    "updates_overwritten": "overwritten update{s}",
+    "two_in_critical_section": "overlapping critical section{s}",
+    "jobs_run_twice": "duplicate job{s}",
+    "jobs_missed": "missed job{s}",
+    "waiters_never_told": "overlong wait{s} for the lock",
+    "duplicate_numbers": "reused configuration number{s}",
+    "older_after_newer": "configuration{s} applied out of order",
+    "admitted_over_limit": "request{s} over the limit",
+    "late_starts": "late job{s}",
+    "refused_below_limit": "request{s} refused below the limit",
+}
+ANOMALY_NOUNS = {anomaly_metric(name): (noun.format(s=""), noun.format(s="s")) for name, noun in _NOUNS.items()}
 """The metrics that count anomalies, the most severe first, with their nouns in singular and plural."""
 _DELAYS = ("detail.anomalies.late_starts", "detail.anomalies.refused_below_limit")
 """Anomalies that any election causes, including the first. They are reported with the availability."""
-_BOUNDS = {
-    "clock_rate": "clock drift",
-    "clock_error": "clock error",
-    "pause": "pause",
-    "delay": "message delay",
-}
+_BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +50,7 @@ class Finding:
         text: The conclusion, in one or two sentences.
         seed: The seed of the run that shows it best, or None.
         disqualifies: Whether it keeps a configuration from being ranked or recommended.
-        topics: For a serious finding, its subjects in a word or two each, such as "stale writes".
+        topics: For a serious finding, its subjects in a few words each, such as "stale writes".
         detail: Further lines, such as a traceback.
     """
 
@@ -69,18 +67,15 @@ class Finding:
         return self.kind not in ("outage", "availability", "margin")
 
 
-def findings(summary: Summary) -> Iterator[Finding]:
-    """Yield the findings about the runs of a summary. There is at least one."""
+def findings(summary: Summary) -> list[Finding]:
+    """Return the findings about the runs of a summary. There is at least one."""
     writer = _Writer(summary)
     serious = [*writer.violations(), *writer.anomalies(), *writer.split_brain(), *writer.no_leader()]
     serious += writer.untested()
-    yield from serious
-    if summary.values("period_s"):
-        yield from writer.outages(may_reassure=not serious)
-        yield from writer.availability(may_reassure=not serious)
-        yield from writer.margins()
-    elif not serious:
-        yield Finding("untested", "No run has finished.", disqualifies=True)
+    if not summary.values("period_s"):
+        return serious or [Finding("untested", "No run has finished.", disqualifies=True)]
+    outages = writer.outages() if summary.rows("outages") else writer.no_outage(may_reassure=not serious)
+    return [*serious, *outages, *writer.availability(), *writer.writes(not serious), *writer.margins()]
 
 
 def _seconds(value: float) -> str:
@@ -106,6 +101,11 @@ def _grouped(rows: Iterable[Row], *columns: str) -> list[list[Row]]:
     return list(groups.values())
 
 
+def _longest_completed(row: Distribution) -> dict[int, float]:
+    completed = {seed: [o.value for o in of_run if not o.censored] for seed, of_run in row.by_seed.items()}
+    return {seed: max(values) for seed, values in completed.items() if values}
+
+
 class _Writer:
     """Words the findings. The sentences differ between one run and many."""
 
@@ -113,10 +113,10 @@ class _Writer:
         self._summary = summary
         self._is_one = summary.runs == 1
         self._fencing = next(iter(summary.values("fencing").values()), "")
-        outages = summary.values("outages")
-        self._never = {
-            s for s, value in summary.values("availability").items() if not value and not outages[s]
-        }
+        self._split_brain = self._above_zero("split_brain_time")
+        self._rejected = _count(sum(self._above_zero("detail.writes.refused").values()), "write")
+        outages, availability = summary.values("outages"), summary.values("availability")
+        self._never = {seed for seed, value in availability.items() if not value and not outages[seed]}
         faults = _grouped(summary.rows("faults"), "fault")
         self._unstruck = [rows[0]["name"] for rows in faults if not any(row["occurrences"] for row in rows)]
         self._none_struck = bool(faults) and len(self._unstruck) == len(faults)
@@ -130,16 +130,18 @@ class _Writer:
     def _in_rows(self, rows: Sequence[Row]) -> str:
         return self._in(row["seed"] for row in rows)
 
+    def _up_to(self, durations: Mapping[int, float]) -> str:
+        return ("" if self._is_one else "up to ") + _seconds(max(durations.values()))
+
     def _counted(self, metric: str) -> str:
-        """Return "3 stale writes", or "stale writes in 9 of 10 runs (up to 3)", or "" if there are none."""
+        """Return "3 stale writes", or "stale writes in 9 of 10 runs (up to 3 in a run)"."""
         values, (singular, plural) = self._above_zero(metric), ANOMALY_NOUNS[metric]
-        if not values or self._is_one:
-            return _count(max(values.values()), singular, plural) if values else ""
+        if self._is_one:
+            return _count(max(values.values()), singular, plural)
         return f"{plural}{self._in(values)} (up to {max(values.values()):,} in a run)"
 
     def violations(self) -> Iterator[Finding]:
-        summary = self._summary
-        if errors := [run for run in summary.rows("runs") if run["error"]]:
+        if errors := [run for run in self._summary.rows("runs") if run["error"]]:
             last_line = errors[0]["error"].strip().rpartition("\n")[2]
             text = f"An exception ended the simulation{self._in_rows(errors)}: {last_line}"
             yield Finding("violation", text, errors[0]["seed"], True, ("exceptions",))
@@ -147,7 +149,7 @@ class _Writer:
         # Other findings show these: as stale writes, as an exception, and as split brain or a stale leader.
         rows = [
             row
-            for row in summary.rows("violations")
+            for row in self._summary.rows("violations")
             if row["property"] not in ("stale_write", "uncaught_exception")
             and not (row["property"] == "exclusive_leadership" and row["broken_assumption"])
         ]
@@ -163,218 +165,170 @@ class _Writer:
             yield Finding("violation", text, first["seed"], not assumption, ("violated invariants",), detail)
 
     def _exceptions(self, fatal: bool) -> Iterator[Finding]:
+        kind: Kind = "violation" if fatal else "margin"
         rows = (row for row in self._summary.rows("exceptions") if row["fatal"] == fatal)
         for group in _grouped(rows, "exception", "traceback"):
             first, times = group[0], _count(sum(row["count"] for row in group), "time")
             what = "Exit" if first["exception"] == "SystemExit" else f"Uncaught {first['exception']}"
             message = first["message"].partition("\n")[0]
             text = f"{what} on {first['node']}, {times}{self._in_rows(group)}{message and ': '}{message}"
-            yield Finding(
-                "violation" if fatal else "margin",
-                text,
-                first["seed"],
-                fatal,
-                ("exceptions",) * fatal,
-                first["traceback"],
-            )
+            yield Finding(kind, text, first["seed"], fatal, ("exceptions",) * fatal, first["traceback"])
 
     def anomalies(self) -> Iterator[Finding]:
         present = [metric for metric in ANOMALY_NOUNS if self._above_zero(metric)]
         if serious := [metric for metric in present if metric not in _DELAYS]:
-            text = _sentence(("; " if not self._is_one else ", ").join(map(self._counted, serious)))
+            text = _sentence((", " if self._is_one else "; ").join(map(self._counted, serious)))
             if "stale_writes" in serious and self._fencing == "unfenced":
                 text += " The store does not check fencing tokens."
-            seed = _highest(self._above_zero(serious[0]))
-            yield Finding(
-                "anomaly",
-                text,
-                seed,
-                serious[0] in ("lost_writes", "stale_writes"),
-                tuple(ANOMALY_NOUNS[m][1] for m in serious),
-            )
+            fails, topics = serious[0].endswith("_writes"), tuple(ANOMALY_NOUNS[name][1] for name in serious)
+            yield Finding("anomaly", text, _highest(self._above_zero(serious[0])), fails, topics)
         elif not present and (values := self._above_zero("detail.anomalies")):
-            yield Finding(
-                "anomaly",
-                f"The workload counted anomalies{self._in(values)}.",
-                _highest(values),
-                topics=("anomalies",),
-            )
+            text = f"The workload counted anomalies{self._in(values)}."
+            yield Finding("anomaly", text, _highest(values), topics=("anomalies",))
 
     def split_brain(self) -> Iterator[Finding]:
-        if not (times := self._above_zero("split_brain_time")):
+        if not (times := self._split_brain):
             return
-        longest, incidents = (
-            _seconds(max(times.values())),
-            sum(self._above_zero("split_brain_incidents").values()),
-        )
-        text = f"Split brain{self._in(times)}, for up to {longest} in a run."
+        text = f"Split brain{self._in(times)}, for {self._up_to(times)} in a run."
         if self._is_one:
-            text = f"Split brain for {longest}{f' in {incidents:,} incidents' if incidents > 1 else ''}."
-        if self._fencing == "fenced":
-            rejected = _count(sum(self._above_zero("detail.writes.refused").values()), "write")
-            text += f" The store checks fencing tokens, and rejected {rejected}{'' if self._is_one else ' in all'}."
-        yield Finding(
-            "split_brain",
-            text,
-            _highest(times),
-            self._fencing != "fenced",
-            (f"split brain{' (fenced)' * (self._fencing == 'fenced')}",),
-        )
+            (incidents,) = self._above_zero("split_brain_incidents").values()
+            text = f"Split brain for {self._up_to(times)}{f' in {incidents:,} incidents' * (incidents > 1)}."
+        if is_fenced := self._fencing == "fenced":
+            in_all = "" if self._is_one else " in all"
+            text += f" The store checks fencing tokens, and rejected {self._rejected}{in_all}."
+        topic = "fenced split brain" if is_fenced else "split brain"
+        yield Finding("split_brain", text, _highest(times), not is_fenced, (topic,))
 
     def no_leader(self) -> Iterator[Finding]:
-        summary, sentences = self._summary, []
+        summary, never = self._summary, self._never
         lost, timeouts = self._above_zero("not_recovered"), self._above_zero("recovery_timeouts")
-        never, startups = self._never, summary.values("startup_time")
+        sentences: dict[str, str] = {}  # by topic
         if never:
-            late = " The first came only after the end." if all(seed in startups for seed in never) else ""
-            sentences.append(f"The cluster never had a leader{self._in(never)}.{late}")
+            late = " The first came only after the end." * never.issubset(summary.values("startup_time"))
+            sentences["never had a leader"] = f"The cluster never had a leader{self._in(never)}.{late}"
         if rows := [row for row in summary.rows("outages") if not row["recovered"] and row["seed"] in lost]:
-            causes = {self._cause(row) for row in rows}
-            cause = f" {causes.pop()}" if len(causes) == 1 else ""
-            since = f": no leader from {rows[0]['from_s']:.1f} s to the end" if self._is_one else ""
-            sentences.append(f"The cluster did not recover{cause}{self._in_rows(rows)}{since}.")
-        if timeouts and timeouts.keys() <= lost.keys():
-            sentences.append(
-                "No fault prevented a leader"
-                + ("." if timeouts.keys() == lost.keys() else f"{self._in(timeouts)}.")
-            )
-        elif timeouts:
-            sentences.append(
-                f"No leader within the recovery bound{self._in(timeouts)}, although no fault prevented one."
-            )
+            names = {row["fault"]: f" from {row['name']}" for row in summary.rows("faults")}
+            cause = names.get(rows[0]["fault"], "") if len(_grouped(rows, "fault")) == 1 else ""
+            since = f": no leader from {rows[0]['from_s']:.1f} s to the end" * self._is_one
+            sentences["did not recover"] = f"The cluster did not recover{cause}{self._in_rows(rows)}{since}."
+        if late_runs := timeouts.keys() - lost.keys():
+            sentences["recovered too late"] = f"No leader within the recovery bound{self._in(late_runs)}."
         if sentences:
-            cases = {
-                "never had a leader": never,
-                "did not recover": rows,
-                "recovered too late": timeouts.keys() - lost.keys(),
-            }
-            topics = tuple(topic for topic, applies in cases.items() if applies)
-            yield Finding("no_leader", " ".join(sentences), min({*never, *lost, *timeouts}), True, topics)
-
-    def _cause(self, outage: Row) -> str:
-        if outage["fault"] is None:
-            return "from an outage" + (" without a fault" if outage["cause"] == "none" else "")
-        return next(
-            f"from {r['name']}" for r in self._summary.rows("faults") if r["fault"] == outage["fault"]
-        )
+            text = " ".join(sentences.values())
+            if timeouts:
+                is_all = timeouts.keys() >= lost.keys()
+                text += f" No fault prevented a leader{'' if is_all else self._in(timeouts)}."
+            yield Finding("no_leader", text, min(timeouts or lost or never), True, tuple(sentences))
 
     def untested(self) -> Iterator[Finding]:
-        summary, sentences = self._summary, []
-        rows = summary.rows("faults")
-        missed = [row for row in rows if row["occurrences"] and not row["hits"]]
-        for group in _grouped(missed, "fault")[:2]:
-            sentences.append(f"The {group[0]['name']} hit no node{self._in_rows(group)}.")
-        if self._none_struck:
-            sentences.append("No fault struck.")
-        startups, periods = summary.values("startup_time"), summary.values("period_s")
-        early = self._above_zero("detail.early_faults")
-        slow = {s: t for s, t in startups.items() if (s in early or t > periods[s]) and s not in self._never}
+        summary = self._summary
+        missed = [row for row in summary.rows("faults") if row["occurrences"] and not row["hits"]]
+        sentences = [f"The {g[0]['name']} hit no node{self._in_rows(g)}." for g in _grouped(missed, "fault")[:2]]
+        sentences += ["No fault struck."] * self._none_struck
+        periods, early = summary.values("period_s"), self._above_zero("detail.early_faults")
+        slow = {
+            seed: startup
+            for seed, startup in summary.values("startup_time").items()
+            if (seed in early or startup > periods[seed] / 2 > 0) and seed not in self._never
+        }
         if slow:
-            after = f"{'' if self._is_one else 'up to '}{_seconds(max(slow.values()))}"
             sentences.append(
-                f"The first leader came{' after a fault and' if slow.keys() & early else ''} only after {after}"
-                f"{self._in(slow)}; that time does not count as downtime."
+                f"The first leader came{' after a fault, and' * bool(slow.keys() & early)} only after "
+                f"{self._up_to(slow)}{self._in(slow)}. That time does not count as downtime."
             )
         if sentences:
-            seed = missed[0]["seed"] if missed else _highest(slow)
+            # One run in twenty may be unlucky enough to have no leader yet when a fault strikes.
             is_void = bool(missed) or self._none_struck or len(slow) > summary.runs // 20
-            yield Finding(
-                "untested", " ".join(sentences), seed, is_void, ("faults tested nothing",) * is_void
-            )
+            seed, topics = missed[0]["seed"] if missed else _highest(slow), ("faults tested nothing",) * is_void
+            yield Finding("untested", " ".join(sentences), seed, is_void, topics)
 
-    def outages(self, may_reassure: bool) -> Iterator[Finding]:
-        summary = self._summary
-        lost = self._above_zero("leadership_lost")
-        ended = [row for row in summary.by_fault if any(not o.censored for o in row.observations)]
-        if ended:
-            worst = max(
-                ended, key=lambda row: max(value for value, censored in row.observations if not censored)
-            )
-            done = {s: [v for v, censored in of_run if not censored] for s, of_run in worst.by_seed.items()}
-            longest = {seed: max(values) for seed, values in done.items() if values}
-            count = sum(row["recovered"] for row in summary.rows("outages"))
-            if not self._is_one:
-                p50, most = (worst.format(worst.percentile(name)) for name in ("p50", "max"))
-                text = f"{worst.label}{self._in(worst.by_seed)}: median {p50}, maximum {most}"
-                if (per_run := len(worst.observations) / worst.runs) >= 1.5:
-                    text += f", {per_run:.0f} times per run"
-            elif count == 1:
-                is_same = worst.label.startswith("outage")
-                text = f"{worst.label}: {_seconds(max(longest.values()))}"
-                text += ", then the same leader resumed" if is_same else " without a leader"
-            else:
-                text = f"{count:,} outages; the longest, {worst.label.partition(' ')[2]}, lasted "
-                text += _seconds(max(longest.values()))
-            yield Finding("outage", _sentence(text), _highest(longest))
-        elif rows := summary.rows("outages"):
-            if not self._above_zero("not_recovered"):
-                yield Finding("outage", f"stop_when ended the run during an outage{self._in_rows(rows)}.")
-        elif lost and not self._above_zero("split_brain_time"):
-            yield Finding(
-                "outage", f"The leadership changed without an outage{self._in(lost)}.", _highest(lost)
-            )
+    def outages(self) -> Iterator[Finding]:
+        rows = self._summary.rows("outages")
+        worst = max(self._summary.by_fault, key=lambda row: max(_longest_completed(row).values(), default=-1))
+        longest, count = _longest_completed(worst), sum(row["recovered"] for row in rows)
+        if not longest:
+            if self._above_zero("not_recovered"):
+                return
+            text = f"the run was stopped during an outage{self._in_rows(rows)}"
+        elif not self._is_one:
+            p50, most = (worst.format(worst.percentile(name)) for name in ("p50", "max"))
+            per_run = len(worst.observations) / worst.runs
+            text = f"{worst.label}{self._in(worst.by_seed)}: median {p50}, maximum {most}"
+            text += f", {per_run:.0f} times per run" * (per_run >= 1.5)
+        elif count > 1:
+            cause = worst.label.partition(" ")[2]
+            text = f"{count:,} outages; the longest, {cause}, lasted {self._up_to(longest)}"
+        else:
+            is_same = any(row["kind"] == "interruption" for row in rows)
+            text = f"{worst.label}: {self._up_to(longest)}"
+            text += ", then the same leader resumed" if is_same else " without a leader"
+        yield Finding("outage", _sentence(text), _highest(longest))
+
+    def no_outage(self, may_reassure: bool) -> Iterator[Finding]:
+        summary, lost = self._summary, self._above_zero("leadership_lost")
+        if lost and not self._split_brain:
+            yield Finding("outage", f"The leader changed without an outage{self._in(lost)}.", _highest(lost))
+        elif not may_reassure or self._above_zero("failed_writes"):
+            return
         elif waits := summary.values("acquire_time"):
-            longest_wait = _seconds(max(waits.values()))
-            text = f"No outage. The lock was released on purpose, and acquired again within {longest_wait}."
+            wait = _seconds(max(waits.values()))
+            text = f"No outage. The lock was released on purpose, and acquired again within {wait}."
             yield Finding("outage", text, _highest(waits))
-        elif not summary.values("startup_time"):
-            if may_reassure:
-                yield Finding("outage", "stop_when ended the run before there was a leader.")
-        elif may_reassure and not self._above_zero("failed_writes"):
+        elif summary.values("startup_time"):
             runs = "" if self._is_one else f" in {summary.runs:,} runs"
             yield Finding("outage", f"No outage{runs}: the cluster never lost its leader.")
+        else:
+            yield Finding("outage", "The run was stopped before there was a leader.")
 
-    def availability(self, may_reassure: bool) -> Iterator[Finding]:
+    def availability(self) -> Iterator[Finding]:
         summary, sentences = self._summary, []
-        if failed := self._above_zero("failed_writes"):
-            fraction = format_value(fmean(summary.values("failed_writes").values()), "fraction")
-            sentences.append(f"{fraction} of the clients' requests failed or timed out.")
-        if available := summary.values("availability"):
-            down, period = (
-                _seconds(fmean(summary.values(name).values())) for name in ("downtime", "period_s")
+        down, failed = self._above_zero("downtime"), self._above_zero("failed_writes")
+        if summary.values("availability"):
+            downtime, period, fraction = (
+                fmean(summary.values(name).values()) for name in ("downtime", "period_s", "availability")
             )
-            fraction = format_value(fmean(available.values()), "fraction")
-            text = f"Downtime {down} {'in' if self._is_one else 'per run of'} {period} (availability {fraction})."
-            sentences.insert(0 if self._above_zero("downtime") else len(sentences), text)
+            sentences.append(
+                f"Downtime {_seconds(downtime)} {'in' if self._is_one else 'per run of'} {_seconds(period)} "
+                f"(availability {format_value(fraction, 'fraction')})."
+            )
+        if failed:
+            percentage = format_value(fmean(summary.values("failed_writes").values()), "fraction")
+            sentences.insert(1 if down else 0, f"{percentage} of the clients' requests failed or timed out.")
         if sentences:
-            seed = _highest(self._above_zero("downtime") or failed)
-            yield Finding("availability", " ".join(sentences), seed)
-        remarks = [_sentence(text) for metric in _DELAYS if (text := self._counted(metric))]
-        if latencies := summary.values("detail.latency.p50"):
-            p50, p99 = median(latencies.values()), median(summary.values("detail.latency.p99").values())
-            remarks.append(f"Write latency: median {_seconds(p50)}, p99 {_seconds(p99)}.")
-        rejected = sum(self._above_zero("detail.writes.refused").values())
-        if rejected and not self._above_zero("split_brain_time"):
-            remarks.append(f"Fencing rejected {_count(rejected, 'write')} of replaced leaders.")
+            yield Finding("availability", " ".join(sentences), _highest(down or failed))
+
+    def writes(self, may_reassure: bool) -> Iterator[Finding]:
+        summary = self._summary
+        sentences = [_sentence(self._counted(metric)) for metric in _DELAYS if self._above_zero(metric)]
+        if summary.values("detail.latency.p50"):
+            p50, p99 = (_seconds(median(summary.values(f"detail.latency.{p}").values())) for p in ("p50", "p99"))
+            sentences.append(f"Write latency: median {p50}, p99 {p99}.")
+        if self._above_zero("detail.writes.refused") and not self._split_brain:
+            sentences.append(f"Fencing rejected {self._rejected} of replaced leaders.")
         absent = [word for word in ("stale", "lost") if summary.runs_with(f"{word}_writes") == 0]
-        if absent and (may_reassure or self._above_zero("split_brain_time")):
-            remarks.append(f"No {' or '.join(absent)} writes.")
-        if remarks:
-            yield Finding("availability", " ".join(remarks))
+        if absent and (may_reassure or (self._split_brain and self._fencing == "fenced")):
+            sentences.append(f"No {' or '.join(absent)} writes.")
+        if sentences:
+            yield Finding("availability", " ".join(sentences))
 
     def margins(self) -> Iterator[Finding]:
-        summary = self._summary
-        stale = summary.values("stale_leader_time")
-        if max(stale.values()) >= 1 and not self._above_zero("split_brain_time"):
-            lasted = f"{'' if self._is_one else 'up to '}{_seconds(max(stale.values()))}"
-            text = f"A replaced leader still considered itself leader for {lasted} (stale leader)."
+        summary, stale, used = self._summary, self._summary.values("stale_leader_time"), []
+        if max(stale.values()) >= 1 and not self._split_brain:
+            text = f"A replaced leader still considered itself leader for {self._up_to(stale)} (stale leader)."
             yield Finding("margin", text, _highest(stale))
         if self._unstruck and not self._none_struck:
             yield Finding("margin", f"Never struck: {'; '.join(self._unstruck)}.")
         rows = (row for row in summary.rows("assumptions") if row["assumed"] is not None and row["measured"])
-        used = []
         for group in _grouped(rows, "bound"):
             worst = max(group, key=lambda row: row["measured"])
-            name, assumed = _BOUNDS[worst["bound"]], worst["assumed"]
+            name, assumed = _BOUNDS.get(worst["bound"], worst["bound"]), worst["assumed"]
             limit, measured = (
                 _seconds(value) if worst["unit"] == "s" else format_value(float(f"{value:.3g}"), "ppm")
                 for value in (assumed, worst["measured"])
             )
             if worst["exceeded_by"]:
                 tolerated = f"a {name} of at most {limit}" if assumed else f"no {name}"
-                text = (
-                    f"{summary.protocol} assumes {tolerated}; the worst was {measured} ({worst['worst_of']})."
-                )
+                text = f"{summary.protocol} assumes {tolerated}; the worst was {measured} ({worst['worst_of']})."
                 yield Finding("margin", text, worst["seed"])
             elif worst["bound"] != "delay" or worst["measured"] >= assumed / 10:  # every run has some delay
                 used.append(f"{name} {measured} of {limit}")

@@ -202,7 +202,7 @@ class Summary:
     @cached_property
     def findings(self) -> list[Finding]:
         """What happened, as sentences in order of severity."""
-        return list(findings(self))
+        return findings(self)
 
     @property
     def headline(self) -> str:

@@ -289,3 +289,14 @@ def test_seeds_is_not_an_option_unless_it_is_used(folder: Path) -> None:
     done = pytest_in(folder)
 
     assert (done.returncode, "1 passed" in done.stdout) == (0, True), done.stdout
+
+
+def test_percentiles_are_checked_over_all_seeds(folder: Path) -> None:
+    """Raft's default election timeout is at most 300 ms, and at least 150 ms."""
+    (folder / "fast.yaml").write_text(GOOD + "  failover_time.p50: < 400ms\n")
+    (folder / "slow.yaml").write_text(GOOD + "  failover_time.p50: < 50ms\n")
+    output = pytest_in(folder, "-q", "--seeds", "10").stdout
+
+    assert "FAILED slow.yaml::seeds0..9" in output
+    assert "failover_time.p50 is " in output
+    assert "1 failed, 1 passed" in output

@@ -19,5 +19,5 @@ def test_brackets_are_explained_only_if_there_are_any(
     arguments = f"compare toy.yaml --protocol raft,multi-paxos --seeds {seeds} --jobs 1"
     text = leadersim(*arguments.split(), folder=tmp_path).stdout
 
-    assert "Same faults and seeds" in text
-    assert (" s to " in text, "brackets" in text) == (has_intervals, has_intervals)
+    assert "the same faults and seeds" in text
+    assert (" s]" in text, "brackets" in text) == (has_intervals, has_intervals)

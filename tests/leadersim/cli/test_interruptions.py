@@ -143,4 +143,4 @@ def test_an_interrupted_sweep_counts_its_runs_against_the_plan(
     done = leadersim("run", "toy.yaml", "--seeds", "400", "--jobs", "1", folder=tmp_path)
 
     assert done.returncode == 130
-    assert "NOT FINISHED  9 of 400 planned runs, 9 passed" in done.stdout
+    assert "NOT FINISHED  9 of 400 planned runs. So far: PASSED  9 of 9 runs" in done.stdout

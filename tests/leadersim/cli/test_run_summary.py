@@ -6,7 +6,7 @@ import pytest
 
 from leadersim import Result
 from leadersim.cli.output.console import Look
-from leadersim.cli.output.run_summary import expected, measured, report, sections
+from leadersim.cli.output.run_summary import expected, report, sections
 from sim.faults import FAULTS
 from sim.trace.expectation import Condition
 from sim.trace.records import Record, Violated
@@ -34,16 +34,18 @@ def test_answer_comes_first_and_lanes_only_on_a_terminal() -> None:
     lines = shown(result(expect=(NO_VIOLATION,)), verbose=False)
 
     assert lines == [
-        "The cluster lost its leader once and was back after 2.0 s.",
+        "Failover without a fault: 2.0 s without a leader.",
+        "Downtime 2.0 s in 8.0 s (availability 75%).",
         "",
-        "   5.0 s  n1 crashed  no leader for 2.0 s, then n2",
+        "   5.0 s  n1 ended  no leader for 2.0 s, then n2",
         "",
-        "PASSED  2 checks (raft, 3 nodes, seed 7)",
+        "PASSED  raft, seed 7",
+        "No workload: only leadership was measured, not service, stale writes or lost writes.",
         "This is one run. For typical and worst times: --seeds 100",
     ]
     watched = shown(result(expect=(NO_VIOLATION,)), Look(watched=True), verbose=False)
-    assert [line[:2] for line in watched[3:6]] == ["n1", "n2", "n3"]
-    assert watched[:2] + watched[8:] == lines
+    assert [line[:2] for line in watched[4:7]] == ["n1", "n2", "n3"]
+    assert watched[:3] + watched[9:] == lines
 
 
 def until(at_ns: int) -> tuple[list[Record], list[Record]]:
@@ -62,7 +64,7 @@ def test_lanes_fill_the_width_and_fit_into_it() -> None:
     lane = next(line for line in lines if line.startswith("n1 "))
 
     assert lane[8:] == "─" * 7 + "?" * 8 + "█" * 20 + "\u00d7" * 36
-    assert max(map(len, lines)) <= 80
+    assert max(map(len, lines[: lines.index("PASSED  raft, seed 7")])) <= 80
 
 
 def test_plain_look_is_ascii() -> None:
@@ -83,7 +85,7 @@ def test_header_names_the_run_and_what_was_drawn() -> None:
     drawn = {"n1 clock drift": "+12 ppm", "n2 clock drift": "-3 ppm", "n1 clock offset": "+5 ms"}
     lines = shown(result(drawn=drawn, scenario=FakeScenario(description="The leader\nis killed.")))
 
-    assert lines[2:6] == [
+    assert lines[3:7] == [
         "toy   raft, seed 7",
         "The leader is killed.",
         "drawn clock drift: n1 +12 ppm, n2 -3 ppm",
@@ -119,10 +121,10 @@ def test_violation_is_shown_once_with_evidence_and_replay() -> None:
     """When, which property, which nodes, what was seen; and where on the lanes."""
     lines = shown(result(violated()))
 
-    assert next(line for line in lines if line.startswith("broken")).index("!") == 8 + 56  # 8 s * 7.1
-    assert lines[-5:] == [
-        "FAILED  raft, 3 nodes, seed 7",
-        "  election_safety violated at 8.0 s by n1, n2: both led in term 2",
+    assert next(line for line in lines if line.strip() == "!").index("!") == 8 + 56  # 8 s * 7.1
+    assert any(line.endswith("! invariant violated") for line in lines)
+    assert lines[-6:-4] == ["FAILED  raft, seed 7", "  election_safety violated at 8.0 s by n1, n2: both led in term 2"]
+    assert lines[-3:] == [
         f"digest: {'d1' * 16}",
         f"replay: {REPLAY}",
         f"why:    {REPLAY.replace('run', 'explain')}",
@@ -133,10 +135,8 @@ def test_violation_after_a_broken_assumption_says_which() -> None:
     """It is no failure: the protocol promised nothing there."""
     lines = shown(result(violated(outside="clock rate beyond 200 ppm")), verbose=False)
 
-    assert lines[-3:-1] == [
-        "PASSED  1 check (raft, 3 nodes, seed 7)",
-        "Broken assumption: clock rate beyond 200 ppm",
-    ]
+    assert lines[0] == "Invariant election_safety violated at 8.0 s, beyond the protocol's assumptions."
+    assert {"PASSED  raft, seed 7", "Broken assumption: clock rate beyond 200 ppm"} <= set(lines)
 
 
 def test_many_violations_of_a_property_are_one_reason() -> None:
@@ -145,11 +145,8 @@ def test_many_violations_of_a_property_are_one_reason() -> None:
     more = [Violated(8 * S + n, BAD.property, BAD.nodes, f"case {n}", "") for n in range(13)]
     lines = shown(result([*records[:-1], *more, records[-1]]), verbose=False)
 
-    assert lines[-4:] == [
-        "FAILED  raft, 3 nodes, seed 7",
-        "  election_safety violated 13 times, first at 8.0 s by n1, n2: case 0",
-        f"replay: {REPLAY}",
-        f"why:    {REPLAY.replace('run', 'explain')}",
+    assert [line for line in lines if line.startswith("  election_safety")] == [
+        "  election_safety violated 13 times, first at 8.0 s by n1, n2: case 0"
     ]
 
 
@@ -165,7 +162,7 @@ def test_sections_leave_out_what_was_not_measured() -> None:
     assert ("leader_changes", "1") in found["Metrics"].facts
     assert "failed_writes" not in dict(found["Metrics"].facts)
     assert "Clients" not in found
-    assert [row[0] for row in found["Outages"].table] == ["", "outages.system", "outages.leadership"]
+    assert [row[0] for row in found["Gaps, including the start of the run"].table][1:] == ["gaps.effective", "gaps.claimed"]
 
 
 def test_unfinished_election_is_shown_as_at_least() -> None:
@@ -183,10 +180,3 @@ def test_unfinished_election_is_shown_as_at_least() -> None:
 def test_expectation_reads_as_a_phrase(text: str, shown_as: str) -> None:
     """A bare value means equality."""
     assert expected("m", text) == shown_as
-
-
-def test_measured_says_how_far_it_got() -> None:
-    """What the end of the run cut off is at least that long."""
-    assert measured("detail.latency.p50", 0.5, None) == "500ms"
-    assert measured("detail.latency.p50", None, 5.0) == "at least 5s"
-    assert measured("detail.latency.p50", None, None) == "not measured"

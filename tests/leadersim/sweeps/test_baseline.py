@@ -10,12 +10,17 @@ from analysis.confidence import Estimate
 from leadersim.sweeps import baseline
 from leadersim.sweeps.baseline import Collected, Recorded, change, compare, looks, read, write
 from leadersim.sweeps.grid import Configuration
-from leadersim.sweeps.store import Row
+from leadersim.sweeps.store import COLUMNS, Row
 from sim.errors import UserError
-from tests.leadersim.sweeps.test_summary import run_of
 
 CELL = Configuration("toy", "raft", {}, "toy.yaml", (), b"", "text")
 COST = "messages_per_second"
+
+
+def run_of(**values: object) -> Row:
+    """Return the row of a run in which nothing was counted but what is given."""
+    usual = {"verdict": "pass", "reason": "", "error": "", "availability": None}
+    return dict.fromkeys(COLUMNS["runs"], 0) | usual | values
 
 
 def rows(values: list[float], verdict: str = "pass", digest: str = "d") -> list[Row]:

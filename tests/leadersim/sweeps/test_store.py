@@ -13,6 +13,7 @@ import pytest
 
 import leadersim
 from analysis.measures.metrics import METRICS
+from analysis.summary import summary
 from leadersim import run
 from leadersim.loading import from_dict
 from leadersim.sweeps import plan, run_sweep, sweep
@@ -49,7 +50,7 @@ def rows_of_one() -> dict[str, list[Row]]:
     return run_one(from_dict(TOY), 3, Work(b"", (3,), tables=True))
 
 
-@pytest.mark.parametrize("table", ["elections", "incidents", "failovers", "outages"])
+@pytest.mark.parametrize("table", ["elections", "leaderships", "outages"])
 def test_rows_are_those_of_the_result(table: str) -> None:
     """The columns and values of `Result.elections` and so on, computed by pandas there and not here."""
     expected = getattr(run(from_dict(TOY), seed=3), table)
@@ -74,7 +75,7 @@ def test_run_row_has_verdict_digest_and_every_metric() -> None:
     (row,) = rows_of_one()["runs"]
     result = run(from_dict(TOY), seed=3)
 
-    assert list(row) == list(COLUMNS["runs"])
+    assert row.keys() == COLUMNS["runs"].keys()
     assert (row["seed"], row["digest"], row["verdict"]) == (3, result.digest, result.verdict.status)
     assert {name: row[name] for name in METRICS} == {name: result.metrics[name] for name in METRICS}
 
@@ -86,7 +87,7 @@ def test_crash_of_ours_is_a_row_with_its_traceback(monkeypatch: pytest.MonkeyPat
     def broken(*_: Any) -> None:
         raise ZeroDivisionError("a bug")
 
-    monkeypatch.setattr("analysis.measures.facts.outages", broken)
+    monkeypatch.setattr("analysis.measures.facts.timeline", broken)
     rows = rows_of_one()
     (row,) = rows["runs"]
 
@@ -96,13 +97,13 @@ def test_crash_of_ours_is_a_row_with_its_traceback(monkeypatch: pytest.MonkeyPat
 
 
 def test_row_has_only_the_metrics_that_are_asked_for() -> None:
-    """The verdict is the same; elections, incidents, leaderships and outages are for files only."""
+    """The verdict is the same; the tables are those that a summary needs."""
     rows = run_one(from_dict(TOY), 3, Work(b"", (3,), ("availability",)))
     ((row,), (whole,)) = rows["runs"], rows_of_one()["runs"]
 
-    assert list(rows) == ["runs", "failovers"]
+    assert list(rows) == ["runs", *summary.TABLES]
     assert whole["digest"]
-    assert row == {name: whole[name] for name in ("seed", *OUTCOME, "duration_s", "availability")} | {
+    assert row == {name: whole[name] for name in ("seed", *OUTCOME, "system", "fencing", "duration_s", "period_s", "availability")} | {
         "digest": ""
     }
 
@@ -149,7 +150,7 @@ def test_parts_give_back_what_was_written(tmp_path: Path) -> None:
     fresh = [batch.rows for batch in run_sweep(made, store, jobs=1)]
     again = [batch.rows for batch in run_sweep(made, made.store(tmp_path / "out", resume=True), jobs=1)]
 
-    assert [{table: rows[table] for table in ("failovers", "runs")} for rows in fresh] == again
+    assert fresh == again
     assert sum(len(rows["runs"]) for rows in fresh) == 4
 
 
@@ -217,7 +218,7 @@ def test_empty_tables_have_their_columns(tmp_path: Path) -> None:
     """A sweep without incidents leaves a readable table of incidents."""
     calm = {key: value for key, value in TOY.items() if key not in ("faults", "expect")}
     sweep(calm, seeds=range(2), out=tmp_path, jobs=1)
-    found = pq.read_table(tmp_path / "incidents")
+    found = pq.read_table(tmp_path / "split_brain")
 
     assert (found.num_rows, found.column_names) == (0, ["scenario", "protocol", *COLUMNS["incidents"]])
 
