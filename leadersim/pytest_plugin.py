@@ -244,7 +244,7 @@ class SweepItem(pytest.Item):
         self._seeds = seeds
 
     def runtest(self) -> None:
-        """Run the sweep. Any verdict but `pass` fails the test, with the output of `leadersim run --seeds`."""
+        """Run the sweep. Any verdict but `pass` fails the test, with its summary."""
         from leadersim.cli.output.console import harmless
 
         summary = leadersim.sweep(replay_command.shortest(self.path), seeds=self._seeds, jobs=1).summary

@@ -169,9 +169,8 @@ class _History:
                 first = winning if first is None else min(first, winning)
                 last_round = max(first, min(winning, self.first_in_term[winner.term]))
         new_term = None if winner is None else winner.term
-        campaigns = self.campaigned[
-            bisect_left(self.campaigned, since, key=_AT) : bisect_right(self.campaigned, transition.to_ns, key=_AT)
-        ]  # fmt: skip
+        upto = bisect_right(self.campaigned, transition.to_ns, key=_AT)
+        campaigns = self.campaigned[bisect_left(self.campaigned, since, key=_AT) : upto]
         return Election(
             fault_at_ns=since,
             cause=transition.cause,

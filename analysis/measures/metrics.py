@@ -77,7 +77,7 @@ def metric(
         name: The name in `expect:` and in tables.
         unit: The unit of the value that the function returns.
         doc: The description for users. The default is the first paragraph of the function's docstring.
-        censored: Whether the function may return `AtLeast`. The table of runs then has a column for the bound.
+        censored: Whether the function may return `AtLeast`. The runs table then has a column for it.
 
     Raises:
         ValueError: A metric of that name already exists.

@@ -89,8 +89,8 @@ class Verdict:
     - no effective leader within the recovery bound, although no fault prevented one (`recovery_timeouts`).
       The bound is ten times the protocol's longest timer, or the deadline of `liveness:`.
 
-    It also fails if an expectation does not hold. Otherwise it is inconclusive if a fault struck but never hit
-    a node, if it ends without a leader (`not_recovered`), if a precondition does not hold, or if an
+    It also fails if an expectation does not hold. Otherwise it is inconclusive if a fault struck but never
+    hit a node, if it ends without a leader (`not_recovered`), if a precondition does not hold, or if an
     expectation had nothing to measure.
 
     Attributes:

@@ -25,8 +25,8 @@ class Comparison:
 
     Every configuration is shown. Only those without a `Summary.objection` are ranked or recommended, so none
     that had split brain without fencing, lost a write or did not recover in any run. Configurations whose
-    difference is not significant are tied. From 100 runs on, that is judged by the 95 % confidence interval of
-    the mean paired difference, and with fewer by a one-sided sign test at the 5 % level.
+    difference is not significant are tied. From 100 runs on, that is judged by the 95 % confidence interval
+    of the mean paired difference, and with fewer by a one-sided sign test at the 5 % level.
 
     Use the `summary` of what `leadersim.sweep`, `compare` or `tune` returns rather than creating one.
 
@@ -111,7 +111,7 @@ class Comparison:
     def best(self) -> list[Summary]:
         """The configurations that no other beats, in each group that is ranked. Several mean a tie.
 
-        It is empty for a plain sweep, and for `tune` if there are too few runs or the settings have no effect.
+        It is empty for a plain sweep, and for `tune` with too few runs or with settings that have no effect.
         """
         if self.purpose == "sweep" or (self.purpose == "tune" and (self._is_too_few or self._is_identical)):
             return []
@@ -191,7 +191,8 @@ class Comparison:
         low, high = (_format("downtime", self._mean(s, "downtime")) for s in (measured[0], measured[-1]))
         if low == high:
             return f"Downtime per run is {low} in each configuration."
-        return f"Downtime per run ranges from {low} ({self.name(measured[0])}) to {high} ({self.name(measured[-1])})."
+        least, most = self.name(measured[0]), self.name(measured[-1])
+        return f"Downtime per run ranges from {low} ({least}) to {high} ({most})."
 
     def _conclusion(self, group: Sequence[Summary]) -> str:
         best, is_tune = self._best_of(group), self.purpose == "tune"
@@ -329,8 +330,8 @@ class Comparison:
 
         Returns:
             A dict with the attributes of the same names. `configurations` has `Summary.as_dict` of each, with
-            its `objection`. `best` lists the `scenario`, `protocol` and `vary` of the best ones. `differences`
-            has the mean paired differences of each configuration from the first of its group.
+            its `objection`. `best` lists the `scenario`, `protocol` and `vary` of the best ones.
+            `differences` has each configuration's mean paired differences from the first of its group.
         """
 
         def key(summary: Summary) -> dict[str, Any]:

@@ -15,7 +15,7 @@ _BINS = 8
 
 
 class Observed(NamedTuple):
-    """A value that is exact or, if `censored`, only a lower bound, because a run ended before the event did."""
+    """A value that is exact or, if `censored`, only a lower bound, because the run ended first."""
 
     value: float
     censored: bool = False

@@ -33,7 +33,9 @@ _NOUNS = {
     "late_starts": "late job{s}",
     "refused_below_limit": "request{s} refused below the limit",
 }
-ANOMALY_NOUNS = {anomaly_metric(name): (noun.format(s=""), noun.format(s="s")) for name, noun in _NOUNS.items()}
+ANOMALY_NOUNS = {
+    anomaly_metric(name): (noun.format(s=""), noun.format(s="s")) for name, noun in _NOUNS.items()
+}
 """The metrics that count anomalies, the most severe first, with their nouns in singular and plural."""
 _DELAYS = ("detail.anomalies.late_starts", "detail.anomalies.refused_below_limit")
 """Anomalies that any election causes, including the first. They are reported with the availability."""
@@ -223,7 +225,9 @@ class _Writer:
     def untested(self) -> Iterator[Finding]:
         summary = self._summary
         missed = [row for row in summary.rows("faults") if row["occurrences"] and not row["hits"]]
-        sentences = [f"The {g[0]['name']} hit no node{self._in_rows(g)}." for g in _grouped(missed, "fault")[:2]]
+        sentences = [
+            f"The {g[0]['name']} hit no node{self._in_rows(g)}." for g in _grouped(missed, "fault")[:2]
+        ]
         sentences += ["No fault struck."] * self._none_struck
         periods, early = summary.values("period_s"), self._above_zero("detail.early_faults")
         slow = {
@@ -239,7 +243,10 @@ class _Writer:
         if sentences:
             # One run in twenty may be unlucky enough to have no leader yet when a fault strikes.
             is_void = bool(missed) or self._none_struck or len(slow) > summary.runs // 20
-            seed, topics = missed[0]["seed"] if missed else _highest(slow), ("faults tested nothing",) * is_void
+            seed, topics = (
+                missed[0]["seed"] if missed else _highest(slow),
+                ("faults tested nothing",) * is_void,
+            )
             yield Finding("untested", " ".join(sentences), seed, is_void, topics)
 
     def outages(self) -> Iterator[Finding]:
@@ -301,7 +308,9 @@ class _Writer:
         summary = self._summary
         sentences = [_sentence(self._counted(metric)) for metric in _DELAYS if self._above_zero(metric)]
         if summary.values("detail.latency.p50"):
-            p50, p99 = (_seconds(median(summary.values(f"detail.latency.{p}").values())) for p in ("p50", "p99"))
+            p50, p99 = (
+                _seconds(median(summary.values(f"detail.latency.{p}").values())) for p in ("p50", "p99")
+            )
             sentences.append(f"Write latency: median {p50}, p99 {p99}.")
         if self._above_zero("detail.writes.refused") and not self._split_brain:
             sentences.append(f"Fencing rejected {self._rejected} of replaced leaders.")
@@ -314,7 +323,9 @@ class _Writer:
     def margins(self) -> Iterator[Finding]:
         summary, stale, used = self._summary, self._summary.values("stale_leader_time"), []
         if max(stale.values()) >= 1 and not self._split_brain:
-            text = f"A replaced leader still considered itself leader for {self._up_to(stale)} (stale leader)."
+            text = (
+                f"A replaced leader still considered itself leader for {self._up_to(stale)} (stale leader)."
+            )
             yield Finding("margin", text, _highest(stale))
         if self._unstruck and not self._none_struck:
             yield Finding("margin", f"Never struck: {'; '.join(self._unstruck)}.")
@@ -328,7 +339,9 @@ class _Writer:
             )
             if worst["exceeded_by"]:
                 tolerated = f"a {name} of at most {limit}" if assumed else f"no {name}"
-                text = f"{summary.protocol} assumes {tolerated}; the worst was {measured} ({worst['worst_of']})."
+                text = (
+                    f"{summary.protocol} assumes {tolerated}; the worst was {measured} ({worst['worst_of']})."
+                )
                 yield Finding("margin", text, worst["seed"])
             elif worst["bound"] != "delay" or worst["measured"] >= assumed / 10:  # every run has some delay
                 used.append(f"{name} {measured} of {limit}")

@@ -162,7 +162,7 @@ class Summary:
 
     @cached_property
     def by_fault(self) -> list[Distribution]:
-        """The durations of the outages after each fault of the scenario, and of those without a known cause."""
+        """The durations of the outages after each fault, and of those without a known cause."""
         faults = {row["fault"]: row for row in self._rows["faults"] if row["hits"]}
         groups: dict[tuple[float, str], list[Row]] = defaultdict(list)
         groups.update({(index, ""): [] for index, row in faults.items() if row["action"] not in _REPAIRS})
@@ -242,7 +242,7 @@ class Summary:
 
     @property
     def not_passed(self) -> list[dict[str, Any]]:
-        """The `seed`, `verdict`, `reason` and `replay` command of the first ten runs of the worst verdicts."""
+        """The `seed`, `verdict`, `reason` and `replay` command of up to ten runs, the worst first."""
         worst = sorted(self._runs, key=lambda run: list(LABELS).index(run["verdict"]))[:10]
         return [
             {"seed": run["seed"], "verdict": run["verdict"], "reason": run["error"].strip() or run["reason"]}
@@ -329,7 +329,7 @@ class Summary:
         return notes
 
     def as_dict(self) -> dict[str, Any]:
-        """Return the summary as JSON values. Times are in seconds, and intervals are 95 % confidence intervals.
+        """Return the summary as JSON values, with times in seconds and 95 % confidence intervals.
 
         Returns:
             A dict with the attributes of the same names, `means` and `runs_with` by metric, and `vary`.

@@ -28,7 +28,7 @@ from sim.errors import UserError
 from sim.schema.trust import Trusted
 
 WITHOUT_CONDITIONS = ("preconditions=[]", "expect={}")
-"""The overrides with which `compare` removes conditions, which were written for the scenario's own protocol."""
+"""With these overrides `compare` drops the conditions, which were written for the scenario's protocol."""
 SERIAL_S = 2.0
 """With fewer CPU seconds of work than this, starting worker processes costs more time than it saves."""
 PROBE_S = 0.25

@@ -52,7 +52,8 @@ SECONDS = {
 }  # fmt: skip
 """In units of the run. The system is out 0-10, 40-57 and 90-100, in the last without a quorum."""
 NUMBERS = {
-    "availability": 0.7, "split_brain_incidents": 0, "lost_writes": 2, "same_term": 0, "failed_writes": 1, "outages": 2, "leadership_lost": 2, "recovery_timeouts": 0,
+    "availability": 0.7, "split_brain_incidents": 0, "lost_writes": 2, "same_term": 0, "failed_writes": 1,
+    "outages": 2, "leadership_lost": 2, "recovery_timeouts": 0,
 
     "messages_per_second": 5e8,
     "detail.elections": 3, "not_recovered": 1, "detail.split_votes": 1,
@@ -170,7 +171,8 @@ def test_a_run_of_no_length_has_no_shares_and_rates() -> None:
 def test_an_unforced_change_is_one_without_a_fault_on_the_incumbent() -> None:
     """b takes over from the crashed a, c from the sound b; c leads on under a new term: no change."""
     events = [
-        Led(6, "a", 1), Served(7, "a", 1), fault(15, 0, "crash", "a"), *crash(15, "a", 1), Started(16, "a", 1), FaultEnded(16, 0, "crash", ("a",)),
+        Led(6, "a", 1), Served(7, "a", 1), fault(15, 0, "crash", "a"), *crash(15, "a", 1),
+        Started(16, "a", 1), FaultEnded(16, 0, "crash", ("a",)),
         Led(20, "b", 2), Served(21, "b", 2),
         Led(35, "c", 3), Served(36, "c", 3), Followed(36, "b", 2, "x"),
         Followed(40, "c", 3, "x"), Led(45, "c", 4), Served(46, "c", 4),
@@ -217,7 +219,7 @@ def test_at_least_bounds_what_is_censored() -> None:
 
 
 def test_a_time_that_the_end_of_the_run_cut_off_has_a_lower_limit() -> None:
-    """It may still decide an expectation. A longer one that was over raises the bound, but may not be the longest."""
+    """A longer one that was over raises the bound, but may not be the longest."""
     short, long = crash(98, "a", 1), crash(40, "a", 1)
     served = [Led(6, "a", 1), Served(7, "a", 1)]
     back = [Started(70, "a", 1), Led(72, "a", 2), Served(73, "a", 2), *crash(90, "a", 2)]

@@ -71,7 +71,8 @@ def test_an_incident_has_its_cause_and_its_writes() -> None:
     events = [
         Led(1, "a", 1), partition, LinksCut(10, isolation("a")), Led(20, "b", 2),
         WriteJudged(25, "r", "a", 1, False, 2), FaultEnded(30, 1, "partition", ("a",)),
-        Followed(33, "a", 1, "x"), WriteJudged(35, "r", "a", 1, True, 2), WriteJudged(36, "r", "c", 0, True, 2),
+        Followed(33, "a", 1, "x"), WriteJudged(35, "r", "a", 1, True, 2),
+        WriteJudged(36, "r", "c", 0, True, 2),
     ]  # fmt: skip
 
     assert incidents(*events) == [SplitBrain(20, 33, ("a", "b"), (1, 2), partition, "partition", 1, 1)]

@@ -30,8 +30,8 @@ def test_json_is_one_object_on_one_line(monkeypatch: pytest.MonkeyPatch, capsys:
     (line,) = out.splitlines()
     found = json.loads(line)
     assert list(found) == [
-        "scenario", "protocol", "seed", "digest", "verdict", "metrics", "expectations", "violations",
-        "assumptions",
+        "scenario", "protocol", "seed", "digest", "verdict", "reasons", "summary", "metrics",
+        "expectations", "violations", "assumptions",
     ]  # fmt: skip
     assert (found["scenario"], found["protocol"], found["seed"]) == ("toy", "raft", 7)
     assert (found["digest"], found["verdict"]) == ("d1" * 16, "fail")
@@ -56,7 +56,7 @@ def test_json_metrics_are_seconds_shares_or_null(monkeypatch: pytest.MonkeyPatch
     # A leader worked during [2 s, 5 s) and [7 s, 10 s) of [2 s, 10 s).
     assert found["metrics"]["availability"] == pytest.approx(0.75)
     assert found["expectations"] == [
-        {"metric": "leader_changes", "expected": ">= 2", "measured": 1, "ok": False}
+        {"metric": "leader_changes", "expected": ">= 2", "measured": 1, "at_least": None, "ok": False}
     ]
 
 

@@ -123,7 +123,10 @@ def test_violation_is_shown_once_with_evidence_and_replay() -> None:
 
     assert next(line for line in lines if line.strip() == "!").index("!") == 8 + 56  # 8 s * 7.1
     assert any(line.endswith("! invariant violated") for line in lines)
-    assert lines[-6:-4] == ["FAILED  raft, seed 7", "  election_safety violated at 8.0 s by n1, n2: both led in term 2"]
+    assert lines[-6:-4] == [
+        "FAILED  raft, seed 7",
+        "  election_safety violated at 8.0 s by n1, n2: both led in term 2",
+    ]
     assert lines[-3:] == [
         f"digest: {'d1' * 16}",
         f"replay: {REPLAY}",
@@ -162,7 +165,10 @@ def test_sections_leave_out_what_was_not_measured() -> None:
     assert ("leader_changes", "1") in found["Metrics"].facts
     assert "failed_writes" not in dict(found["Metrics"].facts)
     assert "Clients" not in found
-    assert [row[0] for row in found["Gaps, including the start of the run"].table][1:] == ["gaps.effective", "gaps.claimed"]
+    assert [row[0] for row in found["Gaps, including the start of the run"].table][1:] == [
+        "gaps.effective",
+        "gaps.claimed",
+    ]
 
 
 def test_unfinished_election_is_shown_as_at_least() -> None:
