@@ -181,7 +181,7 @@ def _names_protocol(text: str) -> bool:
 class ScenarioFile(pytest.File):
     """One scenario file. A mistake in it is a collection error that gives the file, line and column."""
 
-    def collect(self) -> Iterator[ScenarioItem]:
+    def collect(self) -> Iterator[ScenarioItem | SweepItem]:
         """Yield an item for each seed, or one for all of them if `expect:` names a percentile."""
         from sim.errors import UserError
         from sim.trace.expectation import PERCENTILES

@@ -55,6 +55,10 @@ class ScenarioSettings(Protocol):
         """The planned duration of the run."""
 
     @property
+    def client_timeout_ns(self) -> int:
+        """How long a write may wait before its leader counts as stalled."""
+
+    @property
     def disk(self) -> DiskSettings:
         """How disks behave without faults."""
 

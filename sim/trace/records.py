@@ -274,9 +274,9 @@ class ProcessRaised:
     at_ns: int
     node: str
     exception: str
-    message: str = field(metadata=NOT_DIGESTED)
-    traceback: str = field(metadata=NOT_DIGESTED)
-    fatal: bool
+    message: str = field(default="", metadata=NOT_DIGESTED)
+    traceback: str = field(default="", metadata=NOT_DIGESTED)
+    fatal: bool = False
 
 
 @record

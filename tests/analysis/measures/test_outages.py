@@ -91,7 +91,7 @@ def test_an_extension_does_not_change_downtime_or_availability(extension: int) -
     records = recorded(*SERVICE, *crash(54, "a", 1))
     metrics = Metrics(run([*records[:-1], RunEnded(END + extension, "no leader")]))
 
-    assert (metrics["downtime"], metrics["availability"]) == (46e-9, pytest.approx(0.5))
+    assert (metrics["downtime"], metrics["availability"]) == pytest.approx((46e-9, 0.5), rel=1e-9, abs=0)
     assert metrics.at_least("failover_time") == (46 + extension) / 1e9
 
 

@@ -221,7 +221,7 @@ def test_empty_tables_have_their_columns(tmp_path: Path) -> None:
     sweep(calm, seeds=range(2), out=tmp_path, jobs=1)
     found = pq.read_table(tmp_path / "split_brain")
 
-    assert (found.num_rows, found.column_names) == (0, ["scenario", "protocol", *COLUMNS["incidents"]])
+    assert (found.num_rows, found.column_names) == (0, ["scenario", "protocol", *COLUMNS["split_brain"]])
 
 
 def test_nothing_is_nan() -> None:
