@@ -1,0 +1,8 @@
+schema: 2
+name: a1-never-back
+duration: 60s
+protocol: {name: raft, nodes: 3}
+network: {latency: 2ms}
+workload: {name: external-store, rate: 5/s}
+faults:
+  - {at: 20s..25s, crash: contenders}

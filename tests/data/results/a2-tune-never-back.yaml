@@ -1,0 +1,8 @@
+schema: 2
+name: a2-tune-never-back
+duration: 30s
+protocol: {name: kubernetes}
+network: {latency: 2ms}
+workload: {name: external-store, rate: 5/s}
+faults:
+  - {at: 10s..15s, crash: contenders}

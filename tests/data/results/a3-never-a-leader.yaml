@@ -1,0 +1,8 @@
+schema: 2
+name: a3-never-a-leader
+duration: 30s
+protocol: {name: raft, nodes: 3}
+network: {latency: 600ms}
+workload: {name: database-primary, rate: 5/s}
+faults:
+  - {at: 10s..15s, crash: leader}

@@ -1,0 +1,249 @@
+"""Scenarios that once had a misleading answer: one test for each file in tests/data/results."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from statistics import median
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim.cli.output.console import Exit
+from tests.support import screens
+from tests.support.paths import ROOT
+from tests.support.screens import command, durations, ranked_first, recommended, says, shows
+
+pytestmark = pytest.mark.slow
+
+FOLDER = ROOT / "tests" / "data" / "results"
+THREE = ("raft", "kubernetes", "zookeeper-election")
+
+
+def case(name: str) -> Path:
+    """Return the file of a scenario."""
+    return FOLDER / f"{name}.yaml"
+
+
+def results(name: str, seeds: int, *overrides: str) -> list[leadersim.Result]:
+    """Return the results of the seeds from 0."""
+    scenario = leadersim.load(case(name), overrides)
+    return [leadersim.run(scenario, seed=seed) for seed in range(seeds)]
+
+
+def values(metric: str, runs: list[leadersim.Result]) -> list[Any]:
+    """Return the value of a metric in each run."""
+    return [result.metrics[metric] for result in runs]
+
+
+def test_openshift_outage() -> None:
+    """A holder that retries for 107 s survives 60 s without the API server, but mostly not 120 s."""
+    name, longer = "02-openshift-outage", "faults.0.restart_after=120s"
+    survived, lost = results(name, 10), results(name, 25, longer)
+
+    # The fault may have ended by the time that the holder gives up, and is still the cause.
+    assert {cause for result in lost for cause in result.failovers["cause"]} == {"crash"}
+    assert "no fault" not in command("run", case(name), "--seeds", 25, "--set", longer).text
+    assert {(each.metrics["leadership_lost"], each.metrics["downtime"]) for each in survived} == {(0, 0)}
+    assert sum(map(bool, values("leadership_lost", lost))) > 25 / 2
+
+
+def test_never_back() -> None:
+    """All contenders crash between 20 s and 25 s of 60 s. That allows no leader, so it is inconclusive."""
+    file = case("a1-never-back")
+    swept = command("run", file, "--seeds", 10)
+    compared = command("compare", file, "--protocol", ",".join(THREE), "--seeds", 2)
+
+    for screen in (swept, compared, command("explain", file)):
+        assert says(screen.head, screens.NOT_RECOVERED)
+        assert not re.search(f"back in|{screens.REASSURANCE}", screen.text)
+    assert swept.code is Exit.INCONCLUSIVE
+    assert durations(swept.text, censored=True)
+    assert ranked_first(compared, THREE) == set()
+    for protocol in THREE:
+        metrics = command("run", file, "--protocol", protocol, "--json").json["metrics"]
+        assert metrics["failover_time"] is None
+        assert 35 <= metrics["downtime"] <= 40
+
+
+def test_tune_never_back() -> None:
+    """No run recovers, so neither lease duration is recommended."""
+    screen = command("tune", case("a2-tune-never-back"), "--vary", "protocol.lease_duration=15s,30s")
+
+    assert recommended(screen, "lease_duration") is None
+    assert says(screen.head, screens.NOT_RECOVERED)
+    assert screen.code is not Exit.PASS
+
+
+def test_never_a_leader() -> None:
+    """Votes take longer than the election timeout. No fault prevents a leader, so the run fails."""
+    file = case("a3-never-a-leader")
+    once, swept = command("run", file), command("run", file, "--seeds", 3)
+
+    for screen in (once, swept, command("explain", file)):
+        assert says(screen.head, screens.NEVER_LED)
+        assert not re.search(screens.REASSURANCE, screen.text)
+    assert once.code is swept.code is Exit.FAIL
+
+
+@pytest.mark.parametrize("name", ["b1-loss-100", "b1-same-as-isolate"])
+def test_leader_cannot_send(name: str) -> None:
+    """The failover takes the lease duration of 15 s, give or take the retry periods of 2 s to 4.4 s."""
+    times_s = values("failover_time", results(name, 9))
+
+    assert 15 - 2 <= median(times_s) <= 15 + 4.4
+    assert shows(command("run", case(name), "--seeds", 9).text, median(times_s))
+
+
+def test_all_packets_lost() -> None:
+    """Raft is down for the 30 s in which no packet arrives, and for an election afterwards."""
+    name = "b2-all-packets-lost"
+    downtimes_s = values("downtime", results(name, 2))
+    screen = command("compare", case(name), "--protocol", ",".join(THREE), "--seeds", 2)
+
+    assert all(30 <= downtime_s <= 31 for downtime_s in downtimes_s)
+    assert shows(screen.text, sum(downtimes_s) / 2)
+
+
+def test_store_stalls() -> None:
+    """The store confirms no write for 40 s of 90 s. That is an outage, although the leader stays."""
+    file = case("b3-store-stalls")
+    metrics, screen = command("run", file, "--json").json["metrics"], command("run", file)
+
+    assert metrics["downtime"] == pytest.approx(40, abs=1)
+    assert metrics["availability"] == pytest.approx(50 / 90, abs=1 / 90)
+    assert metrics["failover_time"] is None
+    assert shows(screen.head, metrics["downtime"])
+
+
+def test_bully_serves_without_a_majority() -> None:
+    """The coordinator n3 needs neither of the others, and confirms every write."""
+    file = case("b5-bully-serves")
+    metrics, screen = command("run", file, "--json").json["metrics"], command("run", file)
+
+    assert (metrics["downtime"], metrics["availability"], metrics["failed_writes"]) == (0, 1, 0)
+    assert not says(screen.head, screens.NOT_RECOVERED)
+    assert screen.code is Exit.PASS
+
+
+def test_paused_raft_leader_is_no_split_brain() -> None:
+    """It is a stale leader for the 30 s of its pause, less the election of its successor."""
+    file = case("c1-paused-is-two")
+    metrics, screen = command("run", file, "--json").json["metrics"], command("run", file)
+
+    assert not says(screen.head, f"{screens.SPLIT_BRAIN}|two nodes led|two leaders")
+    assert screen.code is Exit.PASS
+    assert (metrics["split_brain_time"], metrics["split_brain_incidents"]) == (0, 0)
+    assert 29 <= metrics["stale_leader_time"] <= 30
+
+
+def test_split_brain_is_the_same_in_every_command() -> None:
+    """After its pause, the old holder goes on leading until its renew deadline of 10 s has passed."""
+    file, protocols = case("c2-two-only-in-one-run"), ("kubernetes", "lock-server")
+    split_s = command("run", file, "--json").json["metrics"]["split_brain_time"]
+    once, swept = command("run", file), command("run", file, "--seeds", 5)
+    compared = command("compare", file, "--protocol", ",".join(protocols), "--seeds", 5)
+
+    assert split_s == pytest.approx(10, abs=0.05)
+    assert shows(once.head, split_s)
+    for screen in (once, swept, compared):
+        assert says(screen.head, screens.SPLIT_BRAIN)
+        assert shows(screen.text, split_s)
+    assert once.code is swept.code is Exit.FAIL
+    assert "kubernetes" not in ranked_first(compared, protocols)
+
+
+def test_bully_has_split_brain_in_a_partition() -> None:
+    """Each side has a coordinator for the 25 s of the partition, less the election."""
+    name = "c3-bully-split"
+    times_s = values("split_brain_time", results(name, 5))
+    screen = command("run", case(name), "--seeds", 5)
+
+    assert all(23.5 <= time_s <= 25.5 for time_s in times_s)
+    assert says(screen.head, screens.SPLIT_BRAIN)
+    assert re.search(r"\b(5 of 5|all 5)\b", screen.head)
+    assert shows(screen.text, median(times_s))
+    assert screen.code is Exit.FAIL
+
+
+def test_deaf_leader() -> None:
+    """For 30 s it does not hear of its successor, and writes to the external store five times a second."""
+    file = case("c5-deaf-leader")
+    metrics, screen = command("run", file, "--json").json["metrics"], command("run", file)
+
+    assert 29 <= metrics["split_brain_time"] <= 30.5
+    assert metrics["stale_writes"] == pytest.approx(5 * metrics["split_brain_time"], abs=2)
+    assert says(screen.head, screens.STALE_WRITES)
+    assert says(screen.head, screens.SPLIT_BRAIN)
+    assert shows(screen.head, metrics["split_brain_time"])
+
+
+def test_tune_recommends_fencing() -> None:
+    """Both settings have the same downtime, but only one has no stale writes."""
+    screen = command("tune", case("d1-tune-no-difference"), "--vary", "workload.fenced=false,true")
+
+    assert recommended(screen, "fenced") == "true"
+    assert says(screen.head, screens.STALE_WRITES)
+    assert not re.search(screens.REASSURANCE, screen.text)
+
+
+def test_missed_jobs_are_reported_and_fail_no_run() -> None:
+    """A failover of 15 s skips the jobs that are more than 2 s overdue."""
+    file = case("d2-jobs-missed")
+    once, swept = command("run", file), command("run", file, "--seeds", 5)
+    compared = command("compare", file, "--protocol", "kubernetes,raft", "--seeds", 3)
+
+    for screen in (once, swept, compared, command("explain", file)):
+        assert says(screen.head, screens.MISSED_JOBS)
+    assert once.code is swept.code is Exit.PASS
+
+
+def test_lock_released_on_purpose() -> None:
+    """The lock is idle between its holders, which is no outage."""
+    result = leadersim.run(case("lock-released-on-purpose"))
+
+    assert (result.metrics["downtime"], result.metrics["availability"]) == (0, 1)
+    assert result.metrics["failover_time"] is None
+    assert result.verdict.status == "pass"
+
+
+def test_more_seeds_do_not_hide_split_brain() -> None:
+    """In about nine runs of ten, the successor takes over before the pause of 20 s ends."""
+    name = "more-seeds-hide-split-brain"
+    affected = sum(map(bool, values("split_brain_incidents", results(name, 100))))
+    screen = command("run", case(name), "--seeds", 100)
+
+    assert 80 <= affected < 100
+    assert says(screen.head, screens.SPLIT_BRAIN)
+    assert f"{affected} of 100" in screen.head
+    assert screen.code is Exit.FAIL
+
+
+def test_stale_write_of_the_readme_is_no_bug_in_raft() -> None:
+    """The pause causes it, and a fencing token prevents it."""
+    screen = command("explain", case("readme-cluster"))
+
+    assert says(screen.head, screens.STALE_WRITES)
+    assert "pause" in screen.head
+    assert not re.search(r"\bis a bug in\b|\bhides? it\b", screen.text)
+    assert "fenc" in screen.text
+
+
+def test_tune_refuses_a_setting_without_effect() -> None:
+    """The preset counts ticks, so it ignores `election_timeout`."""
+    values = "protocol.election_timeout=[150ms,300ms],[1s,2s]"
+    screen = command("tune", case("tune-without-effect"), "--vary", values, may_refuse=True)
+
+    assert recommended(screen, "election_timeout") is None
+    assert screen.code is Exit.BAD_INPUT
+    assert "election_timeout" in screen.text
+
+
+def test_year_of_packet_loss() -> None:
+    """Four minutes a year without packets. There is no workload, so stale writes are not measured."""
+    screen = command("year", case("y2-packet-loss"), "--max-incidents", 10)
+
+    assert pytest.approx(4 * 60, rel=0.1) in durations(screen.head)
+    assert "not measured" in screen.text
+    assert "no stale write" not in screen.text

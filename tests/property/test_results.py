@@ -1,0 +1,522 @@
+"""Six properties of the results that every command reports, on generated scenarios.
+
+1. All outputs give the same numbers.
+2. Equivalent faults give the same answer.
+3. Downtime agrees with what a client sees.
+4. How long an unrecovered run is extended changes no result.
+5. The first three lines report split brain, anomalies and the lack of a leader.
+6. No configuration with a failed or unrecovered run is ranked first or recommended.
+
+The first few scenarios of each test are part of `make test`, and the others of `make soak`. A failed test
+prints its scenario.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from math import sqrt
+from pathlib import Path
+from statistics import fmean, variance
+from typing import Any
+
+import pandas as pd
+import pytest
+import yaml
+
+import leadersim
+from leadersim import Result
+from leadersim.cli.output.console import OF_VERDICT, Exit
+from leadersim.play.playground import Playground
+from protocols.api import SECOND
+from sim.cluster.cluster import Cluster
+from sim.faults import FAULTS
+from sim.trace.records import Crashed, Operation, Served, Started
+from tests.property import generated_scenarios as generated
+from tests.property import write_oracle
+from tests.property.generated_scenarios import CLIENT_TIMEOUT_S, WRITE_INTERVAL_S, Written
+from tests.support import screens
+from tests.support.screens import command, says, shows
+
+pytestmark = pytest.mark.slow
+
+Save = Callable[[Written], Path]
+ENOUGH_TO_RECOMMEND = 100
+HARM = {
+    "split_brain_incidents": screens.SPLIT_BRAIN,
+    "stale_writes": screens.STALE_WRITES,
+    "lost_writes": screens.LOST_WRITES,
+    "detail.anomalies.jobs_missed": screens.MISSED_JOBS,
+    "detail.anomalies.jobs_run_twice": screens.DUPLICATE_JOBS,
+}
+"""Metrics that must be reported if they are above zero, and the words that report them."""
+
+
+def sample(always: int, soak: int) -> pytest.MarkDecorator:
+    """Parametrise a test with the scenario numbers below `soak`. Those below `always` run in `make test`."""
+    numbers = [pytest.param(n, marks=() if n < always else pytest.mark.soak) for n in range(soak)]
+    return pytest.mark.parametrize("number", numbers)
+
+
+def cheap(number: int) -> tuple[str, ...]:
+    """Return protocols for commands that make hundreds of runs. Raft and Bully are left to the soak."""
+    leases = ("database-row", "dynamodb", "kubernetes", "lock-server", "paxos-lease")
+    return leases if number < 3 else (*leases, "raft", "bully")
+
+
+@pytest.fixture
+def save(tmp_path: Path) -> Save:
+    """Return a function that writes a scenario to a new file, and prints it for the report of a failure."""
+
+    def write(written: Written) -> Path:
+        path = tmp_path / f"scenario-{len([*tmp_path.iterdir()])}.yaml"
+        path.write_text(yaml.safe_dump(written, sort_keys=False, default_flow_style=None), "utf-8")
+        print(path.read_text("utf-8"))
+        return path
+
+    return write
+
+
+def runs(path: Path, seeds: int, **changes: Any) -> list[Result]:
+    """Return the results of the seeds from 0, each run on its own."""
+    scenario = leadersim.load(path, **changes)
+    return [leadersim.run(scenario, seed=seed) for seed in range(seeds)]
+
+
+def has_no_leader_at_the_end(result: Result) -> bool:
+    """Return whether the trace alone shows that the run ended without a leader."""
+    is_up = {each.node: type(each) is Started for each in result.records if type(each) in (Started, Crashed)}
+    are_all_down = not any(is_up.get(node) for node in result.records[0].contenders)
+    return are_all_down or result.records[-1].reason == "no leader"
+
+
+def findings(results: Sequence[Result]) -> set[str]:
+    """Return the words for everything in these runs that an operator must be told."""
+    found = {words for result in results for metric, words in HARM.items() if result.metrics[metric]}
+    for result in filter(has_no_leader_at_the_end, results):
+        has_served = any(type(record) is Served for record in result.records)
+        # A leader that is cut off in the instant of its election has served, but for no time.
+        either = f"{screens.NOT_RECOVERED}|{screens.NEVER_LED}"
+        is_instant = all(record.at_ns == 0 for record in result.records if type(record) is Served)
+        found.add(screens.NEVER_LED if not has_served else either if is_instant else screens.NOT_RECOVERED)
+    return found
+
+
+def must_fail(result: Result, written: Written) -> bool:
+    """Return whether the run has a stale write, a lost write, or split brain without fencing."""
+    metrics, is_fenced = result.metrics, written.get("workload", {}).get("fenced", False)
+    is_unsafe = metrics["split_brain_incidents"] and not is_fenced
+    return bool(metrics["stale_writes"] or metrics["lost_writes"] or is_unsafe)
+
+
+def is_acceptable(result: Result, written: Written) -> bool:
+    """Return whether the run allows its configuration to be recommended."""
+    is_bad = must_fail(result, written) or has_no_leader_at_the_end(result)
+    return result.verdict.status == "pass" and not is_bad
+
+
+def other_size(written: Written) -> int:
+    """Return a second number of nodes for `tune` to try."""
+    return 3 if written["protocol"]["nodes"] != 3 else 2
+
+
+def tune(path: Path, written: Written, seeds: int, *more: str) -> screens.Screen:
+    """Run `tune` over the scenario's number of nodes and another."""
+    sizes = f"protocol.nodes={written['protocol']['nodes']},{other_size(written)}"
+    return command("tune", path, "--vary", sizes, "--seeds", seeds, *more)
+
+
+def compare(path: Path, protocols: Sequence[str], seeds: int, *more: str) -> screens.Screen:
+    """Run `compare`."""
+    return command("compare", path, "--protocol", ",".join(protocols), "--seeds", seeds, *more)
+
+
+def year(path: Path, *more: str) -> screens.Screen:
+    """Run `year` with as few incidents as it allows."""
+    return command("year", path, "--max-incidents", 1, *more)
+
+
+# The generator and the readers ---------------------------------------------------------------------
+
+
+@pytest.mark.soak
+def test_generator_covers_every_protocol_workload_and_fault_kind() -> None:
+    """Invalid combinations are drawn again, which must not remove a kind from the soak altogether."""
+    scenarios = [generated.mixed(number) for number in range(400)]
+    kinds = {key for written in scenarios for entry in written["faults"] for key in entry}
+
+    assert {written["protocol"]["name"] for written in scenarios} == set(generated.PROTOCOLS)
+    assert {written.get("workload", {}).get("name") for written in scenarios} == set(generated.WORKLOADS)
+    assert {written["protocol"]["nodes"] for written in scenarios} == {1, 2, 3, 5}
+    assert set(FAULTS) - kinds == set()
+
+
+@pytest.mark.parametrize(
+    ("text", "is_reported"),
+    [
+        ("split brain in 3 of 5 runs.", True),
+        ("no leader for 3 s, then split brain.", True),
+        ("no split brain.", False),
+        ("no stale writes or split brain.", False),
+        ("split brain was not measured.", False),
+    ],
+)
+def test_denial_is_not_read_as_a_report(text: str, is_reported: bool) -> None:
+    """Otherwise a screen that says "no split brain" would satisfy property 5."""
+    assert says(text, screens.SPLIT_BRAIN) is is_reported
+
+
+def test_oracle_imports_only_the_standard_library() -> None:
+    """It cannot use the definitions that it checks."""
+    nodes = [*ast.walk(ast.parse(Path(write_oracle.__file__).read_text("utf-8")))]
+
+    assert not any(isinstance(node, ast.Import) for node in nodes)
+    modules = {node.module for node in nodes if isinstance(node, ast.ImportFrom)}
+    assert modules <= {"__future__", "collections.abc", "typing"}
+
+
+def test_oracle_on_a_history_worked_out_by_hand() -> None:
+    """Of one write a second, those at 3 s and 4 s fail, that at 7 s is slow, and that at 0 s is too early."""
+    confirmed = [None, 1.1, 2.1, None, 6.5, 5.1, 6.1, 8.5, 8.1, None]
+    writes = [write_oracle.Write(began, at) for began, at in enumerate(confirmed)]
+
+    assert write_oracle.observe(writes, interval_s=1, timeout_s=2, until_s=9) == (2, 2)
+
+
+# 1. All outputs give the same numbers --------------------------------------------------------------
+
+
+@sample(13, 300)
+def test_1_outputs_of_one_run_agree(number: int, save: Save) -> None:
+    """Python, --json, --seeds 3..3, the screen and the notebook card."""
+    path = save(generated.mixed(number))
+    result = leadersim.run(path, seed=3)
+    metrics: dict[str, Any] = dict(result.metrics)
+    document, screen = command("run", path, "--seed", 3, "--json"), command("run", path, "--seed", 3)
+
+    assert document.json["metrics"] == metrics
+    assert document.code == screen.code == OF_VERDICT[result.verdict.status]
+    assert command("run", path, "--seeds", "3..3", "--json").json == document.json
+    assert metrics["split_brain_incidents"] == len(result.split_brain)
+    if metrics["availability"] is not None and metrics["startup_time"] is not None:
+        period_s = result.records[0].duration_ns / SECOND - metrics["startup_time"]
+        assert metrics["downtime"] == pytest.approx((1 - metrics["availability"]) * period_s, abs=1e-6)
+    for text in (screen.text, screens.visible(result._repr_html_())):
+        if metrics["split_brain_incidents"] == 1:
+            assert shows(text, metrics["split_brain_time"])
+        if metrics["failover_time"] and len(result.failovers) == 1:
+            assert shows(text, metrics["failover_time"])
+
+
+@sample(4, 100)
+def test_1_outputs_of_many_runs_agree_with_the_single_runs(number: int, save: Save, tmp_path: Path) -> None:
+    """The saved rows, and the JSON and the screens of `run --seeds`, `compare` and `tune`."""
+    written = generated.mixed(number)
+    path, protocols = save(written), (written["protocol"]["name"], generated.rival(written, number))
+    metrics: list[dict[str, Any]] = [dict(result.metrics) for result in runs(path, 2)]
+    swept = command("run", path, "--seeds", 2, "--out", tmp_path / "out")
+    rows = pd.read_parquet(tmp_path / "out" / "runs").sort_values("seed")
+
+    for name in ("downtime", "availability", "failover_time", "split_brain_time", "stale_writes"):
+        assert [None if pd.isna(value) else value for value in rows[name]] == [each[name] for each in metrics]
+    if any(each["startup_time"] is None for each in metrics):
+        return
+    downtime_s = fmean(each["downtime"] for each in metrics)
+    assert not downtime_s or shows(swept.text, downtime_s)
+    longest_split_s = max(each["split_brain_time"] for each in metrics)
+    assert not longest_split_s or shows(swept.text, longest_split_s)
+    for document in (
+        command("run", path, "--seeds", 2, "--json"),
+        compare(path, protocols, 2, "--json"),
+        tune(path, written, 2, "--json"),
+    ):
+        assert pytest.approx(downtime_s) in [*screens.numbers(document.json)]
+
+
+@sample(1, 12)
+def test_1_screen_of_a_year_agrees_with_its_json(number: int, save: Save) -> None:
+    """The screen rounds to two digits."""
+    path = save(generated.yearly(generated.equivalent(number, cheap(number))[0]))
+    document, shown = year(path, "--json"), screens.durations(year(path).text)
+
+    for name in ("downtime", "split_brain_time"):
+        mean_s = screens.per_year(document, name)
+        assert not mean_s or pytest.approx(mean_s, rel=0.05) in shown
+
+
+# 2. Equivalent faults give the same answer ---------------------------------------------------------
+
+
+@sample(4, 168)
+def test_2_total_loss_is_a_cut(number: int, save: Save) -> None:
+    """The means differ by at most four standard errors, plus the client timeout that a retry can take."""
+    cut, lossy = (runs(save(written), 4) for written in generated.equivalent(number))
+
+    for name in ("downtime", "split_brain_time", "failover_time"):
+        ours, theirs = ([result.metrics[name] or 0.0 for result in results] for results in (cut, lossy))
+        error_s = sqrt((variance(ours) + variance(theirs)) / len(ours))
+        assert fmean(theirs) == pytest.approx(fmean(ours), abs=4 * error_s + CLIENT_TIMEOUT_S), name
+    # What happens in every run of one scenario happens in some run of the other.
+    for these, those in ((cut, lossy), (lossy, cut)):
+        assert set.intersection(*(findings([result]) for result in these)) <= findings(those)
+
+
+@sample(1, 12)
+def test_2_total_loss_is_a_cut_in_a_year(number: int, save: Save) -> None:
+    """Four incidents a year, each of which may differ by a client timeout and by a quarter of its length."""
+    cut, lossy = (
+        year(save(generated.yearly(each)), "--json") for each in generated.equivalent(number, cheap(number))
+    )
+
+    for name in ("downtime", "split_brain_time"):
+        expected_s = screens.per_year(cut, name)
+        assert screens.per_year(lossy, name) == pytest.approx(expected_s, rel=0.25, abs=4 * CLIENT_TIMEOUT_S)
+
+
+# 3. Downtime agrees with what a client sees --------------------------------------------------------
+
+
+@sample(7, 300)
+def test_3_downtime_is_what_a_client_sees(number: int, save: Save) -> None:
+    """They agree within one write interval and the client timeout for each outage."""
+    result = leadersim.run(save(generated.densely_written(number)), seed=number, trace="summary")
+    if result.metrics["split_brain_incidents"]:
+        return  # either leader may then confirm the writes
+    writes = [
+        write_oracle.Write(
+            each.at_ns / SECOND, each.completed_at_ns / SECOND if each.outcome == "ok" else None
+        )
+        for each in result.details
+        if type(each) is Operation
+    ]
+    seen = write_oracle.observe(
+        writes, WRITE_INTERVAL_S, CLIENT_TIMEOUT_S, result.records[0].duration_ns / SECOND
+    )
+
+    if seen is None:
+        assert (result.metrics["availability"] or 0) < 0.1
+    else:
+        tolerance_s = max(seen.interruptions, 1) * (WRITE_INTERVAL_S + CLIENT_TIMEOUT_S)
+        assert result.metrics["downtime"] == pytest.approx(seen.downtime_s, abs=tolerance_s)
+
+
+# 4. How long an unrecovered run is extended changes no result --------------------------------------
+
+
+@contextmanager
+def extended(applies: Callable[[Cluster], bool] = lambda cluster: True) -> Iterator[list[Cluster]]:
+    """Let runs that end without a leader go on for two more durations. Yield a list of those runs."""
+    stop, postponed = Cluster.stop, list[Cluster]()
+
+    def stop_later(cluster: Cluster, reason: str) -> None:
+        if reason == "no leader" and applies(cluster):
+            postponed.append(cluster)
+            cluster.kernel.call_at(
+                cluster.now + 2 * cluster.scenario.duration_ns, lambda _: stop(cluster, reason)
+            )
+        else:
+            stop(cluster, reason)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Cluster, "stop", stop_later)
+        yield postponed
+
+
+@sample(2, 105)
+def test_4_extension_changes_no_measurement(number: int, save: Save) -> None:
+    """Neither a metric, nor the verdict, nor a duration on the screen that is not marked as censored."""
+    path = save(generated.dead_for_good(number))
+
+    def measure() -> tuple[int, dict[str, Any]]:
+        result = leadersim.run(path)
+        names = ("downtime", "availability", "failover_time", "election_time", "handover_time")
+        return result.records[-1].at_ns, {
+            **{name: result.metrics[name] for name in names},
+            "verdict": result.verdict.status,
+            "first lines of many runs": screens.durations(command("run", path, "--seeds", 2).head),
+        }
+
+    end_ns, expected = measure()
+    with extended():
+        later_end_ns, found = measure()
+
+    assert later_end_ns > end_ns
+    assert found == expected
+
+
+@sample(1, 14)
+def test_4_extension_changes_no_recommendation(number: int, save: Save) -> None:
+    """Only the runs of one configuration are extended, which would make it look worse than the other."""
+    written = {
+        key: value
+        for key, value in generated.dead_for_good(number, cheap(number)).items()
+        if key != "workload"
+    }
+    path, protocols = (
+        save(written),
+        (written["protocol"]["name"], generated.rival(written, number, cheap(number))),
+    )
+    ranks, advice = [], []
+    for protocol in protocols:
+        with extended(lambda cluster, name=protocol: cluster.protocol.name == name) as postponed:  # type: ignore[misc]
+            ranks.append(screens.ranked_first(compare(path, protocols, 2), protocols))
+        assert postponed
+    for size in (written["protocol"]["nodes"], other_size(written)):
+        with extended(lambda cluster, size=size: len(cluster.contenders) == size) as postponed:  # type: ignore[misc]
+            advice.append(screens.recommended(tune(path, written, ENOUGH_TO_RECOMMEND), "nodes"))
+        assert postponed
+
+    assert (ranks[0], advice[0]) == (ranks[1], advice[1])
+
+
+# 5. The first three lines report what went wrong ---------------------------------------------------
+
+
+def assert_reports(text: str, results: Sequence[Result]) -> None:
+    """Assert that the text reports every finding of the runs, and does not reassure if there is one."""
+    expected = findings(results)
+    assert {words for words in expected if not says(text, words)} == set(), text
+    # Among several configurations, it can be true of one that it never lost its leader.
+    is_about_one = len({(result.protocol, result.records[0].contenders) for result in results}) == 1
+    reassurances = set(re.findall(screens.REASSURANCE, text)) - (set() if is_about_one else {"never lost"})
+    assert not (expected and reassurances), text
+
+
+@sample(26, 400)
+def test_5_run(number: int, save: Save) -> None:
+    """The verdict follows the findings, and the screen reports no harm that did not occur."""
+    written = generated.mixed(number)
+    path = save(written)
+    (result,), screen = runs(path, 1), command("run", path, "--seed", 0)
+
+    assert_reports(screen.head, [result])
+    assert {words for words in HARM.values() if says(screen.head, words)} <= findings([result])
+    if must_fail(result, written):
+        assert screen.code is Exit.FAIL
+    if has_no_leader_at_the_end(result):
+        assert screen.code is not Exit.PASS
+
+
+@sample(8, 200)
+def test_5_run_with_many_seeds(number: int, save: Save) -> None:
+    """One bad run among several is enough."""
+    path = save(generated.mixed(number))
+
+    assert_reports(command("run", path, "--seeds", 3).head, runs(path, 3))
+
+
+@sample(6, 100)
+def test_5_compare(number: int, save: Save) -> None:
+    """The findings of either protocol are reported."""
+    written = generated.mixed(number)
+    path, rival = save(written), generated.rival(written, number)
+    screen = compare(path, (written["protocol"]["name"], rival), 2)
+
+    assert_reports(screen.head, [*runs(path, 2), *runs(path, 2, protocol=rival)])
+
+
+@sample(6, 100)
+def test_5_tune(number: int, save: Save) -> None:
+    """The findings of either setting are reported."""
+    written = generated.mixed(number)
+    path = save(written)
+    results = [*runs(path, 2), *runs(path, 2, overrides=[f"protocol.nodes={other_size(written)}"])]
+
+    assert_reports(tune(path, written, 2).head, results)
+
+
+@sample(3, 52)
+def test_5_explain(number: int, save: Save) -> None:
+    """It also blames the protocol only if one of its guarantees was violated."""
+    path = save(generated.mixed(number, cheap(number)))
+    (result,), screen = runs(path, 1), command("explain", path, "--seed", 0)
+
+    assert_reports(screen.head, [result])
+    if not any(not violation.broken_assumption for violation in result.violations):
+        assert not re.search(r"\bis a bug in\b", screen.text)
+
+
+@sample(1, 24)
+def test_5_year(number: int, save: Save) -> None:
+    """Every harm in the JSON is in the first lines. With Kubernetes, a long pause is sure to cause some."""
+    written, _ = generated.equivalent(number, cheap(number) if number else ("kubernetes",))
+    pause = {"pause": "leader", "for": written["faults"][0]["for"]}
+    path = save(generated.yearly(written | {"faults": [pause]}))
+    document, head = year(path, "--json"), year(path).head
+
+    assert [name for name in HARM if screens.per_year(document, name) and not says(head, HARM[name])] == []
+
+
+@sample(3, 52)
+def test_5_pages(number: int, save: Save, tmp_path: Path) -> None:
+    """The notebook card and the report of many runs have the findings in their first 300 characters."""
+    path = save(generated.mixed(number))
+    results = runs(path, 2)
+    command("run", path, "--seeds", 2, "--out", tmp_path / "out")
+    command("report", tmp_path / "out", "-o", tmp_path / "report.html")
+
+    assert_reports(screens.visible(results[0]._repr_html_())[:300], results[:1])
+    assert_reports(screens.visible((tmp_path / "report.html").read_text("utf-8"))[:300], results)
+
+
+@sample(3, 52)
+def test_5_play(number: int, save: Save) -> None:
+    """The page describes the run of its initial setup."""
+    playground = Playground(save(generated.mixed(number)))
+    setup = playground.start()["setup"]
+    result = leadersim.run(playground.scenario(setup), seed=setup["seed"])
+
+    assert_reports(" ".join(playground.draw(setup)["answer"][:3]).lower(), [result])
+
+
+# 6. No configuration with a failed or unrecovered run is ranked first or recommended ---------------
+
+
+@sample(8, 130)
+def test_6_compare(number: int, save: Save) -> None:
+    """Every protocol that shares the first place passes and recovers in every run."""
+    written = generated.mixed(number)
+    path, protocols = save(written), (written["protocol"]["name"], generated.rival(written, number))
+
+    for name in screens.ranked_first(compare(path, protocols, 2), protocols):
+        assert all(is_acceptable(result, written) for result in runs(path, 2, protocol=name)), name
+
+
+@sample(2, 39)
+def test_6_tune(number: int, save: Save) -> None:
+    """The recommended setting passes and recovers in every run. Without a workload, 100 runs are cheap."""
+    written = {
+        key: value for key, value in generated.mixed(number, cheap(number)).items() if key != "workload"
+    }
+    if not generated.is_valid(written):
+        return  # its fault needs the workload's store
+    path = save(written)
+
+    if size := screens.recommended(tune(path, written, ENOUGH_TO_RECOMMEND), "nodes"):
+        results = runs(path, ENOUGH_TO_RECOMMEND, overrides=[f"protocol.nodes={size}"])
+        assert [result.seed for result in results if not is_acceptable(result, written)] == []
+
+
+def test_6_the_better_of_two_sound_configurations_is_named(save: Save) -> None:
+    """Otherwise the tests above would pass if nothing were ever ranked, or if a ranking were not recognised.
+
+    After a crash, a successor waits for the lease to expire: 15 s by default in Kubernetes, and 30 s with the
+    lock server.
+    """
+    protocols = ("lock-server", "kubernetes")
+    faults = [{"at": "10s..15s", "crash": "leader"}]
+    path = save(
+        {
+            "schema": 2,
+            "name": "crash",
+            "duration": "60s",
+            "protocol": {"name": "kubernetes"},
+            "faults": faults,
+        }
+    )
+    tuned = command("tune", path, "--vary", "protocol.lease_duration=30s,15s", "--seeds", ENOUGH_TO_RECOMMEND)
+
+    assert screens.ranked_first(compare(path, protocols, 2), protocols) == {"kubernetes"}
+    assert screens.recommended(tuned, "lease_duration") == "15s"
