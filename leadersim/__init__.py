@@ -67,6 +67,8 @@ if TYPE_CHECKING:
     from leadersim.annual import year as year
     from leadersim.annual.estimator import Yearly as Yearly
     from leadersim.config import Scenario as Scenario
+    from leadersim.diagnosis.explanation import Explanation as Explanation
+    from leadersim.diagnosis.explanation import explain as explain
     from leadersim.fuzzing import FuzzResult as FuzzResult
     from leadersim.fuzzing import fuzz as fuzz
     from leadersim.loading import from_dict as from_dict
@@ -99,6 +101,7 @@ _EXPORTS = {
     "leadersim.analysis.summary.distribution": ("Distribution",),
     "leadersim.annual": ("year", "Year"),
     "leadersim.annual.estimator": ("Yearly",),
+    "leadersim.diagnosis.explanation": ("explain", "Explanation"),
     "leadersim.fuzzing": ("fuzz", "FuzzResult"),
     "leadersim.analysis.report": ("report",),
     "leadersim.loading": ("load", "loads", "from_dict"),

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from analysis.formatting import format_duration, format_value
 from analysis.measures.columns import Row
 from analysis.measures.metrics import anomaly_metric
+from sim.trace.expectation import VIOLATION_PREFIX
 
 if TYPE_CHECKING:
     from analysis.summary.distribution import Distribution
@@ -54,6 +55,7 @@ class Finding:
         disqualifies: Whether it keeps a configuration from being ranked or recommended.
         topics: For a serious finding, its subjects in a few words each, such as "stale writes".
         detail: Further lines, such as a traceback.
+        metric: For a serious finding, the metric that is above zero in the runs that have it, if there is one.
     """
 
     kind: Kind
@@ -62,6 +64,7 @@ class Finding:
     disqualifies: bool = False
     topics: tuple[str, ...] = ()
     detail: str = ""
+    metric: str = ""
 
     @property
     def is_serious(self) -> bool:
@@ -164,7 +167,8 @@ class _Writer:
             if others := [other for other in dict.fromkeys(row["property"] for row in rows) if other != name]:
                 text += f" Also violated: {', '.join(others)}."
             detail = f"{first['evidence']}\nBroken assumption: {assumption}" if assumption else ""
-            yield Finding("violation", text, first["seed"], not assumption, ("violated invariants",), detail)
+            topics, metric = ("violated invariants",), VIOLATION_PREFIX + name
+            yield Finding("violation", text, first["seed"], not assumption, topics, detail, metric)
 
     def _exceptions(self, fatal: bool) -> Iterator[Finding]:
         kind: Kind = "violation" if fatal else "margin"
@@ -174,7 +178,8 @@ class _Writer:
             what = "Exit" if first["exception"] == "SystemExit" else f"Uncaught {first['exception']}"
             message = first["message"].partition("\n")[0]
             text = f"{what} on {first['node']}, {times}{self._in_rows(group)}{message and ': '}{message}"
-            yield Finding(kind, text, first["seed"], fatal, ("exceptions",) * fatal, first["traceback"])
+            topics, metric = ("exceptions",) * fatal, f"{VIOLATION_PREFIX}uncaught_exception" * fatal
+            yield Finding(kind, text, first["seed"], fatal, topics, first["traceback"], metric)
 
     def anomalies(self) -> Iterator[Finding]:
         present = [metric for metric in ANOMALY_NOUNS if self._above_zero(metric)]
@@ -183,10 +188,12 @@ class _Writer:
             if "stale_writes" in serious and self._fencing == "unfenced":
                 text += " The store does not check fencing tokens."
             fails, topics = serious[0].endswith("_writes"), tuple(ANOMALY_NOUNS[name][1] for name in serious)
-            yield Finding("anomaly", text, _highest(self._above_zero(serious[0])), fails, topics)
+            yield Finding(
+                "anomaly", text, _highest(self._above_zero(serious[0])), fails, topics, metric=serious[0]
+            )
         elif not present and (values := self._above_zero("detail.anomalies")):
             text = f"The workload counted anomalies{self._in(values)}."
-            yield Finding("anomaly", text, _highest(values), topics=("anomalies",))
+            yield Finding("anomaly", text, _highest(values), topics=("anomalies",), metric="detail.anomalies")
 
     def split_brain(self) -> Iterator[Finding]:
         if not (times := self._split_brain):
@@ -199,7 +206,9 @@ class _Writer:
             in_all = "" if self._is_one else " in all"
             text += f" The store checks fencing tokens, and rejected {self._rejected}{in_all}."
         topic = "fenced split brain" if is_fenced else "split brain"
-        yield Finding("split_brain", text, _highest(times), not is_fenced, (topic,))
+        yield Finding(
+            "split_brain", text, _highest(times), not is_fenced, (topic,), metric="split_brain_incidents"
+        )
 
     def no_leader(self) -> Iterator[Finding]:
         summary, never = self._summary, self._never
@@ -220,7 +229,8 @@ class _Writer:
             if timeouts:
                 is_all = timeouts.keys() >= lost.keys()
                 text += f" No fault prevented a leader{'' if is_all else self._in(timeouts)}."
-            yield Finding("no_leader", text, min(timeouts or lost or never), True, tuple(sentences))
+            metric = "not_recovered" if lost else "recovery_timeouts" if timeouts else ""
+            yield Finding("no_leader", text, min(timeouts or lost or never), True, (*sentences,), "", metric)
 
     def untested(self) -> Iterator[Finding]:
         summary = self._summary

@@ -9,19 +9,19 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import cached_property
 from itertools import combinations, islice
 
 from analysis.confidence import is_rarer
-from analysis.measures.metrics import Metrics
 from leadersim.diagnosis.failure import FailureSignature
 from leadersim.diagnosis.fault_classes import FAULT_CLASSES, FaultClass
 from leadersim.diagnosis.mitigations import Mitigation, mitigations
+from leadersim.fuzzing.oracle import EXCEPTION
 from leadersim.fuzzing.shrink import Case, put, shrink, without_faults
 from leadersim.loading import from_dict
-from leadersim.runner.single import simulate
+from leadersim.runner.single import run
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
-from sim.trace.records import Violated
 
 FAILURES_WANTED = 12
 """The search for failing seeds stops when it has found this many."""
@@ -30,7 +30,6 @@ SEEDS_MIN, SEEDS_MAX = 4, 240
 PAIRS_MAX = 15
 RESIDUAL_RATIO = 5
 """A fault still counts as necessary if, without it, up to one in this many failures remains."""
-SAFETY_METRICS = ("stale_writes", "lost_writes", "same_term")
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +50,7 @@ class Ablation:
 
 
 @dataclass(frozen=True, slots=True)
-class Explanation:
+class Diagnosis:
     """What causes a failure, and what prevents it.
 
     Attributes:
@@ -82,7 +81,7 @@ class Explanation:
         return tuple(ablation for ablation in self.ablations if ablation.necessary)
 
 
-def explain(case: Case, signature: FailureSignature, budget_s: float = 12.0) -> Explanation:
+def diagnose(case: Case, signature: FailureSignature, budget_s: float = 12.0) -> Diagnosis:
     """Explain why a test case fails with the given signature.
 
     `budget_s` is the approximate effort, in the seconds of `sim.engine.run_limits.work_s`.
@@ -101,7 +100,7 @@ def explain(case: Case, signature: FailureSignature, budget_s: float = 12.0) -> 
     # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
     effective, tried = _mitigations(trials, case, max(budget_s / 3, end_s - work_s()))
     minimal = shrink(case, signature.occurs_at, budget_s / 3)
-    return Explanation(
+    return Diagnosis(
         signature,
         len(trials.seeds),
         len(trials.failing),
@@ -122,15 +121,15 @@ class _Trials:
     """
 
     def __init__(self, case: Case, signature: FailureSignature, budget_s: float) -> None:
-        self.signature = signature
+        self.signature, self._case = signature, case
         start_s, variants = work_s(), 3 + len(case.get("faults", ()))  # baseline and two fault classes
         self.failing: list[int] = []
         self.seeds: list[int] = []
         for seed in dict.fromkeys((case["seed"], *range(1, SEEDS_MAX))):
             spent = variants * (work_s() - start_s)
-            if len(self.failing) == FAILURES_WANTED or spent > budget_s * (
-                SEEDS_MIN if len(self.seeds) < SEEDS_MIN else 1
-            ):
+            # Too few seeds, or too few failures for any conclusion, justify exceeding the budget.
+            allowance = SEEDS_MIN if len(self.seeds) < SEEDS_MIN else 2 if len(self.failing) < 5 else 1
+            if len(self.failing) == FAILURES_WANTED or spent > budget_s * allowance:
                 break
             self.seeds.append(seed)
             if signature.occurs_at({**case, "seed": seed}) is not None:
@@ -159,7 +158,7 @@ class _Trials:
         return len(self.failing) // RESIDUAL_RATIO + 1
 
     def prevented(self, case: Case, end: float) -> bool:
-        """Return whether every run of a variant is free of this failure, is safe, and has a working leader.
+        """Return whether every run of a variant is free of this failure, and of any finding that disqualifies it.
 
         Enough seeds are run that this is unlikely to be chance. The result is False if the budget ends first.
         """
@@ -175,11 +174,17 @@ class _Trials:
     def _is_healthy(self, case: Case) -> bool:
         if self.signature.occurs_at(case) is not None:
             return False
-        run = simulate(from_dict(case), case["seed"], digest=False)
-        measured = Metrics(run)
-        broken = any(type(record) is Violated and not record.broken_assumption for record in run.records)
-        unsafe = any(measured[name] for name in SAFETY_METRICS)
-        return not broken and not unsafe and measured.facts.first_leader_ns is not None
+        # A mitigation need not bring back a cluster that the faults end for good, unless that is the failure.
+        findings = run(case, seed=case["seed"]).summary.findings
+        return not any(
+            finding.disqualifies
+            and not (self._ends_without_leader and finding.topics == ("did not recover",))
+            for finding in findings
+        )
+
+    @cached_property
+    def _ends_without_leader(self) -> bool:
+        return self.signature.name != EXCEPTION and bool(run(self._case).metrics["not_recovered"])
 
 
 def _faults(trials: _Trials, case: Case, end_s: float) -> tuple[Ablation, ...]:

@@ -7,14 +7,16 @@ from dataclasses import dataclass
 from typing import Any
 
 from analysis.measures.metrics import Metrics
-from analysis.measures.verdict import judge
+from analysis.measures.verdict import outcome_of
+from analysis.result import Result
+from analysis.summary.findings import ANOMALY_NOUNS
 from leadersim.fuzzing.oracle import EXCEPTION, check_case
 from leadersim.loading import from_dict
 from leadersim.runner.single import simulate
-from sim.errors import BusyLoop, UserError
+from sim.errors import BusyLoop
 from sim.faults import NAME
 from sim.scenario import Scenario
-from sim.trace.expectation import Condition
+from sim.trace.expectation import VIOLATION_PREFIX, Condition
 from sim.trace.records import Violated
 
 PHRASES = {
@@ -34,16 +36,13 @@ PHRASES = {
 """A phrase for the violation of each property. Other properties are reported by name."""
 
 
-ANOMALY_METRICS = (
-    "lost_writes",
-    "detail.anomalies.updates_overwritten",
-    "detail.anomalies.jobs_run_twice",
-    "detail.anomalies.two_in_critical_section",
-    "detail.anomalies.duplicate_numbers",
-    "detail.anomalies.older_after_newer",
-    "detail.anomalies.admitted_over_limit",
-)
-"""Metrics that count anomalies caused by split brain. Those caused by an outage are not included."""
+_METRIC_PHRASES = {
+    **{metric: plural for metric, (_, plural) in ANOMALY_NOUNS.items()},
+    "detail.anomalies": "anomalies",
+    "split_brain_incidents": "split brain",
+    "not_recovered": "a permanent outage",
+    "recovery_timeouts": "a recovery beyond its bound",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,8 +76,8 @@ class FailureSignature:
         """The failure as a noun phrase, such as "stale writes"."""
         if self.loops:
             return "a busy loop"
-        if self.name in ANOMALY_METRICS:
-            return self.name.rpartition(".")[2].replace("_", " ")
+        if self.condition is not None and self.condition.text == "0" and self.name in _METRIC_PHRASES:
+            return _METRIC_PHRASES[self.name]
         if self.condition is not None:
             return f"{self.name} that is not {self.condition.text}"
         return PHRASES.get(self.name, self.name.replace("_", " "))
@@ -91,38 +90,35 @@ class FailureSignature:
         scenario = from_dict(case)
         run = simulate(scenario, case["seed"], digest=False)
         if self.condition is not None:
-            measured = Metrics(run)[self.condition.metric]
-            failed = measured is not None and not self.condition.holds(measured)
-            return run.records[-1].at_ns if failed else None
+            metrics = Metrics(run)
+            outcome = outcome_of(self.condition, metrics[self.name], metrics.at_least(self.name))
+            return run.records[-1].at_ns if outcome.ok is False else None
         times = (r.at_ns for r in run.records if type(r) is Violated and r.property == self.name)
         return next(times, None)
 
 
-def signature_of(scenario: Scenario, seed: int) -> FailureSignature | None:
-    """Run a scenario, and return its most serious failure; None if there is none.
+def signature_of_exception(scenario: Scenario, error: Exception) -> FailureSignature:
+    """Return the signature of a run that ended with an exception."""
+    extended = any(NAME in entry for entry in scenario.written.get("faults", ()))
+    extended |= scenario.workload is not None and ":" in scenario.workload.name
+    return FailureSignature(EXCEPTION, loops=isinstance(error, BusyLoop), extended=extended)
 
-    In order: an exception, a violation within the protocol's assumptions, a stale write, another anomaly, a
-    failed expectation, and any other violation.
+
+def signature_of(result: Result) -> FailureSignature | None:
+    """Return the worst finding of a run as a signature, or None if it has no serious one.
+
+    A failed expectation comes first if the run failed for no other reason. Otherwise it comes last.
     """
-    try:
-        run = simulate(scenario, seed, digest=False)
-    except UserError:
-        raise
-    except Exception as error:
-        extended = any(NAME in entry for entry in scenario.written.get("faults", ()))
-        extended |= scenario.workload is not None and ":" in scenario.workload.name
-        return FailureSignature(EXCEPTION, loops=isinstance(error, BusyLoop), extended=extended)
-    measured = Metrics(run)
-    verdict = judge(run, scenario.preconditions, scenario.expect, measured)
-    unexcused = [violation for violation in verdict.violations if not violation.broken_assumption]
-    if unexcused:
-        return FailureSignature(unexcused[0].property)
-    if any(violation.property == "stale_write" for violation in verdict.violations):
-        return FailureSignature("stale_write", excused=True)
-    for metric in ANOMALY_METRICS:
-        if measured[metric]:
-            return FailureSignature(metric, Condition(metric, "==", 0, "0", 0))
-    for outcome in verdict.expectations:
-        if outcome.ok is False:
-            return FailureSignature(outcome.condition.metric, outcome.condition)
-    return FailureSignature(verdict.violations[0].property, excused=True) if verdict.violations else None
+    verdict = result.verdict
+    unmet = [outcome for outcome in verdict.expectations if outcome.ok is False]
+    findings = sorted((f for f in result.summary.findings if f.metric), key=lambda f: not f.disqualifies)
+    if unmet and (not findings or verdict.reasons[0] == str(unmet[0])):
+        return FailureSignature(unmet[0].condition.metric, unmet[0].condition)
+    if not findings:
+        return None
+    metric = findings[0].metric
+    # The violation of `stale_write` has evidence and a time, which the count of stale writes lacks.
+    name = "stale_write" if metric == "stale_writes" else metric.removeprefix(VIOLATION_PREFIX)
+    if violations := [violation for violation in verdict.violations if violation.property == name]:
+        return FailureSignature(name, excused=all(violation.broken_assumption for violation in violations))
+    return FailureSignature(metric, Condition(metric, "==", 0, "0"))

@@ -12,11 +12,11 @@ import pytest
 
 from leadersim import read, run
 from leadersim.cli import status
-from leadersim.cli.output.wording import phrase
 from leadersim.diagnosis.fault_classes import FAULT_CLASSES
 from leadersim.faults import ActiveFault, Fault, Targets
 from leadersim.fuzzing.generate import CaseGenerator
 from leadersim.loading import from_dict
+from leadersim.wording import phrase
 from protocols import registry
 from protocols.api import SECOND, Assumptions, parameter
 from protocols.lease import dynamodb

@@ -24,8 +24,8 @@ from leadersim.cli.output.console import (
     warn,
 )
 from leadersim.cli.output.progress import Progress
-from leadersim.cli.output.wording import wrapped
 from leadersim.runner.replay_command import flags, quoted, shortest
+from leadersim.wording import wrapped
 from sim.errors import UserError
 from sim.files import check_writable, write_text
 

@@ -33,8 +33,8 @@ from leadersim.cli.output.lanes import (
     time_axis,
     violations,
 )
-from leadersim.cli.output.wording import FENCE_IT, UNTIL_WHEN
 from leadersim.runner.replay_command import explaining, shortest
+from leadersim.wording import FENCE_IT, UNTIL_WHEN
 from sim.trace.expectation import DETAIL
 from sim.trace.records import FaultStarted
 from sim.workloads.fencing import fence_for

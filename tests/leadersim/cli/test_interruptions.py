@@ -16,7 +16,7 @@ import pytest
 from analysis.result import Result
 from leadersim import fuzzing
 from leadersim.annual import Year
-from leadersim.diagnosis import ablation
+from leadersim.diagnosis import explanation
 from leadersim.fuzzing import search
 from leadersim.sweeps import SweepPlan, run_sweep
 from protocols import registry
@@ -109,7 +109,7 @@ def test_a_useless_output_path_is_refused_before_the_work(
 ) -> None:
     """The work may take minutes."""
     too_late = raising(AssertionError("the work has begun"))
-    monkeypatch.setattr(ablation, "explain", too_late)
+    monkeypatch.setattr(explanation, "diagnose", too_late)
     monkeypatch.setattr(Year, "simulate", too_late)
     monkeypatch.setattr("leadersim.cli.sweep_runner.Sweep.run", too_late)
     done = leadersim(*command.split(), folder=tmp_path)

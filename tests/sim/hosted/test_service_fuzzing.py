@@ -9,7 +9,7 @@ import pytest
 
 import leadersim
 from leadersim.cli.output.console import find_modules_here
-from leadersim.diagnosis.ablation import explain
+from leadersim.diagnosis.ablation import diagnose
 from leadersim.diagnosis.failure import FailureSignature
 from leadersim.fuzzing.oracle import check_case
 from leadersim.fuzzing.search import Block, FuzzTarget, search
@@ -25,7 +25,7 @@ def test_the_partition_explains_the_split_brain() -> None:
     """A long isolation of the holder of an unchecked lock causes split brain. A short pause does not."""
     case = scenario("THREAD", [{"at": "5s", "pause": "leader", "for": "1s"}, *CUT]) | {"seed": 3}
     begun = work_s()
-    found = explain(case, TWO, budget_s=0.5)
+    found = diagnose(case, TWO, budget_s=0.5)
 
     assert found.failures == found.runs
     assert [(part.necessary, part.irrelevant) for part in found.ablations] == [(False, True), (True, False)]

@@ -1,0 +1,359 @@
+"""`leadersim.explain`: which faults cause a failure, and which settings prevent it."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import chdir
+from html import escape
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from analysis.formatting import format_duration
+from analysis.result import Result
+from analysis.summary.summary import Summary
+from leadersim.arguments import Overrides, Source, checked
+from leadersim.diagnosis.ablation import Ablation, Diagnosis, diagnose
+from leadersim.diagnosis.failure import signature_of, signature_of_exception
+from leadersim.diagnosis.fault_classes import FaultClass
+from leadersim.diagnosis.timeline import Line, full_trace, trace_excerpt
+from leadersim.fuzzing import to_yaml
+from leadersim.loading import load
+from leadersim.runner.single import run
+from leadersim.wording import UNTIL_WHEN, phrase, wrapped
+from protocols import registry
+from sim.errors import UserError
+from sim.files import write_text
+from sim.invariants import PROPERTIES
+from sim.schema.trust import Trusted
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+
+@checked
+def explain(
+    scenario: Source,
+    *,
+    seed: int | None = None,
+    protocol: str | None = None,
+    overrides: Overrides = (),
+    trusted: Trusted = True,
+) -> Explanation:
+    """Find the faults that cause the worst finding of a run, and settings that prevent it, like `explain`.
+
+    Every answer comes from simulation: the scenario is rerun under several seeds without each fault, and with
+    each candidate setting. This takes up to about 20 s.
+
+    Args:
+        scenario: A `Scenario`, the path of a file, the name of a shipped scenario, or a mapping.
+        seed: The seed of the run to explain. The default is the scenario's own.
+        protocol: The name of a protocol to use instead of the scenario's.
+        overrides: Values to change, such as `{"protocol.nodes": 7}`.
+        trusted: As for `load`.
+
+    Returns:
+        The explanation. Its `failure` is None if the run has no serious finding and no failed expectation.
+
+    Raises:
+        ScenarioError: The scenario or an override is invalid.
+        UserError: An argument is invalid.
+
+    Example:
+        >>> import leadersim
+        >>> explanation = leadersim.explain("leader-crash-stop")
+        >>> explanation.failure, explanation.summary.status
+        (None, 'pass')
+    """
+    loaded = load(scenario, overrides, protocol, trusted=trusted)
+    case = {**loaded.written, "seed": loaded.seed if seed is None else seed}
+    folder = Path(loaded.source).absolute().parent  # files that the scenario names are relative to it
+    with chdir(folder):
+        try:
+            incident = run(loaded, seed=case["seed"])
+            signature = signature_of(incident)
+        except UserError:
+            raise
+        except Exception as error:
+            signature = signature_of_exception(loaded, error)
+            incident = Result(**vars(full_trace(case, signature)))
+        if signature is None:
+            return Explanation(incident, None, folder)
+        diagnosis = diagnose(case, signature)
+        excerpt = trace_excerpt(diagnosis.minimal, signature)
+    return Explanation(incident, _Text(diagnosis, case, excerpt), folder)
+
+
+class Explanation:
+    """The result of `leadersim.explain`. `print` shows it as the command does.
+
+    Args:
+        incident: The run that is explained.
+        text: The diagnosis and its wording, or None if there is nothing to explain.
+        folder: The directory to which the scenario's paths are relative.
+
+    Example:
+        >>> import leadersim
+        >>> leadersim.explain("leader-crash-stop").mitigations
+        []
+    """
+
+    def __init__(self, incident: Result, text: _Text | None, folder: Path) -> None:
+        self.incident, self._text, self._folder = incident, text, folder
+
+    @property
+    def summary(self) -> Summary:
+        """The summary of the run that is explained."""
+        return self.incident.summary
+
+    @property
+    def failure(self) -> str | None:
+        """What is explained, such as "stale writes", or None if nothing is."""
+        return self._text.failure if self._text else None
+
+    @property
+    def mitigations(self) -> list[str]:
+        """The settings that prevented the failure in every run, the cheapest first, as `--set` takes them."""
+        return [mitigation["set"] for mitigation in self.as_dict()["mitigations"]]
+
+    @property
+    def faults(self) -> pd.DataFrame:
+        """A DataFrame with one row for each fault, or pair of faults, that was left out. The columns are:
+
+        - `faults` (list of integers): their indices in the scenario's `faults:`.
+        - `name` (string): the same in words.
+        - `failures_without` (integer): the runs that still failed without them.
+        - `necessary`, `irrelevant` (boolean): whether the failures were gone, or did not decrease.
+        """  # noqa: D415
+        import pandas as pd
+
+        columns = ["faults", "name", "failures_without", "necessary", "irrelevant"]
+        return pd.DataFrame(self.as_dict()["faults"], columns=columns)
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the explanation as `--json` prints it.
+
+        Returns:
+            A dict with the `summary` of the run, the `signature` of the failure, the `faults` and the
+            `mitigations`. If there is a failure, it also has the `minimal` scenario and the counts of runs.
+        """
+        nothing = {"signature": None, "faults": [], "mitigations": []}
+        return {"summary": self.summary.as_dict(), **(self._text.as_dict() if self._text else nothing)}
+
+    def write(self, path: Path | str) -> None:
+        """Save the minimal test case as a scenario, or the explanation as a page.
+
+        Args:
+            path: A file name that ends with .yaml for the scenario, or with .html for the page.
+
+        Raises:
+            UserError: There is nothing to explain, the name has another ending, or the file cannot be written.
+        """
+        path = page_or_scenario(path).absolute()
+        if self._text is None:
+            raise UserError(f"{path.name} was not written: there is nothing to explain")
+        diagnosis = self._text.diagnosis
+        if path.suffix != ".html":
+            write_text(path, to_yaml(diagnosis.minimal))
+            return
+        from analysis.report import report
+
+        with chdir(self._folder):
+            shrunk = Result(**vars(full_trace(diagnosis.minimal, diagnosis.signature)))
+        write_text(path, report([shrunk]))
+
+    def __str__(self) -> str:
+        if self._text is None:
+            closing = "There is nothing to explain: no serious finding, and no failed expectation."
+            return "\n".join([*self.summary.lines, "", closing])
+        serious = " ".join(finding.text for finding in self.summary.findings if finding.is_serious)
+        # These lines are not wrapped, so that the first three have every serious finding.
+        head = [
+            self._text.answer(),
+            f"In the run with {self.summary.seeds}: {serious or self.summary.headline}",
+        ]
+        return "\n\n".join(["\n".join(head), *self._text.sections()])
+
+    def __repr__(self) -> str:
+        return str(self)
+
+    def _repr_html_(self) -> str:
+        return f'<pre style="white-space: pre-wrap">{escape(str(self))}</pre>{self.incident._repr_html_()}'
+
+
+def page_or_scenario(path: Path | str) -> Path:
+    """Return the path, or raise UserError if `Explanation.write` cannot write that kind of file."""
+    if Path(path).suffix not in (".html", ".yaml", ".yml"):
+        raise UserError(f"{path}: expected a name that ends with .html or .yaml")
+    return Path(path)
+
+
+def _needs(fault_class: FaultClass) -> str:
+    return f"It does not happen if {fault_class.instead}."
+
+
+def _advice(fault_class: FaultClass) -> str:
+    """Return the usual fix for a fault class, marked as untested, unlike the rest of the output."""
+    return f"Common advice, not tried: {fault_class.advice}"
+
+
+def _hanging_indent(text: str) -> str:
+    """Wrap a line of the trace excerpt so that it continues below its text, not below its time."""
+    return wrapped(text, " " * 12).lstrip()
+
+
+class _Text:
+    """The wording of a diagnosis."""
+
+    def __init__(self, diagnosis: Diagnosis, case: Mapping[str, Any], excerpt: Sequence[Line]) -> None:
+        self.diagnosis, self.case, self._excerpt = diagnosis, case, excerpt
+        self.failure = diagnosis.signature.phrase
+        self._faults = [phrase(fault) for fault in case.get("faults", ())]
+
+    def sections(self) -> list[str]:
+        """Return the ablations, the trace excerpt, the mitigations and a paragraph for a post-mortem."""
+        changes = [wrapped(change, "    ").replace("    ", "  - ", 1) for change in self._changes()]
+        needs = () if self.diagnosis.signature.is_bug else map(_needs, self.diagnosis.fault_classes)
+        lines = [f"{format_duration(at_ns):>10}  {_hanging_indent(text)}" for at_ns, text in self._excerpt]
+        sections = [
+            wrapped(" ".join(needs)),
+            "\n".join(self._table()),
+            "\n".join(("What happened in the shrunk test case, whose times differ from yours", *lines))
+            * bool(lines),
+            self._bug_notice(),
+            "\n".join(("What to change", *changes)) if changes else "",
+            "\n".join(self._mitigations()),
+            "For the post-mortem\n" + wrapped(self.paragraph(), "  "),
+        ]
+        return [section for section in sections if section]
+
+    def answer(self) -> str:
+        """Return a sentence that names the necessary faults."""
+        necessary = self.diagnosis.necessary
+        if not self._faults:
+            return f"It takes no fault to get {self.failure}: {self._frequency()}."
+        if not necessary:
+            return f"No single fault explains {self.failure}: {self._frequency()}."
+        causes = [self._named(ablation, " or the ") for ablation in necessary]
+        answer = f"The {' and the '.join(causes)} led to {self.failure}."
+        return answer if self.diagnosis.significant else f"{answer} That may be chance: {self._frequency()}."
+
+    def _bug_notice(self) -> str:
+        """Return whether the protocol has a bug, as a sentence; "" if the failure does not tell."""
+        signature, protocol = self.diagnosis.signature, self.case["protocol"]["name"]
+        if signature.excused:
+            return wrapped(f"An assumption of {protocol} was broken first, so this is not a bug in it.")
+        if signature.extended:
+            return wrapped(
+                "Your own fault or workload may have raised it: `leadersim run` shows the traceback."
+            )
+        if not signature.is_bug:
+            return ""
+        more = " Settings only hide it." if self.diagnosis.mitigations else ""
+        return wrapped(f"All assumptions of {protocol} held, so this is a bug in {protocol}.{more}")
+
+    def _changes(self) -> Iterator[str]:
+        """For a bug, yield the violated property, and the fault classes it needs with their usual fixes."""
+        if not self.diagnosis.signature.is_bug:
+            return
+        rule = PROPERTIES.get(self.diagnosis.signature.name)
+        if rule:
+            yield f"The violated property: {rule}"
+        if registry.get(self.case["protocol"]["name"]).runner is not None:
+            yield UNTIL_WHEN
+        yield from (
+            f"{_needs(fault_class)} {_advice(fault_class)}" for fault_class in self.diagnosis.fault_classes
+        )
+
+    def _frequency(self) -> str:
+        return f"it happened in {self.diagnosis.failures} of {self.diagnosis.runs} runs"
+
+    def _named(self, ablation: Ablation, joined: str) -> str:
+        return joined.join(self._faults[index] for index in ablation.faults)
+
+    def _table(self) -> Iterator[str]:
+        if not self._faults:
+            return
+        runs = self.diagnosis.runs
+        yield f"  {'without this fault':<44} {self.failure if len(self.failure) <= 26 else 'it happens'} in"
+        if self.diagnosis.failures < runs:
+            yield f"  {'(unchanged scenario)':<44} {self.diagnosis.failures:>2} of {runs} runs"
+        for ablation in self.diagnosis.ablations:
+            names = " and ".join(self._faults[index] for index in ablation.faults)
+            short = textwrap.shorten(names, 44, placeholder="...")
+            yield f"  {short:<44} {ablation.failures_without:>2} of {runs} runs  {self._verdict(ablation)}"
+
+    def _verdict(self, ablation: Ablation) -> str:
+        if ablation.necessary:
+            return "necessary"
+        if any(ablation.faults[0] in pair.faults for pair in self.diagnosis.necessary):
+            return "one of a pair"
+        return "irrelevant" if ablation.irrelevant else "may contribute"
+
+    def _mitigations(self) -> Iterator[str]:
+        if not self.diagnosis.mitigations:
+            if not self.diagnosis.signature.is_bug:
+                yield f"None of the {self.diagnosis.tried} settings that were tried prevents it."
+            return
+        yield "What hides it" if self.diagnosis.signature.is_bug else "What prevents it, the cheapest first"
+        for mitigation in self.diagnosis.mitigations:
+            yield f"  --set {mitigation.setting}"
+            yield f"      cost: {mitigation.cost}"
+
+    def paragraph(self) -> str:
+        """Return a summary of a few sentences, to paste into a post-mortem."""
+        diagnosis = self.diagnosis
+        failed = f"{diagnosis.failures} of {diagnosis.runs} runs"
+        sentences = [f"In a simulation of this incident, {failed} had {self.failure}."]
+        for ablation in diagnosis.necessary:
+            left = str(ablation.failures_without) if ablation.failures_without else "none"
+            sentences.append(
+                f"Without the {self._faults[ablation.faults[0]]}, {left} had."
+                if len(ablation.faults) == 1
+                else f"Each of these is enough: {self._named(ablation, '; ')}."
+            )
+        irrelevant = [
+            self._faults[ablation.faults[0]] for ablation in diagnosis.ablations if ablation.irrelevant
+        ]
+        if irrelevant:
+            sentences.append(f"The {'; the '.join(irrelevant)} made no difference.")
+        if not diagnosis.significant:
+            sentences.append("These are too few failures to rule out chance.")
+        sentences += map(_needs, diagnosis.fault_classes)
+        if self.diagnosis.signature.is_bug:
+            sentences.append(
+                f"All assumptions of {self.case['protocol']['name']} held: the protocol has a bug."
+            )
+        elif diagnosis.mitigations:
+            mitigation = diagnosis.mitigations[0]
+            sentences.append(f"{mitigation.setting} prevents it. The cost: {mitigation.cost}.")
+        return " ".join(sentences)
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the explanation as `--json` prints it."""
+        diagnosis = self.diagnosis
+        return {
+            "signature": diagnosis.signature.name,
+            "runs": diagnosis.runs,
+            "failures": diagnosis.failures,
+            "significant": diagnosis.significant,
+            "faults": [
+                {
+                    "faults": list(ablation.faults),
+                    "name": self._named(ablation, " and "),
+                    "failures_without": ablation.failures_without,
+                    "necessary": ablation.necessary,
+                    "irrelevant": ablation.irrelevant,
+                }
+                for ablation in diagnosis.ablations
+            ],
+            "fault_classes": [
+                {"name": fault_class.name, "advice": fault_class.advice}
+                for fault_class in diagnosis.fault_classes
+            ],
+            "mitigations": [
+                {"set": mitigation.setting, "cost": mitigation.cost} for mitigation in diagnosis.mitigations
+            ],
+            "minimal": diagnosis.minimal,
+            "paragraph": self.paragraph(),
+        }
