@@ -333,36 +333,6 @@ def _version() -> str:
 # Reading -----------------------------------------------------------------------------------------
 
 
-def read(path: str | Path, leave_out: Collection[str] = ()) -> Result | list[Result]:
-    """Load results saved by `Result.write` or by `leadersim run --out`.
-
-    To read a sweep, pass its directory to a table function such as `leadersim.runs` instead.
-
-    Args:
-        path: A trace file, the directory of one run, or a directory of such directories.
-        leave_out: Kinds of trace events to skip. Skipping "noted" saves most of the time for a full trace.
-
-    Returns:
-        A `Result`, or a list of them if the directory contains several runs.
-
-    Raises:
-        TraceError: There is no run at that path, or a file is corrupt, truncated or from another version.
-
-    Example:
-        >>> import tempfile
-        >>> import leadersim
-        >>> with tempfile.TemporaryDirectory() as directory:
-        ...     leadersim.examples.three_elections().write(directory)
-        ...     leadersim.read(directory).metrics["leader_changes"]
-        1
-    """
-    path = Path(path)
-    folders = run_folders(path)
-    if folders is None:
-        return read_run(path, leave_out)
-    return [read_run(folder, leave_out) for folder in folders]
-
-
 def run_folders(path: Path) -> list[Path] | None:
     """Return the sorted run directories inside `path`, or None if it is not a directory of several runs."""
     if not path.is_dir() or any(path.glob("trace.*")):

@@ -1,16 +1,22 @@
-"""The result of many runs."""
+"""The result of many runs, and how it is read from a directory or gathered from single runs."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
-from functools import cached_property
-from typing import TYPE_CHECKING
+import re
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property, partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, get_args
 
-from analysis.measures.columns import KEY, TABLES, series, with_columns
+from analysis import sweep_files
+from analysis.measures.columns import KEY, TABLES, rows_of, series, with_columns
+from analysis.measures.metrics import METRICS
+from analysis.result import Result, read_run, run_folders
 from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.summary import Summary
-from sim.errors import UserError
+from sim.errors import TraceError, UserError
+from sim.trace.expectation import PERCENTILES, Condition
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -38,7 +44,7 @@ def summarise(summaries: Sequence[Summary], purpose: Purpose, goal: str) -> Summ
 
 @dataclass(frozen=True, eq=False, repr=False)
 class Sweep:
-    """The result of `leadersim.sweep`, `compare` or `tune`. Every table and plot function accepts it.
+    """The result of `leadersim.sweep`, `compare`, `tune` or `read`. Every table and plot function accepts it.
 
     In a notebook it is displayed as its `summary`.
 
@@ -46,6 +52,10 @@ class Sweep:
         summaries: One `Summary` for each configuration, ordered by scenario, protocol and varied values.
         purpose: The function that returned it: "sweep", "compare" or "tune".
         goal: The metric by which configurations are ranked.
+        planned: The number of runs that were asked for. An interrupted sweep has fewer, and is not ranked.
+        scenarios: For each summary, the keys and values of its scenario, if they are known.
+        results: For each summary, its runs, if the sweep was gathered from single results.
+        rerun: A function like `leadersim.run`, with which `result` repeats a run.
 
     Example:
         >>> import leadersim
@@ -57,11 +67,54 @@ class Sweep:
     summaries: Sequence[Summary]
     purpose: Purpose = "sweep"
     goal: str = "downtime"
+    planned: int = 0
+    scenarios: Mapping[Summary, Mapping[str, Any]] = field(default_factory=dict)
+    results: Mapping[Summary, Sequence[Result]] = field(default_factory=dict)
+    rerun: Callable[..., Result] | None = None
 
     @cached_property
     def summary(self) -> Summary | Comparison:
         """What the command prints: a `Summary` for one configuration, and otherwise a `Comparison`."""
-        return summarise(self.summaries, self.purpose, self.goal)
+        return summarise(self.summaries, "sweep" if self.unfinished else self.purpose, self.goal)
+
+    @property
+    def unfinished(self) -> str:
+        """A warning if the sweep was interrupted, and otherwise empty."""
+        runs = sum(summary.runs for summary in self.summaries)
+        return f"NOT FINISHED  {runs:,} of {self.planned:,} planned runs." if runs < self.planned else ""
+
+    def result(self, seed: int | None = None, summary: Summary | None = None) -> Result:
+        """Return one of the runs in full. It is simulated again, unless it is among `results`.
+
+        Args:
+            seed: Its seed. The default is the `worst_seed` of the summary.
+            summary: Its configuration, one of `summaries`. It may be left out if there is only one.
+
+        Raises:
+            ScenarioError: The sweep was read from a directory, and its scenario needs `trusted=True`.
+            UserError: The sweep has no such run, or the simulation no longer gives the same one.
+        """
+        if summary is None and len(self.summaries) == 1:
+            summary = self.summaries[0]
+        if summary is None or summary not in self.summaries:
+            raise UserError(
+                f"the sweep has {len(self.summaries)} configurations; pass one of its `summaries`"
+            )
+        seed = summary.worst_seed if seed is None and summary.runs else seed
+        digest = next((d for each, d in summary.values("digest").items() if each == seed), None)
+        if digest is None:
+            raise UserError(f"the sweep has no finished run with the seed {seed!r}")
+        if self.results:
+            return next(result for result in self.results[summary] if result.seed == seed)
+        if self.rerun is None:
+            raise UserError("this sweep cannot repeat its runs; load its directory with leadersim.read")
+        result = self.rerun(self.scenarios[summary], seed=seed)
+        if result.digest != digest:
+            raise UserError(
+                f"seed {seed} now gives another run: leadersim or the scenario's code has changed"
+            )
+        result.replay = summary.replay(result.seed)
+        return result
 
     @cached_property
     @with_columns
@@ -117,23 +170,99 @@ class Sweep:
         import pandas as pd
 
         if name not in STORED:
-            raise UserError(
-                f"a sweep keeps no {name}, only {', '.join(STORED)}; run one of its seeds instead"
-            )
+            raise UserError(f"a sweep keeps no {name}; run one of its seeds with --trace full")
         owners = [summary for summary in self.summaries for _ in summary.rows(name)]
         rows = [row for summary in self.summaries for row in summary.rows(name)]
         columns = {
             key: series((getattr(owner, key) for owner in owners), KEY[key])
             for key in ("scenario", "protocol")
         }
-        for path in self.summaries[0].varied:
-            columns[f"vary.{path}"] = series((owner.varied[path] for owner in owners), "text")
+        for path in dict.fromkeys(path for summary in self.summaries for path in summary.varied):
+            columns[f"vary.{path}"] = series((owner.varied.get(path) for owner in owners), "text")
         for column, kind in {"seed": "int", **TABLES[name]}.items():
             columns[column] = series((row.get(column) for row in rows), kind)
         return pd.DataFrame(columns)
 
     def __repr__(self) -> str:
-        return str(self.summary)
+        return f"{self.unfinished}\n\n{self.summary}".lstrip()
 
     def _repr_html_(self) -> str:
-        return self.summary._repr_html_()
+        return f"<b>{self.unfinished}</b>{self.summary._repr_html_()}"
+
+
+# Reading -----------------------------------------------------------------------------------------
+
+
+def _with_seed(command: str, seed: int) -> str:
+    """Return a replay command with another seed."""
+    return re.sub(r" --seed \d+", f" --seed {seed}", command, count=1)
+
+
+def gather(results: Sequence[Result]) -> Sweep:
+    """Return the sweep that consists of one or more results.
+
+    Runs are pooled only if they differ in nothing but the seed. Configurations that have the same scenario
+    name and protocol are told apart by a setting called `variant`.
+    """
+    groups: dict[tuple[str, str, str], list[dict[int, Result]]] = {}
+    for result in results:
+        alike = groups.setdefault((result.name, result.protocol, _with_seed(result.replay, 0)), [{}])
+        if result.seed in alike[-1]:
+            alike.append({})
+        alike[-1][result.seed] = result
+    listed = [[by_seed[seed] for seed in sorted(by_seed)] for alike in groups.values() for by_seed in alike]
+    is_ambiguous = len({key[:2] for key in groups}) < len(listed)
+    by_summary = {}
+    for number, runs in enumerate(listed, 1):
+        first, varied = runs[0], {"variant": str(number)} if is_ambiguous else {}
+        replay = partial(_with_seed, first.replay)
+        summary = Summary(first.name, first.protocol, varied, first.expect or (), replay)
+        for run in runs:
+            summary.add(rows_of(run.metrics, run.verdict, METRICS, STORED[:-1]))
+        by_summary[summary] = runs
+    scenarios = {summary: run.scenario.as_dict() for summary, (run, *_) in by_summary.items() if run.scenario}
+    return Sweep(list(by_summary), scenarios=scenarios, results=by_summary)
+
+
+def is_sweep(path: Path) -> bool:
+    """Return whether a directory was written by `leadersim run --seeds N --out`."""
+    return (path / sweep_files.DESCRIPTION).is_file()
+
+
+def read(path: Path, leave_out: Collection[str] = ()) -> Result | Sweep:
+    """Load one run, a directory of runs, or a sweep. `leave_out` names kinds of trace events to skip."""
+    if is_sweep(path):
+        return read_sweep(path)
+    folders = run_folders(path)
+    return gather([read_run(each, leave_out) for each in folders]) if folders else read_run(path, leave_out)
+
+
+def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
+    """Load these tables of a sweep directory. Raise TraceError if it is damaged or from another version."""
+    description, parts = sweep_files.describe(folder), sweep_files.parts(folder)
+    if len(sweep_files.disjoint(parts)) < len(parts):
+        raise TraceError(f"{folder}: parts have runs in common; the same command with --resume repairs that")
+    try:
+        scenarios = {_summary(each): dict(each["values"]) for each in description["configurations"]}
+        summaries, purpose, goal = list(scenarios), description["purpose"], description["goal"]
+        owners, planned = [summaries[part.configuration] for part in parts], int(description["planned"])
+        if purpose not in get_args(Purpose) or goal not in METRICS or not summaries:
+            raise ValueError(purpose, goal)
+    except (LookupError, TypeError, ValueError, AttributeError) as error:
+        path = folder / sweep_files.DESCRIPTION
+        raise TraceError(f"{path}: not the description of a sweep: {error!r}") from error
+    for owner, part in zip(owners, parts, strict=True):
+        rows = {
+            name: sweep_files.read(folder, name, part, {"seed": "seed"} | TABLES[name]) for name in tables
+        }
+        owner.add({"runs": [], **rows})
+    return Sweep(list(dict.fromkeys(owners)) or summaries[:1], purpose, goal, planned, scenarios)
+
+
+def _summary(described: Mapping[str, Any]) -> Summary:
+    expect = [Condition(**condition) for condition in described["expect"]]
+    if any(c.percentile and (c.percentile not in PERCENTILES or c.metric not in METRICS) for c in expect):
+        raise ValueError("unknown expectation")
+    varied = {path: str(value) for path, value in described["vary"].items()}
+    replay = partial(_with_seed, str(described["replay"]))
+    return Summary(str(described["scenario"]), str(described["protocol"]), varied, expect, replay)

@@ -1,7 +1,7 @@
 """The file format of a sweep directory.
 
 `sweep.json` describes the sweep. Each table is a subdirectory of Parquet files, one per *part*: a range of
-consecutive runs of one configuration. `leadersim.sweeps.store` writes them and `analysis.tables` reads them.
+consecutive runs of one configuration. `leadersim.sweeps.store` writes them and `analysis.sweep` reads them.
 """
 
 from __future__ import annotations
@@ -88,8 +88,8 @@ def arrow_types() -> dict[str, pa.DataType]:
     }
 
 
-def read(folder: Path, table: str, part: Part, kinds: Mapping[str, str], whole: bool = False) -> pa.Table:
-    """Read the columns `kinds` of one part, or all columns if `whole`. Raise TraceError if it is corrupt."""
+def read(folder: Path, table: str, part: Part, kinds: Mapping[str, str]) -> list[dict[str, Any]]:
+    """Return the rows of one part, with the columns `kinds`. Raise TraceError if it is corrupt."""
     import pyarrow as pa
     import pyarrow.parquet as pq
 
@@ -103,6 +103,10 @@ def read(folder: Path, table: str, part: Part, kinds: Mapping[str, str], whole: 
                 actual = stored.schema_arrow.field(name).type
                 if actual != types[kind]:
                     raise TraceError(f"{path}: damaged: found {actual} as {name}, expected {types[kind]}")
-            return stored.read(None if whole else list(kinds))
+            loaded: list[dict[str, Any]] = stored.read(list(kinds)).to_pylist()
     except (OSError, pa.ArrowException, KeyError) as error:
         raise TraceError(f"{path}: damaged: {one_line(error)}") from error
+    lists = [name for name, kind in kinds.items() if kind in ("texts", "ints")]
+    for row in loaded:
+        row.update((name, tuple(row[name] or ())) for name in lists)
+    return loaded

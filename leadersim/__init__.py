@@ -32,9 +32,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from analysis.measures.metrics import Metrics as Metrics
     from analysis.measures.verdict import Verdict as Verdict
-    from analysis.report import report as report
     from analysis.result import Result as Result
-    from analysis.result import read as read
     from analysis.summary.comparison import Comparison as Comparison
     from analysis.summary.distribution import Distribution as Distribution
     from analysis.summary.findings import Finding as Finding
@@ -43,6 +41,7 @@ if TYPE_CHECKING:
     from analysis.tables import anomalies as anomalies
     from analysis.tables import availability as availability
     from analysis.tables import differences as differences
+    from analysis.tables import distributions as distributions
     from analysis.tables import durations as durations
     from analysis.tables import elections as elections
     from analysis.tables import events as events
@@ -74,6 +73,8 @@ if TYPE_CHECKING:
     from leadersim.loading import from_dict as from_dict
     from leadersim.loading import load as load
     from leadersim.loading import loads as loads
+    from leadersim.reporting import read as read
+    from leadersim.reporting import report as report
     from leadersim.runner.single import Divergence as Divergence
     from leadersim.runner.single import run as run
     from leadersim.runner.single import verify_determinism as verify_determinism
@@ -103,17 +104,18 @@ _EXPORTS = {
     "leadersim.annual.estimator": ("Yearly",),
     "leadersim.diagnosis.explanation": ("explain", "Explanation"),
     "leadersim.fuzzing": ("fuzz", "FuzzResult"),
-    "leadersim.analysis.report": ("report",),
+    "leadersim.reporting": ("read", "report"),
     "leadersim.loading": ("load", "loads", "from_dict"),
     "leadersim.config": ("Scenario",),
     "leadersim.sim.scenario": ("find",),
-    "leadersim.analysis.result": ("read", "Result"),
+    "leadersim.analysis.result": ("Result",),
     "leadersim.sim.trace.records": ("Violated",),
     "leadersim.analysis.measures.verdict": ("Verdict",),
     "leadersim.analysis.measures.metrics": ("Metrics",),
     "leadersim.analysis.tables": (
         "availability",
         "differences",
+        "distributions",
         "anomalies",
         "elections",
         "events",
@@ -153,6 +155,8 @@ _REPLACEMENTS = {
     "damage": "leadersim.anomalies",
     "ledger": "leadersim.split_brain",
     "incidents": "leadersim.split_brain",
+    "failover_times": "leadersim.distributions",
+    "split_brain_writes": "leadersim.split_brain",
     "lengths": "leadersim.durations",
     "losses": "leadersim.failovers",
     "waterfall": "leadersim.failover_phases",

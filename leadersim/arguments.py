@@ -210,6 +210,7 @@ CHECKS: dict[str, Callable[[Any], Any]] = {
     "name": partial(_instance, str, "text"),
     "out": partial(_path, "the path of a directory"),
     "path": partial(_path, "a path"),
+    "leave_out": partial(_names, "a list of kinds of trace events such as ['noted']"),
     "jobs": partial(_integer, 1, 1000),
     "scheduler": lambda value: str(_path("the address or the file of a Dask scheduler", value)),
     "resume": partial(_instance, bool, "True or False"),

@@ -5,21 +5,21 @@ Each plot is a function that draws on the axes that it is given, or on new ones,
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from functools import partial
+from collections.abc import Callable, Mapping
 from inspect import signature
 from typing import Any
 
 import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
+from matplotlib.lines import Line2D
+from matplotlib.ticker import PercentFormatter
 
 from analysis import tables
-from analysis.confidence import quantile
-from analysis.formatting import format_value
-from analysis.measures.availability import VIEWS
+from analysis.formatting import format_duration
+from analysis.measures.columns import AT_LEAST
 from analysis.measures.metrics import METRICS
-from analysis.measures.state_history import nodes_of
+from analysis.measures.state_history import bands, nodes_of
 from analysis.plots.style import (
     ANOMALY,
     FAINT,
@@ -33,7 +33,6 @@ from analysis.plots.style import (
     bar,
     draw_faults,
     draw_heat_map,
-    duration_axis,
     label,
     label_rows,
     legend_below,
@@ -41,14 +40,16 @@ from analysis.plots.style import (
     placeholder,
     rows_of,
     styled,
+    swatch,
     title,
     truncated,
 )
 from analysis.plots.style import save as save
 from analysis.result import Result
-from analysis.summary.lanes import parts
-from analysis.tables.across_runs import grouped
-from analysis.tables.per_run import Source, run_columns
+from analysis.summary.distribution import Distribution, Observed
+from analysis.summary.lanes import VISIBLE_IN_LANES, outages, parts, roles
+from analysis.tables.across_runs import By, configuration_columns, group_columns, grouped
+from analysis.tables.per_run import Source, require, run_columns, sweeps
 from analysis.tables.phase_breakdown import PHASES
 from sim.errors import UserError
 from sim.trace.records import Violated
@@ -57,286 +58,246 @@ from sim.trace.records import Violated
 
 CONDITIONS: dict[str, str] = {"partitioned": "////", "paused": "||||", "crashed": "xxx"}
 """The hatch pattern for each node condition."""
+_ROLES = {
+    # The name in the legend, and the height of the bar.
+    "leads": ("leader", 0.7), "serves": ("leader of the servers", 0.3), "follows": ("follower", 0.14),
+    "campaigns": ("candidate", 0.14), "none": ("", 0.3),
+}  # fmt: skip
 
 
 @styled
-def lanes(run: Result, ax: Axes | None = None) -> Axes:
+def lanes(source: Source, ax: Axes | None = None) -> Axes:
     """Plot the state of each node over one run, with time in seconds on the x axis.
 
     Each leadership has its own colour: the leader's bar is thick, and its followers' bars are thin. Hatching
-    marks a node that is partitioned, paused or crashed. Faults are grey bands, and invariant violations are
-    red lines.
+    marks a node that is partitioned, paused or crashed, and faults are grey bands. The top row shows the
+    outages, split brain, stale writes and violated invariants.
 
     Args:
-        run: The result of one run.
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these. Of several runs of one
+            configuration, the worst is shown.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:
         The axes.
 
     Raises:
-        UserError: `run` is not a single `Result`.
+        UserError: The source has several configurations, or its worst run cannot be repeated.
 
     Example:
         >>> from leadersim import examples, plots
         >>> ax = plots.lanes(examples.split_brain())
         >>> [label.get_text() for label in ax.get_yticklabels()]
-        ['n1', 'n2', 'n3']
+        ['cluster', 'n1', 'n2', 'n3']
     """
-    if not isinstance(run, Result):
-        raise UserError("lanes shows one run: pass the directory or trace file of a single run")
-    nodes = nodes_of(run.records)
-    ax = axes_or_new(ax, 1.1 + 0.3 * len(nodes))
-    duration_s = max(1, run.records[-1].at_ns - run.records[0].at_ns) / 1e9
-    segments = [part for part in parts(run.records) if part.condition != "not started"]
-    for part in segments:
-        color = QUIET if part.reign < 0 else HUES[part.reign % len(HUES)]
-        color = {"campaigns": INK, "none": "white"}.get(part.role, color)
-        height = {"leads": 0.7, "serves": 0.3, "none": 0.3}.get(part.role, 0.14)
-        row, since, to = nodes.index(part.node), part.from_ns / 1e9, part.to_ns / 1e9
-        edge = SOFT if part.role == "none" else "white"
-        hatch = CONDITIONS.get(part.condition, "")
-        ax.barh(
-            row,
-            to - since,
-            height,
-            left=since,
-            color=color,
-            hatch=hatch,
-            edgecolor=edge,
-            linewidth=0,
-            zorder=2,
-        )
-    for record in run.records:
-        if type(record) is Violated:
-            ax.axvline(record.at_ns / 1e9, color=ANOMALY, linewidth=1.2, zorder=4)
-    label_rows(ax, [truncated(node) for node in nodes])
-    present: set[str] = {part.condition for part in segments}
-    styles: dict[str, tuple[str, str]] = {
-        name: (QUIET, hatch) for name, hatch in CONDITIONS.items() if name in present
-    }
-    legend_below(ax, 5, styles)
-    return _decorate(ax, run, duration_s)
+    found = sweeps(source)
+    if [len(sweep.summaries) for sweep in found] != [1]:
+        raise UserError("lanes shows one run: pass a single run, or the runs of one configuration")
+    run = found[0].result()
+    rows, facts = ["cluster", *nodes_of(run.records)], run.metrics.facts
+    ax = axes_or_new(ax, 1.9 + 0.3 * len(rows))
+    legend: dict[str, Any] = {}
 
+    def span(row: float, interval: Any, height: float, fill: str, hatch: str = "") -> None:
+        # A short outage must stay visible in a long run.
+        width_ns = max(interval.to_ns - interval.from_ns, facts.duration_ns / 400 * (row < 1))
+        style: Any = {"color": fill, "hatch": hatch, "edgecolor": "white", "linewidth": 0, "zorder": 2}
+        ax.barh(row, width_ns / 1e9, height, left=interval.from_ns / 1e9, **style)
 
-def _decorate(ax: Axes, run: Result, duration_s: float) -> Axes:
-    """Add the faults, title and time axis of a run."""
+    for part in parts(run.records):
+        if part.condition != "not started":
+            name, height = _ROLES[part.role]
+            color = (
+                INK if part.role == "campaigns" else QUIET if part.reign < 0 else HUES[part.reign % len(HUES)]
+            )
+            span(rows.index(part.node), part, height, color, CONDITIONS.get(part.condition, ""))
+            name = "no known leader" if part.role == "follows" and part.reign < 0 else name
+            legend.setdefault(name, Line2D([], [], color=color, linewidth=12 * height, solid_capstyle="butt"))
+            legend[part.condition] = swatch("", QUIET, CONDITIONS.get(part.condition, ""))
+    for outage in outages(facts):
+        hatch = "" if outage.length else "\\\\\\"
+        span(-0.17, outage, 0.3, SOFT, hatch)
+        legend["outage" if outage.length else outage.what] = swatch("", SOFT, hatch)
+    for incident in facts.split_brain:
+        span(0.17, incident, 0.3, ANOMALY)
+        legend["split brain"] = swatch("", ANOMALY)
+    violations = [record for record in facts.of(Violated) if record.property not in VISIBLE_IN_LANES]
+    for name, marker, records in (
+        ("stale write", "|", facts.stale_writes),
+        ("violated invariant", "x", violations),
+    ):
+        if times_s := [record.at_ns / 1e9 for record in records]:
+            (legend[name],) = ax.plot(times_s, [0.17] * len(times_s), marker, color=INK, zorder=3)
+    if bands(run.records):
+        legend["fault"] = swatch("", FAINT)
+    legend.pop("", None)
+    for name, handle in legend.items():
+        handle.set_label(name)
+    label_rows(ax, [truncated(row) for row in rows])
+    legend_below(
+        ax, list(legend.values()), 4, ", ".join(roles(run.records)) + ". Each leadership has its own colour."
+    )
     draw_faults(ax, run.records)
     ax.set_title(title(run.records), pad=16)
-    ax.set_xlim(0, duration_s)
-    ax.set_xlabel("time (s)")
+    ax.set(xlim=(0, max(1, facts.duration_ns) / 1e9), xlabel="time (s)")
     return ax
 
 
-# Availability ------------------------------------------------------------------------------------
-
-_AVAILABLE, _NO_QUORUM, _WITH_QUORUM = (FAINT, ""), (SOFT, "////"), (INK, "")
+# Availability and split brain --------------------------------------------------------------------
 
 
 @styled
-def availability_over_time(source: Source, by: str = "protocol", ax: Axes | None = None) -> Axes:
-    """Plot availability over time, in seconds since the start of the run.
-
-    For one `Result` there is a bar for each view of `outages` (system, leadership and client), and faults
-    are grey bands. Each outage is divided into the time without a quorum and the time with one; the two
-    parts show amounts, not their order. For any other source, a curve per group shows the fraction of runs
-    that had a working leader.
+def availability_over_time(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
+    """Plot the percentage of runs that had an effective leader at each time, up to the scenario's `duration`.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
-            these.
-        by: The column that groups the runs, such as "protocol" or "vary.network.loss".
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
+        by: The column or columns that group the runs. By default each configuration gets a curve.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:
         The axes.
 
     Raises:
+        UserError: There is no such column, or the source is a DataFrame.
         TraceError: A file is missing, corrupt or from another version.
 
     Example:
         >>> from leadersim import examples, plots
         >>> ax = plots.availability_over_time(examples.three_elections())
-        >>> [label.get_text() for label in ax.get_yticklabels()]
-        ['system', 'leadership', 'client']
+        >>> ax.get_legend().get_texts()[0].get_text()
+        'raft: downtime 5.3 s per run (n = 1)'
     """
-    outages, elections = tables.outages(source), tables.elections(source)
-    duration_s = float((elections["fault_at_s"] + elections["end_s"]).max()) if len(elections) else 0.0
-    if duration_s <= 0:
-        return placeholder(axes_or_new(ax), "no runs")
-    if isinstance(source, Result):
-        return _availability_of_run(outages, source, duration_s, axes_or_new(ax, 2.2))
-    return _availability_of_runs(
-        outages[outages["view"] == "system"], elections, duration_s, by, axes_or_new(ax)
-    )
+    loaded = sweeps(source)
+    runs, down = tables.runs(loaded).dropna(subset="availability"), tables.outages(loaded)
+    led = runs[(runs["availability"] > 0) | (runs["outages"] > 0)]
+    ended = down[down["recovered"] & (down["downtime_s"] == down["duration_s"])]
+    up = pd.concat([led.assign(at_s=led["startup_time"]), ended.assign(at_s=ended["to_s"])])
+    changes = pd.concat([up.assign(step=1), down.assign(at_s=down["from_s"], step=-1)])
+    end_s = max([*runs["period_s"], *(led["startup_time"] + led["period_s"])], default=0)
 
+    def remark(rows: pd.DataFrame) -> str:
+        return f"downtime {format_duration(rows['downtime'].mean() * 1e9)} per run (n = {len(rows):,})"
 
-def _availability_of_run(outages: pd.DataFrame, run: Result, duration_s: float, ax: Axes) -> Axes:
-    for y, view in enumerate(VIEWS):
-        if view == "client" and not run.tally.ended:
-            ax.text(duration_s / 2, y, "no client commands", ha="center", va="center", color=QUIET)
-            continue
-        bar(ax, y, 0, duration_s, _AVAILABLE)
-        for outage in rows_of(outages[outages["view"] == view]):
-            bar(ax, y, outage["from_s"], outage["no_majority_s"], _NO_QUORUM)
-            bar(ax, y, outage["from_s"] + outage["no_majority_s"], outage["with_majority_s"], _WITH_QUORUM)
-    label_rows(ax, list(VIEWS))
-    styles = {
-        "available": _AVAILABLE,
-        "outage without a quorum": _NO_QUORUM,
-        "outage despite a quorum": _WITH_QUORUM,
-    }
-    legend_below(ax, 3, styles)
-    return _decorate(ax, run, duration_s)
-
-
-def _availability_of_runs(
-    outages: pd.DataFrame, elections: pd.DataFrame, duration_s: float, by: str, ax: Axes
-) -> Axes:
-    times_s = np.linspace(0, duration_s, 400, endpoint=False)
-    for number, (group, group_rows) in enumerate(grouped(elections, [by])):
-        count = int((group_rows["cause"] == "start").sum())  # one initial election per run
-        starts, ends = (np.sort(outages[outages[by] == group[0]][side]) for side in ("from_s", "to_s"))
-        down = np.searchsorted(starts, times_s, "right") - np.searchsorted(ends, times_s, "right")
-        ax.plot(times_s, 1 - down / count, label=f"{label(group)} (n = {count} runs)", **line_style(number))
-    ax.set_ylim(0, 1.02)
-    ax.set_xlim(0, duration_s)
-    ax.set_xlabel("time (s)")
-    ax.set_ylabel("fraction of runs with a working leader")
-    ax.legend(loc="lower right")
-    return ax
-
-
-# Split brain -------------------------------------------------------------------------------------
-
-_INCIDENTS = {
-    "overlap": ("overlapping leaders", INK, "o"),
-    "same_term": ("two leaders in one term", ANOMALY, "D"),
-    "stale_write": ("stale write accepted", ANOMALY, "X"),
-    "lost_write": ("state lost or forked", ANOMALY, "P"),
-}
-TIME_BINS = 120
+    return _over_time(source, runs, changes, by, remark, end_s, "runs with an effective leader", ax)
 
 
 @styled
-def split_brain(source: Source, ax: Axes | None = None) -> Axes:
-    """Plot the split brain incidents over time in seconds, with a row for each kind of incident.
-
-    The kinds are those of `incidents`: overlapping leaders, two leaders in one term, stale writes, and lost
-    or forked state. If all incidents belong to one run, each is a marker with a line for its duration.
-    Otherwise each row is a histogram of the number of runs that had such an incident at each time. The
-    totals are on the right.
+def split_brain(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
+    """Plot the percentage of runs that had split brain at each time. The legend also counts stale writes.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
-            these.
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
+        by: The column or columns that group the runs. By default each configuration gets a curve.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:
         The axes.
 
     Raises:
+        UserError: There is no such column, or the source is a DataFrame.
         TraceError: A file is missing, corrupt or from another version.
 
     Example:
         >>> from leadersim import examples, plots
         >>> ax = plots.split_brain(examples.split_brain())
-        >>> ax.get_yticklabels()[0].get_text()
-        'overlapping leaders'
+        >>> ax.get_legend().get_texts()[0].get_text()
+        'raft: split brain in 1 of 1 runs, stale writes in 1'
     """
-    incidents = tables.incidents(source)
-    ax = axes_or_new(ax, 2.6)
-    if not len(incidents):
-        return placeholder(ax, "no split brain incidents")
-    incidents = incidents.assign(
-        run=incidents.groupby(run_columns(incidents), sort=False, dropna=False).ngroup()
-    )
-    several = incidents["run"].max() > 0
-    heights = _incident_histograms(incidents) if several else {}
-    for y, (kind, (_, color, marker)) in enumerate(_INCIDENTS.items()):
-        rows = incidents[incidents["kind"] == kind]
-        if several:
-            edges, counts = heights[kind]
-            ax.bar(edges[:-1], -0.8 * counts, np.diff(edges), y + 0.4, color=color, align="edge")
-        else:
-            ax.hlines([y] * len(rows), rows["from_s"], rows["to_s"], color=color, linewidth=3)
-            ax.plot(rows["from_s"], [y] * len(rows), linestyle="", marker=marker, color=color, markersize=5)
-        total = rows["duration_s"].sum()
-        remark = f" ({format_value(total, 'seconds')})" if total else ""
-        if several and len(rows):
-            remark = f" in {rows['run'].nunique()} runs"
-        annotate_row(ax, y, f"{len(rows)}{remark}")
+    loaded = sweeps(source)
+    runs, rows = tables.runs(loaded).dropna(subset="split_brain_time"), tables.split_brain(loaded)
+    changes = pd.concat([rows.assign(at_s=rows["from_s"], step=1), rows.assign(at_s=rows["to_s"], step=-1)])
+
+    def remark(rows: pd.DataFrame) -> str:
+        stale = (
+            f"in {(rows['stale_writes'] > 0).sum():,}"
+            if rows["stale_writes"].notna().any()
+            else "not measured"
+        )
+        return f"split brain in {(rows['split_brain_time'] > 0).sum():,} of {len(rows):,} runs, stale writes {stale}"
+
+    return _over_time(source, runs, changes, by, remark, runs["duration_s"].max(), "runs in split brain", ax)
+
+
+def _over_time(
+    source: Source,
+    runs: pd.DataFrame,
+    changes: pd.DataFrame,
+    by: By,
+    remark: Callable[[pd.DataFrame], str],
+    end_s: float,
+    quantity: str,
+    ax: Axes | None,
+) -> Axes:
+    """Draw the fraction of runs in some state, which a run enters and leaves at `at_s` by a `step` of ±1."""
+    if not len(runs):
+        return placeholder(axes_or_new(ax), "no runs")
+    keys, of_run = group_columns(runs, by), run_columns(changes)
+    groups = list(grouped(runs, keys))
+    ax = axes_or_new(ax, 3.0 + 0.18 * len(groups))
+    for number, (key, rows) in enumerate(groups):
+        steps = (
+            changes[[*of_run, "at_s", "step"]].merge(rows[run_columns(rows)]).groupby("at_s")["step"].sum()
+        )
+        steps = steps[steps.index < end_s]
+        fractions = [0, *(steps.cumsum() / len(rows))]
+        name = f"{label(keys, key)}: {remark(rows)}"
+        ax.step(
+            [0, *steps.index, end_s],
+            [*fractions, fractions[-1]],
+            where="post",
+            label=name,
+            **line_style(number),
+        )
+    legend_below(ax, list(ax.get_lines()))
     if isinstance(source, Result):
         draw_faults(ax, source.records)
-    label_rows(ax, [name for name, _, _ in _INCIDENTS.values()])
-    ax.set_xlim(left=0)
-    ax.set_xlabel("time (s)")
+    ax.yaxis.set_major_formatter(PercentFormatter(1))
+    ax.set(xlim=(0, end_s or 1), ylim=(-0.03, 1.03), xlabel="time (s)", ylabel=quantity)
     return ax
-
-
-def _incident_histograms(incidents: pd.DataFrame) -> dict[str, tuple[Any, Any]]:
-    """Return the bin edges and the number of affected runs per bin for each kind, scaled to a peak of 1."""
-    edges = np.linspace(0, max(float(incidents["to_s"].max()), 1e-9), TIME_BINS + 1)
-    counts = {kind: np.zeros(TIME_BINS) for kind in _INCIDENTS}
-    for (kind, _), rows in incidents.groupby(["kind", "run"], sort=False):
-        hit = np.zeros(TIME_BINS, dtype=bool)
-        for since, to in zip(rows["from_s"], rows["to_s"], strict=True):
-            first, last = np.searchsorted(edges, [since, to], "right")
-            hit[max(0, first - 1) : last] = True
-        counts[str(kind)] += hit
-    peak = max(float(histogram.max()) for histogram in counts.values()) or 1.0
-    return {kind: (edges, histogram / peak) for kind, histogram in counts.items()}
 
 
 # Failover times ----------------------------------------------------------------------------------
 
+LOG_RATIO = 30
+"""An axis of durations is logarithmic if the longest is this many times the shortest median."""
+
 
 @styled
 def failover_cdf(
-    source: Source,
-    metric: str = "failover_time",
-    by: str | Sequence[str] = "protocol",
-    ax: Axes | None = None,
+    source: Source, metric: str = "failover_time", by: By = None, ax: Axes | None = None
 ) -> Axes:
     """Plot the empirical cumulative distribution of failover times, in seconds.
 
-    The legend gives the median of each group and, if there are enough runs, its 95% confidence interval. A
-    failover that had not finished when its run ended counts with the time until then, a lower bound.
+    A failover that had not ended with its run is never drawn as completed, so the curve stays below 100%. The
+    legend counts those, and gives the median and the maximum as the `Summary` does.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
-            these.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `failovers`.
         metric: "failover_time", "election_time", "recovery_time" or "handover_time".
-        by: The column or columns that group the failovers. Each group gets a curve.
+        by: The column or columns that group the failovers. By default each fault of each configuration gets
+            a curve.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:
         The axes.
 
     Raises:
-        UserError: `metric` is not one of the four.
+        UserError: `metric` is not one of the four, or there is no such column.
         TraceError: A file is missing, corrupt or from another version.
 
     Example:
         >>> from leadersim import examples, plots
-        >>> ax = plots.failover_cdf(examples.three_elections())
+        >>> ax = plots.failover_cdf(examples.three_elections(), by="protocol")
         >>> ax.get_legend().get_texts()[0].get_text()
-        'raft: median 280ms (n = 2)'
+        'raft: median 0.28 s, max > 5.0 s, 1 of 2 not recovered'
     """
-    ax = axes_or_new(ax)
-    if not _draw_distributions(ax, source, metric, by, tail=False):
-        return placeholder(ax, "no failovers")
-    ax.set_ylim(0, 1.02)
-    ax.set_ylabel("fraction of failovers completed")
-    return ax
+    return cdf(_failover_times(source, metric, by), metric.replace("_", " "), ax)
 
 
 @styled
 def failover_tail(
-    source: Source,
-    metric: str = "failover_time",
-    by: str | Sequence[str] = "protocol",
-    ax: Axes | None = None,
+    source: Source, metric: str = "failover_time", by: By = None, ax: Axes | None = None
 ) -> Axes:
     """Plot the fraction of failovers that took longer than each duration, on a logarithmic scale.
 
@@ -344,17 +305,16 @@ def failover_tail(
     failovers.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
-            these.
-        metric: "failover_time", "election_time", "recovery_time" or "handover_time".
-        by: The column or columns that group the failovers. Each group gets a curve.
+        source: As for `failover_cdf`.
+        metric: As for `failover_cdf`.
+        by: As for `failover_cdf`.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:
         The axes.
 
     Raises:
-        UserError: `metric` is not one of the four.
+        UserError: `metric` is not one of the four, or there is no such column.
         TraceError: A file is missing, corrupt or from another version.
 
     Example:
@@ -362,69 +322,79 @@ def failover_tail(
         >>> plots.failover_tail(examples.three_elections()).get_yscale()
         'log'
     """
-    ax = axes_or_new(ax)
-    if not _draw_distributions(ax, source, metric, by, tail=True):
-        return placeholder(ax, "no failovers")
-    ax.set_yscale("log")
-    ax.yaxis.set_major_formatter(lambda p, _: "all" if p >= 1 else f"1 in {1 / p:,.0f}")
-    ax.yaxis.set_minor_formatter("")
-    ax.set_ylim(top=1.2)
-    ax.set_ylabel("failovers that took longer")
-    return ax
+    return cdf(_failover_times(source, metric, by), metric.replace("_", " "), ax, tail=True)
 
 
-def _draw_distributions(ax: Axes, source: Source, metric: str, by: str | Sequence[str], tail: bool) -> bool:
-    """Draw the CDF or the tail of each group. Return False if there are no failovers."""
-    keys = [by] if isinstance(by, str) else list(by)
-    durations = tables.durations(source, metric)
-    for number, (key, rows) in enumerate(grouped(durations, keys)):
-        x = np.sort(rows["lasted_s"].to_numpy(dtype="float64"))
-        cdf = np.arange(1, len(x) + 1) / len(x)
-        # The tail reaches 0 at the longest failover, which a log scale cannot show.
-        y = np.where(cdf < 1, 1 - cdf, np.nan) if tail else cdf
-        runs = [run["lasted_s"].tolist() for _, run in grouped(rows, run_columns(rows))]
-        median = quantile(runs, 0.5)
-        legend = f"{label(key)}: median {format_value(median.value, 'seconds')}"
-        if median.low is not None and median.high is not None:
-            low, high = format_value(median.low, "seconds"), format_value(median.high, "seconds")
-            legend += f", 95% CI {low} to {high}"
-        ax.step(
-            [0.0, *x], [float(tail), *y], where="post", label=f"{legend} (n = {len(x)})", **line_style(number)
+def _failover_times(source: Source, metric: str, by: By) -> dict[str, Distribution]:
+    table = tables.durations(source, metric)
+    keys = group_columns(table, by)
+    if by is None and table["fault"].nunique(dropna=False) > 1:
+        keys += ["cause", *["fault"] * bool(table.groupby("cause")["fault"].nunique().max() > 1)]
+    curves = {}
+    for key, rows in grouped(table, keys):
+        observed = map(Observed, rows["value_s"].fillna(rows["at_least_s"]), rows["value_s"].isna())
+        curves[label(keys, key)] = Distribution(metric, "seconds", {i: [o] for i, o in enumerate(observed)})
+    return curves
+
+
+@styled
+def cdf(
+    curves: Mapping[str, Distribution], quantity: str, ax: Axes | None = None, tail: bool = False
+) -> Axes:
+    """Draw the CDF, or its complement, of each distribution of durations. The keys are their labels."""
+    ax = axes_or_new(ax, 3.0 + 0.18 * len(curves))
+    if not curves:
+        return placeholder(ax, f"no {quantity} was measured")
+    ended = [[value for value, censored in row.observations if not censored] for row in curves.values()]
+    longest = max((values[-1] for values in ended if values), default=0)
+    is_log = any(0 < values[len(values) // 2] * LOG_RATIO < longest for values in ended if values)
+    left = min(value for values in ended for value in values if value) / 1.5 if is_log else 0
+    right = longest * (1.5 if is_log else 1.05) or 1
+    for number, ((name, row), values) in enumerate(zip(curves.items(), ended, strict=True)):
+        count = len(row.observations)
+        y = np.append(np.arange(len(values) + 1), len(values)) / count
+        median, most = (row.format(row.percentile(percentile)) for percentile in ("p50", "max"))
+        counted = (
+            f", {count - len(values):,} of {count:,} not recovered"
+            if len(values) < count
+            else f" (n = {count:,})"
         )
-    if not len(durations):
-        return False
-    ax.set_xlim(left=0)
-    duration_axis(ax.xaxis)
-    ax.set_xlabel(metric.replace("_", " "))
-    ax.legend(loc="best")
-    return True
+        text = f"{name}: median {median}, max {most}{counted}"
+        ax.step([left, *values, right], 1 - y if tail else y, where="post", label=text, **line_style(number))
+    if tail:
+        ax.set(yscale="log", ylim=(0.5 / max(len(row.observations) for row in curves.values()), 1.2))
+        ax.yaxis.set_major_formatter(lambda p, _: "all" if p >= 1 else f"1 in {1 / p:,.0f}")
+        ax.yaxis.set_minor_formatter("")
+    else:
+        ax.set_ylim(-0.03, 1.03)
+        ax.yaxis.set_major_formatter(PercentFormatter(1))
+    ax.set(xscale="log" if is_log else "linear", xlim=(left, right), xlabel=f"{quantity} (s)")
+    ax.set_ylabel("fraction that took longer" if tail else "cumulative fraction")
+    ax.xaxis.set_major_formatter("{x:g}")
+    if not longest:
+        ax.set_xticks([])
+    legend_below(ax, ax.get_lines())
+    return ax
 
 
 # Failover phases ---------------------------------------------------------------------------------
 
-_PHASES = dict(
-    zip(PHASES, [(FAINT, "////"), *((str(grey), "") for grey in np.linspace(0.3, 0.88, 7))], strict=True)
-)
-"""The fill and hatch of each phase, from dark to light. The first is hatched because it is not downtime."""
+_PHASES = dict(zip(PHASES, [(QUIET, "////"), *((color, "") for color in SERIES[:7])], strict=True))
+"""The fill and hatch of each phase. The first is hatched because it is not downtime."""
 MAX_FAILOVERS = 30
-Row = tuple[str, dict[str, float], str]
 
 
 @styled
-def failover_phases(
-    source: Source, by: str | Sequence[str] | None = "protocol", ax: Axes | None = None
-) -> Axes:
+def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the phases of failovers as stacked bars, in seconds since the fault.
 
-    The phases are the columns of the `failover_phases` table, and the initial election is left out. A phase
-    that no failover of a group completed is not drawn. The text beside a bar gives its total, the number of
-    failovers, and how many of them had not recovered by the end of their run.
+    The phases are the columns of the `failover_phases` table, and the initial election is left out. A
+    failover that had not recovered by the end of its run is counted beside the bar, and is not drawn.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
-            these.
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
         by: The column or columns that group the failovers. Each group gets a bar with the mean of each phase.
-            With None, each of the first 30 failovers gets its own bar.
+            By default each configuration is a group, and so is each of the first 30 failovers of a single run.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:
@@ -435,55 +405,33 @@ def failover_phases(
 
     Example:
         >>> from leadersim import examples, plots
-        >>> ax = plots.failover_phases(examples.three_elections(), by=None)
+        >>> ax = plots.failover_phases(examples.three_elections())
         >>> ax.get_yticklabels()[0].get_text()
-        'raft seed 1, crash at 10 s'
+        'crash at 10 s'
     """
     table = tables.failover_phases(source)
     table = table[table["cause"] != "start"]
     if not len(table):
         return placeholder(axes_or_new(ax), "no failovers")
-    rows = (
-        _individual_phases(table)
-        if by is None
-        else _mean_phases(table, [by] if isinstance(by, str) else list(by))
-    )
-    ax = axes_or_new(ax, 1.2 + 0.34 * len(rows))
-    for y, (_, durations, remark) in enumerate(rows):
-        left = 0.0
-        for phase in PHASES:
-            if durations[phase] > 0:
-                bar(ax, y, left, durations[phase], _PHASES[phase])
-                left += durations[phase]
-        ax.text(left, y, f"  {format_value(left, 'seconds')}  {remark}", va="center", fontsize=8)
-    label_rows(ax, [name for name, _, _ in rows])
-    ax.margins(x=0.22)
-    duration_axis(ax.xaxis)
-    ax.set_xlabel("time since the fault")
-    drawn = [phase for phase in PHASES if any(durations[phase] > 0 for _, durations, _ in rows)]
-    legend_below(ax, 4, {phase.replace("_", " "): _PHASES[phase] for phase in drawn})
+    keys = group_columns(table, by)
+    if by is None and len(table[run_columns(table)].drop_duplicates()) <= 1:
+        table, keys = table.head(MAX_FAILOVERS), ["cause"]
+        table = table.assign(cause=[f"{row['cause']} at {row['fault_at_s']:.4g} s" for row in rows_of(table)])
+    groups = list(grouped(tables.phases(table, keys), keys))
+    ax = axes_or_new(ax, 1.5 + 0.34 * len(groups))
+    drawn = set()
+    for y, (_, phases) in enumerate(groups):
+        left, count, lost = 0.0, phases["failovers"].max(), phases["not_recovered"].max()
+        for row in rows_of(phases[phases["mean_s"] > 0]):
+            bar(ax, y, left, row["mean_s"], _PHASES[row["phase"]])
+            left += row["mean_s"]
+            drawn.add(row["phase"])
+        remarks = [f"{format_duration(left * 1e9)} (n = {count:,})"] * bool(count)
+        annotate_row(ax, y, ", ".join(remarks + [f"{lost:,} not recovered"] * bool(lost)))
+    label_rows(ax, [label(keys, key) for key, _ in groups])
+    ax.set(xlim=(0, None), xlabel="time since the fault (s)")
+    legend_below(ax, [swatch(name.replace("_", " "), *_PHASES[name]) for name in PHASES if name in drawn], 3)
     return ax
-
-
-def _mean_phases(table: pd.DataFrame, keys: list[str]) -> list[Row]:
-    rows: list[Row] = []
-    for key, phases in grouped(tables.phases(table, keys), keys):
-        durations = dict(zip(phases["phase"], phases["mean_s"], strict=True))
-        count, censored = int(phases["failovers"].max()), int(phases["not_recovered"].iloc[0])
-        remark = f"n = {count}" + (f", {censored} not recovered" if censored else "")
-        rows.append((label(key), durations, remark))
-    return rows
-
-
-def _individual_phases(table: pd.DataFrame) -> list[Row]:
-    return [
-        (
-            label((row["protocol"], f"seed {row['seed']}, {row['cause']} at {row['fault_at_s']:.4g} s")),
-            {phase: row[f"{phase}_s"] for phase in PHASES},
-            "not recovered" if row["not_recovered"] else "",
-        )
-        for row in rows_of(table.head(MAX_FAILOVERS))
-    ]
 
 
 # Metrics -----------------------------------------------------------------------------------------
@@ -494,18 +442,17 @@ LINEAR_PERCENT = 10
 
 
 @styled
-def comparison_forest(source: Source, by: str = "protocol", ax: Axes | None = None) -> Axes:
+def comparison_forest(source: Source, by: str | None = None, ax: Axes | None = None) -> Axes:
     """Plot the paired differences from a baseline as a forest plot, with a row for each metric and group.
 
     A marker shows the mean difference as a percentage of the baseline's mean, and a line shows its 95%
-    confidence interval, if `compare` gives one. The axis is linear within 10% and logarithmic beyond. The
+    confidence interval, if `differences` gives one. The axis is linear within 10% and logarithmic beyond. The
     text on the right is the difference in the metric's own unit, and the number of pairs. If the baseline's
-    mean is 0, the percentage is relative to 1.
+    mean is 0, or a run did not recover, there is no percentage and the row has only its text.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. It may also be a table from `runs` or from `compare`.
-        by: The column whose values are compared. The first value is the baseline.
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these. It may also be a table from `runs` or from `differences`.
+        by: The column whose values are compared. The first value is the baseline. See `differences`.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:
@@ -519,42 +466,44 @@ def comparison_forest(source: Source, by: str = "protocol", ax: Axes | None = No
         >>> import pandas as pd
         >>> runs = pd.DataFrame({"scenario": "s", "protocol": ["raft", "zab"] * 2, "seed": [1, 1, 2, 2]})
         >>> runs["downtime"] = [1.0, 1.5, 2.0, 2.6]
-        >>> ax = leadersim.plots.comparison_forest(leadersim.compare(runs, metrics=["downtime"]))
+        >>> ax = leadersim.plots.comparison_forest(leadersim.differences(runs, metrics=["downtime"]))
         >>> ax.get_yticklabels()[0].get_text()
-        'downtime  zab'
+        'downtime: zab'
     """
-    is_comparison = isinstance(source, pd.DataFrame) and "lower_fraction" in source.columns
-    table = source if isinstance(source, pd.DataFrame) and is_comparison else tables.compare(source, by=by)
-    table = table[table["pairs"] > 0]
+    is_table = isinstance(source, pd.DataFrame) and "lower_fraction" in source.columns
+    table = source if isinstance(source, pd.DataFrame) and is_table else tables.differences(source, by=by)
+    require(table, tables.differences([]).columns)
+    table = table[(table["pairs"] > 0) | (table["censored"] > 0)]
     ax = axes_or_new(ax, 1.2 + 0.3 * max(2, len(table)))
     if not len(table):
-        return placeholder(ax, "nothing to compare: one protocol, or no common seeds")
+        return placeholder(ax, "nothing to compare: one configuration, or no common seeds")
     others = list(dict.fromkeys(table["other"]))
     order = list(dict.fromkeys(table["metric"]))
     rows = sorted(rows_of(table), key=lambda row: order.index(row["metric"]))
     for y, row in enumerate(rows):
-        number, percent = others.index(row["other"]), 100 / (abs(row["baseline_mean"]) or 1.0)
-        color = line_style(number)["color"]
-        if not pd.isna(row["low"]):
-            ax.hlines(y, percent * row["low"], percent * row["high"], color=color, linewidth=2)
-        ax.plot(percent * row["difference"], y, marker="osD^v"[number % 5], color=color)
-        text = _format_in_unit(row["difference"], row["unit"]).replace("%", " points")
-        annotate_row(ax, y, f"{'+' if row['difference'] > 0 else ''}{text} (n = {row['pairs']})")
+        text = f"{'+' * (row['difference'] > 0)}{_format_difference(row['difference'], row['unit'])}"
+        text += f"{'' if row['baseline_mean'] else ' from 0'} (n = {row['pairs']:,})"
+        annotate_row(ax, y, f"not recovered in {row['censored']:,} pairs" if row["censored"] else text)
+        if row["baseline_mean"] > 0:
+            number, percent = others.index(row["other"]), 100 / row["baseline_mean"]
+            color = line_style(number)["color"]
+            ax.plot([percent * row["low"], percent * row["high"]], [y, y], color=color, linewidth=2)
+            ax.plot(percent * row["difference"], y, marker="osD^v"[number % 5], color=color)
     ax.axvline(0, color=INK, linewidth=0.8)
     ax.set_xscale("symlog", linthresh=LINEAR_PERCENT, linscale=0.8)  # keeps outliers in check
     ax.xaxis.set_major_formatter(lambda value, _: f"{value:+,.0f}" if value else "0")
-    ax.set_yticks(range(len(rows)), [f"{row['metric']}  {row['other']}" for row in rows])
-    ax.set_ylim(len(rows) - 0.5, -0.5)
+    label_rows(ax, [f"{row['metric'].replace('_', ' ')}: {row['other']}" for row in rows])
     ax.margins(x=0.1)
     baseline = table["baseline"].iloc[0]
-    ax.set_xlabel(f"difference from {baseline}, % of its mean\n(95% confidence interval)")
+    interval = ", with 95% confidence interval" * bool(table["low"].notna().any())
+    ax.set_xlabel(f"difference from {baseline} (%){interval}")
     return ax
 
 
-def _format_in_unit(value: float, unit: str) -> str:
-    if unit == "seconds":
-        return format_value(value, "seconds")
-    return f"{value:.2%}" if unit == "fraction" else f"{value:.4g}"
+def _format_difference(value: float, unit: str) -> str:
+    if unit == "seconds" and not np.isnan(value):
+        return format_duration(value * 1e9)
+    return f"{100 * value:.2f} points" if unit == "fraction" else f"{value:.4g}"
 
 
 @styled
@@ -567,11 +516,11 @@ def heat_map(
 ) -> Axes:
     """Plot the mean of a metric over two settings of a sweep, such as a timeout and a latency.
 
-    A cell shows "-" if none of its runs has a value for the metric.
+    A cell shows "-" if none of its runs has a value for the metric, and "not recovered" if any run ended
+    before the measured duration did.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. It may also be a table from `runs`.
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these. It may also be a table from `runs`.
         metric: The name of a metric, as listed by `leadersim show metrics`.
         x: The column of the `runs` table for the x axis. The default is the first of `vary.*`, `protocol` and
             `scenario` that has several values.
@@ -594,27 +543,22 @@ def heat_map(
     table = tables.runs(source)
     if not len(table):
         return placeholder(axes_or_new(ax), "no runs")
-    x, y = _heat_map_columns(table, x, y)
-    missing = next((name for name in (metric, x, y) if name not in table.columns), None)
-    if missing is not None:
-        raise UserError(f"no column {missing!r} in the table of runs")
-    numeric = table.assign(**{metric: table[metric].astype("float64")})
-    cells = numeric.pivot_table(index=y, columns=x, values=metric, aggfunc="mean", sort=False, dropna=False)
-    unit = METRICS[metric].unit if metric in METRICS else ""
-    ax = axes_or_new(ax, 1.6 + 0.42 * len(cells))
-    draw_heat_map(ax, cells, lambda value: _format_in_unit(value, unit), unit, unit == "seconds")
-    ax.set_xlabel(x.removeprefix("vary."))
-    ax.set_ylabel(y.removeprefix("vary."))
-    ax.set_title(f"{metric}, mean over runs")
-    return ax
-
-
-def _heat_map_columns(table: pd.DataFrame, x: str | None, y: str | None) -> tuple[str, str]:
-    varied = [name for name in table.columns if name.startswith("vary.")]
-    several = [name for name in (*varied, "protocol", "scenario") if table[name].nunique() > 1]
-    free = [name for name in (*several, "protocol", "scenario") if name not in (x, y)]
+    varied = sorted(configuration_columns(table), key=lambda name: not name.startswith("vary."))
+    free = [name for name in dict.fromkeys((*varied, "protocol", "scenario")) if name not in (x, y)]
     x = free.pop(0) if x is None else x
-    return x, next(name for name in free if name != x) if y is None else y
+    y = free.pop(0) if y is None else y
+    require(table, (x, y, metric))
+    require(table.select_dtypes("number"), [metric])
+    censored = table.filter([metric + AT_LEAST]).notna().any(axis=1)
+    values = table[metric].astype("float64").mask(censored, np.inf)
+    cells = pd.crosstab(
+        table[y], table[x], values, aggfunc=lambda cell: cell.dropna().sum() / (cell.count() or np.nan)
+    )
+    cells = cells.reindex(index=table[y].dropna().unique(), columns=table[x].dropna().unique())
+    ax = axes_or_new(ax, 1.6 + 0.42 * len(cells))
+    draw_heat_map(ax, cells, METRICS[metric].unit if metric in METRICS else "count", "mean over runs")
+    ax.set(xlabel=x.removeprefix("vary."), ylabel=y.removeprefix("vary."), title=metric.replace("_", " "))
+    return ax
 
 
 # Messages ----------------------------------------------------------------------------------------
@@ -624,16 +568,15 @@ MAX_MESSAGE_TYPES = 8
 
 
 @styled
-def message_cost(source: Source, by: str = "protocol", ax: Axes | None = None) -> Axes:
+def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the mean number of messages per simulated second, with a bar for each group of runs.
 
     If the runs have trace level `full`, the bars are divided into the eight most frequent message types and
     the rest.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
-            these.
-        by: The column that groups the runs, such as "protocol" or "vary.network.loss".
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
+        by: The column or columns that group the runs. By default each configuration gets a bar.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:
@@ -650,41 +593,31 @@ def message_cost(source: Source, by: str = "protocol", ax: Axes | None = None) -
     table = tables.runs(source)
     if not len(table):
         return placeholder(axes_or_new(ax, 3), "no runs")
-    groups = list(grouped(table, [by]))
+    require(table, ["messages_per_second"])
+    keys = group_columns(table, by)
+    groups = list(grouped(table, keys))
     ax = axes_or_new(ax, 1.4 + 0.45 * len(groups))
-    fractions = _type_fractions(source, by)
-    kinds = dict.fromkeys(kind for by_type in fractions.values() for kind in by_type)
-    styles = {kind: (SERIES[i % len(SERIES)], _HATCHES[i % len(_HATCHES)]) for i, kind in enumerate(kinds)}
-    for y, (key, rows) in enumerate(groups):
-        mean, left = rows["messages_per_second"].mean(), 0.0
-        for kind, fraction in fractions.get(key[0], {"": 1.0}).items():
-            bar(ax, y, left, mean * fraction, styles.get(kind, (SOFT, "")))
-            left += mean * fraction
-        ax.text(left, y, f"  {mean:.4g}/s (n = {len(rows)})", va="center", fontsize=8)
-    label_rows(ax, [label(key) for key, _ in groups])
-    ax.margins(x=0.25)
-    ax.set_xlabel("messages per simulated second")
-    legend_below(ax, 4, styles)
-    return ax
-
-
-def _type_fractions(source: Source, by: str) -> dict[object, dict[str, float]]:
-    """Return the fraction of each message type by group, or {} if the traces have no messages."""
     try:
         sent = tables.messages(source)
-    except UserError:
-        return {}
-    if not len(sent) or by not in sent.columns or "type" not in sent.columns:
-        return {}
-    order = sent["type"].value_counts().index[:MAX_MESSAGE_TYPES]
-    fractions: dict[object, dict[str, float]] = {}
-    for key, rows in grouped(sent, [by]):
-        counts = rows["type"].value_counts(normalize=True)
-        fractions[key[0]] = {str(kind): float(counts.get(kind, 0.0)) for kind in order}
-        rest = 1 - sum(fractions[key[0]].values())
-        if rest > 1e-9:
-            fractions[key[0]]["others"] = rest
-    return fractions
+        kinds = sent["type"].where(
+            sent["type"].isin(sent["type"].value_counts().index[:MAX_MESSAGE_TYPES]), "others"
+        )
+        by_group = grouped(sent.assign(type=kinds), group_columns(sent, keys))
+        fractions = {key: rows["type"].value_counts(normalize=True).to_dict() for key, rows in by_group}
+    except UserError:  # the runs have no full traces
+        fractions = {}
+    names = dict.fromkeys(kind for by_type in fractions.values() for kind in by_type)
+    styles = {kind: (SERIES[i % len(SERIES)], _HATCHES[i % len(_HATCHES)]) for i, kind in enumerate(names)}
+    for y, (key, rows) in enumerate(groups):
+        mean, left = rows["messages_per_second"].astype("float64").mean(), 0.0
+        for kind, fraction in fractions.get(key, {"": 1.0}).items():
+            bar(ax, y, left, mean * fraction, styles.get(kind, (SOFT, "")))
+            left += mean * fraction
+        annotate_row(ax, y, f"{mean:.4g}/s (n = {len(rows):,})")
+    label_rows(ax, [label(keys, key) for key, _ in groups])
+    ax.set_xlabel("messages per simulated second")
+    legend_below(ax, [swatch(str(kind), *style) for kind, style in styles.items()], 3)
+    return ax
 
 
 @styled
@@ -692,8 +625,7 @@ def latency_matrix(source: Source, ax: Axes | None = None) -> Axes:
     """Plot the median latency of delivered messages, with senders as rows and receivers as columns.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, or a list of
-            these.
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:
@@ -707,7 +639,7 @@ def latency_matrix(source: Source, ax: Axes | None = None) -> Axes:
         >>> from leadersim import examples, plots
         >>> ax = plots.latency_matrix(examples.split_brain())
         >>> ax.get_ylabel(), ax.get_xlabel()
-        ('from', 'to')
+        ('sender', 'receiver')
     """
     sent = tables.messages(source)
     arrived = sent[sent["outcome"] == "delivered"]
@@ -716,15 +648,8 @@ def latency_matrix(source: Source, ax: Axes | None = None) -> Axes:
     table = arrived.pivot_table(index="source", columns="target", values="latency_s", aggfunc="median")
     nodes = sorted({*table.index, *table.columns}, key=_natural_sort_key)
     ax = axes_or_new(ax, 1.2 + 0.42 * len(nodes))
-    draw_heat_map(
-        ax,
-        table.reindex(index=nodes, columns=nodes),
-        partial(format_value, unit="seconds"),
-        "median latency",
-        in_seconds=True,
-    )
-    ax.set_xlabel("to")
-    ax.set_ylabel("from")
+    draw_heat_map(ax, table.reindex(index=nodes, columns=nodes), "seconds", "median latency")
+    ax.set(xlabel="receiver", ylabel="sender")
     return ax
 
 
@@ -741,7 +666,7 @@ KINDS: dict[str, Callable[..., Axes]] = {
     "tail": failover_tail,
     "phases": failover_phases,
     "availability": availability_over_time,
-    "incidents": split_brain,
+    "split-brain": split_brain,
     "messages": message_cost,
     "heatmap": heat_map,
     "forest": comparison_forest,
@@ -757,7 +682,7 @@ def draw(name: str, source: Any, **options: Any) -> Axes:
         UserError: The plot has no such option, or it shows one run and `source` has several.
     """
     parameters = signature(KINDS[name]).parameters
-    known = [f"--{option}" for option in parameters if option not in ("run", "source", "ax")]
+    known = [f"--{option}" for option in parameters if option not in ("source", "ax")]
     given = {option: value for option, value in options.items() if value is not None}
     unknown = next((option for option in given if f"--{option}" not in known), None)
     if unknown is not None:

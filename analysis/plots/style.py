@@ -19,11 +19,12 @@ import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.patches import Patch
-from matplotlib.ticker import FuncFormatter
+from matplotlib.transforms import ScaledTranslation
 
 from analysis.formatting import format_value
 from analysis.measures.state_history import bands, started
 from analysis.summary.lanes.element import asset
+from sim.errors import UserError
 from sim.trace.records import Record
 
 COLORS = dict(re.findall(r"--([\w-]+): light-dark\((#[0-9a-f]{6})", asset("lanes.css")))
@@ -83,8 +84,10 @@ def axes_or_new(ax: Axes | None, height: float = 3.6) -> Axes:
     In a notebook the figure is created through pyplot, so that it is displayed at the end of the cell.
     Elsewhere pyplot is avoided, so that the caller does not have to close the figure.
     """
-    if ax is not None:
+    if isinstance(ax, Axes):
         return ax
+    if ax is not None:
+        raise UserError(f"ax: expected matplotlib axes, found {type(ax).__name__}")
     if _is_inline():
         import matplotlib.pyplot as plt
 
@@ -105,6 +108,7 @@ def save(ax: Axes, path: Any, kind: str | None = None) -> None:
         kind: The format, such as "png", "svg" or "pdf". The default is the extension of `path`.
 
     Raises:
+        UserError: `ax` is something else.
         OSError: The file cannot be written.
         ValueError: matplotlib does not support the format.
 
@@ -123,8 +127,9 @@ def save(ax: Axes, path: Any, kind: str | None = None) -> None:
 
 def figure_of(ax: Axes) -> Figure:
     """Return the figure of `ax`."""
-    figure = ax.get_figure()
-    assert isinstance(figure, Figure)
+    figure = ax.get_figure() if isinstance(ax, Axes) else None
+    if not isinstance(figure, Figure):
+        raise UserError(f"expected the axes of a plot, found {type(ax).__name__}")
     return figure
 
 
@@ -158,14 +163,13 @@ def truncated(text: str, max_length: int = 28) -> str:
     return text if len(text) <= max_length else text[: max_length - 1] + "…"
 
 
-def label(values: Sequence[Any]) -> str:
-    """Return the label of a group: its key values, or "all" if there are none."""
-    return truncated(" ".join(str(value) for value in values) or "all", 40)
-
-
-def duration_axis(axis: Any) -> None:
-    """Format the ticks of an axis in seconds as durations, such as 250ms or 2s."""
-    axis.set_major_formatter(FuncFormatter(lambda value, _: format_value(value, "seconds")))
+def label(columns: Sequence[str], values: Sequence[Any]) -> str:
+    """Return the label of a group, such as "raft, loss=5%", or "all" if it has no columns."""
+    named = ("scenario", "protocol", "cause")
+    texts = (
+        str(v) if c in named else f"{c.rpartition('.')[2]}={v}" for c, v in zip(columns, values, strict=True)
+    )
+    return truncated(", ".join(texts) or "all", 70)
 
 
 # Drawing helpers ---------------------------------------------------------------------------------
@@ -194,22 +198,21 @@ def annotate_row(ax: Axes, y: float, text: str) -> None:
     ax.text(1.01, y, text, transform=ax.get_yaxis_transform(), va="center", fontsize=8)
 
 
-def legend_below(ax: Axes, columns: int, styles: dict[str, tuple[str, str]], edge: str = "white") -> None:
-    """Add a legend of (fill, hatch) styles below the axes, or inside them if the figure has other axes.
+def swatch(name: str, fill: str, hatch: str = "") -> Patch:
+    """Return an entry of a legend. It has the edge colour of `bar`, since an SVG stores a pattern for each."""
+    return Patch(facecolor=fill, hatch=hatch, edgecolor="white", linewidth=0.4, label=name)
 
-    `edge` should be the hatch colour used in the plot, because an SVG stores a large pattern for each colour.
-    """
-    if not styles:
+
+def legend_below(ax: Axes, handles: Sequence[Any], columns: int = 1, title: str = "") -> None:
+    """Add a legend below the label of the x axis, where it covers no data."""
+    if not handles:
         return
-    handles = [
-        Patch(facecolor=fill, hatch=hatch, edgecolor=edge, linewidth=0.4, label=name)
-        for name, (fill, hatch) in styles.items()
-    ]
-    columns = min(columns, len(handles))
-    if len(figure_of(ax).axes) == 1:
-        figure_of(ax).legend(handles=handles, ncols=columns, loc="outside lower center")
-    else:
-        ax.legend(handles=handles, ncols=columns)
+    figure = figure_of(ax)
+    below = ax.transAxes + ScaledTranslation(0, -0.45, figure.dpi_scale_trans)
+    ax.legend(
+        handles=handles, ncols=columns, title=title or None, title_fontsize=8, alignment="left", borderaxespad=0,
+        loc="upper left", bbox_to_anchor=(0, 0), bbox_transform=below,
+    )  # fmt: skip
 
 
 def draw_faults(ax: Axes, records: Sequence[Record]) -> None:
@@ -218,7 +221,7 @@ def draw_faults(ax: Axes, records: Sequence[Record]) -> None:
     width = max(1, records[-1].at_ns - records[0].at_ns) / 1e9
     for band in bands(records):
         since, to = band.from_ns / 1e9, band.to_ns / 1e9
-        ax.axvspan(since, to, color=QUIET, alpha=0.25, linewidth=0, zorder=0)
+        ax.axvspan(since, to, color=FAINT, alpha=0.6, linewidth=0, zorder=0)
         ax.axvline(since, color=QUIET, linewidth=0.8, linestyle=":", zorder=0)
         if since >= free_at:
             text, above = truncated(band.description), ax.get_xaxis_transform()
@@ -226,25 +229,21 @@ def draw_faults(ax: Axes, records: Sequence[Record]) -> None:
             free_at = since + width * (len(text) + 2) / 110
 
 
-def draw_heat_map(
-    ax: Axes, cells: pd.DataFrame, format_cell: Callable[[float], str], scale_label: str, in_seconds: bool
-) -> Axes:
-    """Draw a table of numbers as coloured cells, with a colour bar beside it."""
+def draw_heat_map(ax: Axes, cells: pd.DataFrame, unit: str, scale_label: str) -> Axes:
+    """Draw a table of numbers as coloured cells, with a colour bar. Infinity marks a censored value."""
     values = cells.to_numpy(dtype="float64")
     image = ax.imshow(values, cmap="cividis", aspect="auto")
-    middle = (np.nanmin(values) + np.nanmax(values)) / 2 if np.isfinite(values).any() else 0.0
+    finite = values[np.isfinite(values)]
+    middle = (finite.min() + finite.max()) / 2 if len(finite) else 0.0
     for row, column in np.ndindex(values.shape):
         value = float(values[row, column])
-        text, color = (
-            ("-", "black")
-            if np.isnan(value)
-            else (format_cell(value), "black" if value > middle else "white")
-        )
+        text = "-" if np.isnan(value) else "not recovered" if np.isinf(value) else format_value(value, unit)
+        color = "white" if value <= middle else ANOMALY if np.isinf(value) else "black"
         ax.text(column, row, text, ha="center", va="center", fontsize=8, color=color)
     ax.set_xticks(range(len(cells.columns)), map(str, cells.columns))
     ax.set_yticks(range(len(cells.index)), map(str, cells.index))
     ax.grid(False)
     colors = figure_of(ax).colorbar(image, ax=ax, label=scale_label)
-    if in_seconds:
-        duration_axis(colors.ax.yaxis)
+    colors.ax.yaxis.set_major_formatter(lambda value, _: format_value(value, unit))
+    colors.ax.set_visible(len(set(finite)) > 1)
     return ax

@@ -8,7 +8,7 @@ from html import escape
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.measures.metrics import Metrics, format_metric, headlines
+from analysis.measures.metrics import Metrics, headlines
 from analysis.measures.state_history import nodes_of
 from analysis.summary.lanes.element import asset, element
 
@@ -32,11 +32,11 @@ if (frameElement) {
 
 def card(metrics: Metrics, summary: Summary, close_up: Sequence[Any]) -> str:
     """Return HTML with the summary, the lanes and the headline metrics."""
-    measured = ((name, metrics[name]) for name in headlines())
+    rows = [summary.distribution(name) for name in headlines()]
     return template(Path(__file__).with_name("notebook_card.html")).render(
         summary=summary._repr_html_(),
         lanes=framed(metrics, close_up),
-        metrics=[(name, format_metric(name, value)) for name, value in measured if value is not None],
+        metrics=[(row.label, row.format(row.percentile("max"))) for row in rows if row.runs],
     )
 
 
@@ -52,7 +52,7 @@ def framed(metrics: Metrics, close_up: Sequence[Any]) -> str:
     ]  # fmt: skip
     lanes = len(nodes_of(metrics.facts.run.records))
     height = (
-        80 + 48 * lanes + (150 + 42 * lanes if close_up else 0)
+        130 + 48 * lanes + (150 + 42 * lanes if close_up else 0)
     )  # an estimate, for viewers that run no scripts
     style = f'title="Leadership over time" loading="lazy" style="width: 100%; height: {height}px; border: 0"'
     return f'<iframe {style} srcdoc="{escape("".join(page))}"></iframe>'

@@ -1,7 +1,7 @@
 """Results as pandas DataFrames, for one run or many, from memory, files or sweeps.
 
-Every function takes a *source*: a `Result`, a path (a trace file, or the directory of one run, several runs
-or a sweep), or a list of these. Columns ending in `_s` are seconds (float64, NaN if the event did not happen
+Every function takes a *source*: a `Result`, a `Sweep`, a path (a trace file, or the directory of one run,
+several runs or a sweep), or a list of these. Columns ending in `_s` are seconds (float64, NaN if the event did not happen
 before the run ended). Counts and terms are `Int64`, and names are `string`. An empty table has the same
 columns and types as a full one.
 """
@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from analysis.tables.across_runs import availability as availability
 from analysis.tables.across_runs import differences as differences
+from analysis.tables.across_runs import distributions as distributions
 from analysis.tables.across_runs import durations as durations
 from analysis.tables.across_runs import nines as nines
 from analysis.tables.per_run import anomalies as anomalies

@@ -9,25 +9,37 @@ import numpy as np
 import pandas as pd
 
 from analysis.confidence import Estimate, difference, mean
-from analysis.measures.columns import OUTCOME, with_columns
+from analysis.measures.columns import AT_LEAST, with_columns
 from analysis.measures.metrics import METRICS
-from analysis.tables.per_run import Source, runs, table
+from analysis.tables.per_run import Source, require, run_columns, runs, sweeps, table
 from sim.errors import UserError
+from sim.trace.expectation import PERCENTILES
+
+By = str | Sequence[str] | None
+"""The column or columns to group by. None stands for those that tell the configurations apart."""
+
+
+def configuration_columns(table: pd.DataFrame) -> list[str]:
+    """Return the columns in which the configurations of a table differ, or else `protocol`."""
+    names = [name for name in run_columns(table) if name != "seed"]
+    return [name for name in names if table[name].nunique(dropna=False) > 1] or ["protocol"] * (
+        "protocol" in names
+    )
+
+
+def group_columns(table: pd.DataFrame, by: By) -> list[str]:
+    """Return the columns that `by` stands for. Raise UserError if the table lacks one."""
+    if by is None:
+        return configuration_columns(table)
+    keys: list[Any] = list(by) if isinstance(by, list | tuple) else [by]
+    require(table, keys)
+    return keys
 
 
 def grouped(table: pd.DataFrame, by: Sequence[str]) -> Iterator[tuple[tuple[Any, ...], pd.DataFrame]]:
-    """Yield the values of `by` and the rows of each group, in order of first appearance.
-
-    Raises:
-        UserError: The table has no such column.
-    """
-    missing = next((name for name in by if name not in table.columns), None)
-    if missing is not None:
-        raise UserError(
-            f"no column {missing!r} to group by; choose from {', '.join(map(str, table.columns))}"
-        )
+    """Yield the values of `by` and the rows of each group, in order of first appearance."""
     if not by:
-        yield (), table
+        yield from [((), table)] * bool(len(table))
         return
     for key, rows in table.groupby(list(by), sort=False, dropna=False):
         yield key if isinstance(key, tuple) else (key,), rows
@@ -35,12 +47,12 @@ def grouped(table: pd.DataFrame, by: Sequence[str]) -> Iterator[tuple[tuple[Any,
 
 def by_group(
     table: pd.DataFrame,
-    by: str | Sequence[str],
+    by: By,
     columns: dict[str, str],
     rows_of: Callable[[pd.DataFrame], Any],
 ) -> pd.DataFrame:
     """Apply `rows_of` to each group and concatenate the results, with the columns `by` first."""
-    keys = [by] if isinstance(by, str) else list(by)
+    keys = group_columns(table, by)
     parts = [
         pd.DataFrame(rows_of(rows)).assign(**dict(zip(keys, key, strict=True)))
         for key, rows in grouped(table, keys)
@@ -57,16 +69,12 @@ def empty(columns: dict[str, str]) -> pd.DataFrame:
 # Failover times ----------------------------------------------------------------------------------
 
 _FAILOVER_METRICS = {
-    # For each metric: its column in `failovers`, and whether it applies to planned handovers.
-    "failover_time": ("duration_s", False),
-    "election_time": ("election_s", False),
-    "recovery_time": ("recovery_s", False),
-    "handover_time": ("duration_s", True),
+    # For each metric: its column in `outages`, and the kind of outage to which it applies.
+    "failover_time": ("duration_s", "failover"),
+    "election_time": ("election_s", "failover"),
+    "recovery_time": ("recovery_s", "failover"),
+    "handover_time": ("duration_s", "handover"),
 }
-_FAILOVER_TIMES = {
-    "fault": "Int64", "cause": "string", "median_s": "float64", "low_s": "float64", "high_s": "float64",
-    "worst_s": "float64", "runs": "int64", "not_recovered": "int64",
-}  # fmt: skip
 
 
 @with_columns
@@ -74,8 +82,7 @@ def durations(source: Source, metric: str = "failover_time") -> pd.DataFrame:
     """Return the individual observations behind a failover metric, for example to plot their distribution.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, a list of these, or
-            a table from `failovers`.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `failovers`.
         metric: "failover_time", "election_time", "recovery_time" or "handover_time".
 
     Returns:
@@ -83,8 +90,9 @@ def durations(source: Source, metric: str = "failover_time") -> pd.DataFrame:
 
         {columns of key}
         {columns of failovers}
-        - `lasted_s` (seconds): the value of the metric for this failover. It is a lower bound if the run
-          ended before the measured interval did.
+        - `value_s` (seconds): the value of the metric for this failover; NaN if the run ended first.
+        - `at_least_s` (seconds): a lower bound if `value_s` is NaN. Statistics that ignore these
+          right-censored rows leave out the worst failovers; those of `distributions` include them.
 
     Raises:
         UserError: `metric` is not one of the four.
@@ -93,16 +101,70 @@ def durations(source: Source, metric: str = "failover_time") -> pd.DataFrame:
     Example:
         >>> import leadersim
         >>> table = leadersim.durations(leadersim.examples.three_elections(), "election_time")
-        >>> table[["cause", "old_leader", "lasted_s"]]
-           cause old_leader  lasted_s
-        0  crash         n1      0.25
+        >>> table[["cause", "old_leader", "value_s", "at_least_s"]]
+           cause old_leader  value_s  at_least_s
+        0  crash         n1     0.25         NaN
+        1  crash         n2      NaN         5.0
     """
-    if metric not in _FAILOVER_METRICS:
+    if not isinstance(metric, str) or metric not in _FAILOVER_METRICS:
         raise UserError(f"metric {metric!r} is not one of {', '.join(_FAILOVER_METRICS)}")
-    column, planned = _FAILOVER_METRICS[metric]
+    column, kind = _FAILOVER_METRICS[metric]
     rows = table(source, "outages")
-    rows = rows[(rows["kind"] == ("handover" if planned else "failover")) & rows[column].notna()]
-    return rows.assign(lasted_s=rows[column])
+    rows = rows[rows["kind"] == kind].reset_index(drop=True)
+    ended = rows[column].notna() if metric == "election_time" else rows["recovered"]
+    bound = rows[column].fillna(rows["duration_s"])
+    return rows.assign(value_s=rows[column].where(ended), at_least_s=bound.mask(ended))
+
+
+_DISTRIBUTIONS = {
+    "quantity": "string", "unit": "string", "fault": "Int64", "runs": "int64", "count": "int64",
+    "censored": "int64", **{name + bound: "float64" for bound in ("", AT_LEAST) for name in PERCENTILES},
+}  # fmt: skip
+
+
+def distributions(source: Source) -> pd.DataFrame:
+    """Return the table of each `Summary` as numbers: the outages by fault, split brain, downtime and so on.
+
+    Args:
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
+
+    Returns:
+        A DataFrame with one row per configuration and quantity, and these columns:
+
+        - `scenario`, `protocol` (string): the configuration, with a column `vary.<path>` per varied setting.
+        - `quantity`, `unit` (string): what was measured, such as "failover after crash of the leader".
+        - `fault` (integer): for outages, the index of their cause in the scenario's `faults:`.
+        - `runs`, `count` (integer): the runs with an observation, and the number of observations.
+        - `censored` (integer): the observations that had not ended with their run.
+        - `p50`, `p90`, `p99`, `max` (in `unit`): percentiles; NaN if they are censored, or if there are too
+          few runs (p90 needs 30 and p99 needs 300).
+        - `p50.at_least`, `p90.at_least`, `p99.at_least`, `max.at_least` (in `unit`): the lower bound of a
+          percentile that is censored.
+
+    Raises:
+        UserError: The source is a DataFrame.
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> table = leadersim.distributions(leadersim.examples.three_elections())
+        >>> table.dropna(subset="fault")[["fault", "censored", "max", "max.at_least"]]
+           fault  censored   max  max.at_least
+        0      0         0  0.28           NaN
+        1      1         1   NaN           5.0
+    """
+    rows, keys = [], dict.fromkeys(("scenario", "protocol"), "string")
+    for summary in (summary for sweep in sweeps(source) for summary in sweep.summaries):
+        varied = {f"vary.{path}": value for path, value in summary.varied.items()}
+        keys |= dict.fromkeys(varied, "string")
+        for each in summary.distributions:
+            row = {"scenario": summary.scenario, "protocol": summary.protocol, **varied, **each.as_dict()}
+            row |= {"quantity": each.label, "censored": sum(seen.censored for seen in each.observations)}
+            for name in PERCENTILES:
+                if percentile := row.pop(name):
+                    row[name + AT_LEAST * percentile["censored"]] = percentile["value"]
+            rows.append(row)
+    return pd.DataFrame(rows, columns=[*keys, *_DISTRIBUTIONS]).astype(keys | _DISTRIBUTIONS)
 
 
 # Availability ------------------------------------------------------------------------------------
@@ -113,27 +175,27 @@ _AVAILABILITY = {
 }  # fmt: skip
 
 
-def availability(source: Source, by: str | Sequence[str] = ("scenario", "protocol")) -> pd.DataFrame:
-    """Return the fraction of the time with a working leader, averaged over runs.
+def availability(source: Source, by: By = None) -> pd.DataFrame:
+    """Return the fraction of the time with an effective leader, averaged over runs as in the `Summary`.
 
-    Each run counts from its first working leader, and runs that never had one are left out. The confidence
-    interval is Student's, corrected for skew (Hall, Journal of the Royal Statistical Society B 54, 1992).
+    Each run counts from its first effective leader to the scenario's `duration`, and one that never had a
+    leader counts as 0. The confidence interval is Student's, corrected for skew (Hall, Journal of the Royal
+    Statistical Society B 54, 1992).
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, a list of these, or
-            a table from `runs`.
-        by: The column or columns to group by, such as "protocol" or "vary.network.loss".
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `runs`.
+        by: The column or columns to group by. By default each configuration is a group.
 
     Returns:
         A DataFrame with one row per group. It has the columns of `by`, followed by:
 
-        - `runs` (integer): runs that had a working leader.
-        - `period_s` (seconds): mean time from the first working leader to the end of the run.
+        - `runs` (integer): the number of runs.
+        - `period_s` (seconds): mean length of the period that was measured.
         - `availability` (fraction): mean availability.
         - `low`, `high` (fraction): its 95 % confidence interval; NaN for fewer than 100 runs, or if all runs
           have the same value.
         - `nines`, `nines_low`, `nines_high` (float): the three previous columns as numbers of nines.
-        - `downtime_s` (seconds): mean time without a working leader per run.
+        - `downtime_s` (seconds): mean time without an effective leader per run.
 
     Raises:
         UserError: There is no such column.
@@ -141,15 +203,14 @@ def availability(source: Source, by: str | Sequence[str] = ("scenario", "protoco
 
     Example:
         >>> import leadersim
-        >>> table = leadersim.availability(leadersim.examples.split_brain(), by="protocol")
+        >>> table = leadersim.availability(leadersim.examples.three_elections())
         >>> table[["runs", "period_s", "availability", "nines"]].round(3)
            runs  period_s  availability  nines
-        0     1      9.82         0.971  1.545
+        0     1     29.82         0.823  0.752
     """
-    return by_group(
-        runs(source), by, _AVAILABILITY,
-        lambda rows: [_available(rows.dropna(subset=["startup_time"]))] if len(rows) else [],
-    )  # fmt: skip
+    rows = runs(source)
+    require(rows, ("availability", "downtime", "period_s"))
+    return by_group(rows.dropna(subset="availability"), by, _AVAILABILITY, _available)
 
 
 def nines(fraction: float) -> float:
@@ -161,11 +222,16 @@ def nines(fraction: float) -> float:
     Returns:
         -log10(1 - fraction), which is infinite for 1.
 
+    Raises:
+        UserError: `fraction` is not a number.
+
     Example:
         >>> import leadersim
         >>> round(leadersim.nines(0.999), 6)
         3.0
     """
+    if not isinstance(fraction, float | int):
+        raise UserError(f"expected an availability such as 0.999, found {type(fraction).__name__}")
     return float("inf") if fraction >= 1 else float(-np.log10(1 - fraction))
 
 
@@ -176,16 +242,15 @@ def _limits(estimate: Estimate | None) -> tuple[float, float]:
     return low, high
 
 
-def _available(rows: pd.DataFrame) -> dict[str, Any]:
-    estimate = mean(rows["availability"].tolist()) if len(rows) else None
-    fraction = float("nan") if estimate is None else estimate.value
-    low, high = _limits(estimate)
-    return {
-        "runs": len(rows), "period_s": (rows["duration_s"] - rows["startup_time"]).mean(),
+def _available(rows: pd.DataFrame) -> list[dict[str, Any]]:
+    estimate = mean(rows["availability"].tolist())
+    fraction, (low, high) = estimate.value, _limits(estimate)
+    return [{
+        "runs": len(rows), "period_s": rows["period_s"].mean(),
         "availability": fraction, "low": low, "high": high,
         "nines": nines(fraction), "nines_low": nines(low), "nines_high": nines(high),
         "downtime_s": rows["downtime"].mean(),
-    }  # fmt: skip
+    }]  # fmt: skip
 
 
 # Differences -------------------------------------------------------------------------------------
@@ -200,14 +265,14 @@ COMPARED = (
 )
 _DIFFERENCES = {
     "metric": "string", "unit": "string", "other": "string", "baseline": "string", "pairs": "int64",
-    "unpaired": "int64", "baseline_mean": "float64", "other_mean": "float64", "difference": "float64",
+    "unpaired": "int64", "censored": "int64", "baseline_mean": "float64", "other_mean": "float64", "difference": "float64",
     "low": "float64", "high": "float64", "ratio": "float64", "lower_fraction": "float64",
 }  # fmt: skip
 
 
 def differences(
     source: Source,
-    by: str = "protocol",
+    by: str | None = None,
     baseline: str | None = None,
     metrics: Sequence[str] = COMPARED,
 ) -> pd.DataFrame:
@@ -217,9 +282,9 @@ def differences(
     The confidence interval is computed as in `availability`.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, a list of these, or
-            a table from `runs`.
-        by: The column whose values are compared, such as "protocol" or "vary.network.loss".
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `runs`.
+        by: The column whose values are compared, such as "protocol" or "vary.network.loss". The default
+            is the last column in which the configurations differ.
         baseline: The value that the others are compared with. The default is the first one.
         metrics: The names of the metrics to compare.
 
@@ -229,8 +294,9 @@ def differences(
         - `metric`, `unit` (string): the metric and its unit.
         - `other`, `baseline` (string): the two values of `by`.
         - `pairs` (integer): pairs in which both runs measured the metric.
-        - `unpaired` (integer): pairs in which only one did. Check this column: a run that never elected a
-          leader is the slowest of all, but does not enter the means.
+        - `unpaired` (integer): pairs in which only one did.
+        - `censored` (integer): pairs in which a run ended before the measured duration did. If there are
+          any, the following columns are NaN, because means of the other pairs would omit the worst runs.
         - `baseline_mean`, `other_mean` (in `unit`): means over the pairs.
         - `difference` (in `unit`): other_mean - baseline_mean.
         - `low`, `high` (in `unit`): its 95 % confidence interval; NaN for fewer than 100 pairs.
@@ -253,14 +319,17 @@ def differences(
         0     b      2        0.06             0.0
     """
     rows = runs(source)
-    missing = [name for name in (by, *metrics) if name not in rows.columns]
-    if missing:
-        raise UserError(f"no column {', '.join(missing)} in the table of runs")
+    by = ["protocol", *configuration_columns(rows)][-1] if by is None else by
+    metrics = group_columns(rows, metrics)
+    require(rows, [by])
+    if by == "seed":
+        raise UserError("runs are paired by seed, so they cannot be compared by it")
+    require(rows.select_dtypes("number"), metrics)
     values = [str(value) for value in rows[by].unique()]
     first = baseline or next(iter(values), "")
     if baseline is not None and baseline not in values:
         raise UserError(f"baseline {baseline!r} is not one of {', '.join(values)}")
-    shared = [name for name in rows.columns if name not in {*METRICS, *OUTCOME, *metrics, by}]
+    shared = [name for name in run_columns(rows) if name != by]
     sides = {value: _side(rows, by, value, shared) for value in values}
     differences = [
         {"other": other, "baseline": first} | _difference(sides[first], sides[other], metric)
@@ -284,13 +353,16 @@ def _side(rows: pd.DataFrame, by: str, value: str, shared: list[str]) -> pd.Data
 
 def _difference(first: pd.DataFrame, other: pd.DataFrame, metric: str) -> dict[str, Any]:
     both = pd.DataFrame({"first": first[metric].astype("float64"), "other": other[metric].astype("float64")})
-    pairs = both.dropna()
+    bounds = pd.concat([side.filter([metric + AT_LEAST]) for side in (first, other)], axis=1)
+    censored = int(bounds.notna().any(axis=1).sum())
+    pairs = both.iloc[:0] if censored else both.dropna()
     estimate = difference(pairs["other"].tolist(), pairs["first"].tolist()) if len(pairs) else None
     low, high = _limits(estimate)
     lower = (pairs["other"] < pairs["first"]).mean() + (pairs["other"] == pairs["first"]).mean() / 2
     means = pairs.mean()
     return {
-        "metric": metric, "unit": METRICS[metric].unit if metric in METRICS else "", "pairs": len(pairs),
+        "metric": metric, "unit": METRICS[metric].unit if metric in METRICS else "",
+        "pairs": len(both.dropna()), "censored": censored,
         "unpaired": int((both["first"].isna() != both["other"].isna()).sum()),
         "baseline_mean": means["first"], "other_mean": means["other"],
         "difference": float("nan") if estimate is None else estimate.value,

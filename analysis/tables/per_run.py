@@ -2,28 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pandas as pd
-import pyarrow as pa
 
-from analysis import sweep_files as parts
-from analysis.measures.columns import KEY, LEVELS, TABLES, frame, rows_of, series, with_columns
+from analysis.measures.columns import KEY, TABLES, frame, rows_of, series, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.result import Result, read_run, run_folders
-from analysis.sweep import Sweep
-from sim.errors import TraceError, UserError
+from analysis.sweep import STORED, Sweep, gather, is_sweep, read, read_sweep
+from sim.errors import UserError
 
 Source = Result | Sweep | str | Path | pd.DataFrame | Iterable[Any]
-"""A result, a path (trace file, directory of one run, of several, or of a sweep), or several of these.
-
-A DataFrame is taken to be the requested table.
-"""
-
-_NOT_IN_SWEEPS = ("anomalies", "events", *LEVELS)
+"""A result, a sweep, a path that `analysis.sweep.read` accepts, the requested table, or several of these."""
 
 
 @with_columns
@@ -34,8 +27,7 @@ def elections(source: Source) -> pd.DataFrame:
     the Omni-Paxos paper (EuroSys 2023).
 
     Args:
-        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. A DataFrame is taken to be the `elections` table.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `elections`.
 
     Returns:
         A DataFrame with one row per election, starting with the initial one, and these columns:
@@ -63,8 +55,7 @@ def failovers(source: Source) -> pd.DataFrame:
     """Return the failovers and handovers: the `outages` that ended with a new leadership, or did not end.
 
     Args:
-        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. A DataFrame is taken to be the `outages` table.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `outages`.
 
     Returns:
         A DataFrame with one row per failover or planned handover, in time order, and these columns:
@@ -94,8 +85,7 @@ def leaderships(source: Source) -> pd.DataFrame:
     A crash ends a leadership, but a pause does not.
 
     Args:
-        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. A DataFrame is taken to be the `leaderships` table.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `leaderships`.
 
     Returns:
         A DataFrame with one row per interval, ordered by its start, and these columns:
@@ -125,8 +115,7 @@ def split_brain(source: Source) -> pd.DataFrame:
     holders, two Bully coordinators, or two Raft leaders whose workload writes to an external store.
 
     Args:
-        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. A DataFrame is taken to be the `split_brain` table.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `split_brain`.
 
     Returns:
         A DataFrame with one row per incident, ordered by its start, and these columns:
@@ -152,8 +141,7 @@ def anomalies(source: Source) -> pd.DataFrame:
     """Return the anomalies that the workload observed at its resource, such as a job that ran twice.
 
     Args:
-        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. A DataFrame is taken to be the `anomalies` table.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `anomalies`.
 
     Returns:
         A DataFrame with one row per anomaly, in time order, and these columns:
@@ -183,8 +171,7 @@ def outages(source: Source) -> pd.DataFrame:
     is idle because it was released on purpose is not an outage.
 
     Args:
-        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. A DataFrame is taken to be the `outages` table.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `outages`.
 
     Returns:
         A DataFrame with one row per outage, in time order, and these columns:
@@ -211,8 +198,7 @@ def operations(source: Source) -> pd.DataFrame:
     """Return the client commands.
 
     Args:
-        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. A DataFrame is taken to be the `operations` table.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `operations`.
 
     Returns:
         A DataFrame with one row per command, in order of invocation, and these columns:
@@ -238,8 +224,7 @@ def messages(source: Source) -> pd.DataFrame:
     """Return the messages that nodes sent.
 
     Args:
-        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. A DataFrame is taken to be the `messages` table.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `messages`.
 
     Returns:
         A DataFrame with one row per message, ordered by when it arrived or was dropped, and these columns:
@@ -267,8 +252,7 @@ def events(source: Source) -> pd.DataFrame:
     """Return all trace events that the trace level recorded.
 
     Args:
-        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. A DataFrame is taken to be the `events` table.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `events`.
 
     Returns:
         A DataFrame with one row per event, in time order, and these columns:
@@ -296,8 +280,7 @@ def runs(source: Source) -> pd.DataFrame:
     A metric is NaN or <NA> if the run had nothing to measure, or ended before the measured interval did.
 
     Args:
-        source: A `Result`, a `Sweep`, the path of a trace file or of a directory written by `--out`, or a list of
-            these. A DataFrame is taken to be the `runs` table.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `runs`.
 
     Returns:
         A DataFrame with one row per run, and these columns:
@@ -350,98 +333,80 @@ def collect(
     `of_run` builds the table from a single run. `of_table` builds it from the table `name`, which is either
     read from a sweep or given as the source.
     """
-    if isinstance(source, pd.DataFrame):
-        return of_table(source)
     parts = [part for part in _parts(source, name, of_run, of_table) if len(part)]
     if not parts:
-        return of_table(_empty(name))
+        if isinstance(source, pd.DataFrame):
+            return of_table(source)
+        return of_table(
+            pd.DataFrame({column: series([], kind) for column, kind in (KEY | TABLES[name]).items()})
+        )
     return parts[0] if len(parts) == 1 else pd.concat(parts, ignore_index=True)
 
 
 def _parts(
-    source: Any,
+    source: Source,
     name: str,
     of_run: Callable[[Result], pd.DataFrame],
     of_table: Callable[[pd.DataFrame], pd.DataFrame],
 ) -> Iterator[pd.DataFrame]:
-    if isinstance(source, pd.DataFrame):
-        yield of_table(source)
-    elif isinstance(source, Sweep):
-        yield of_table(source.table(name))
-    elif isinstance(source, Result):
-        rows = of_run(source)
-        for place, (column, kind) in enumerate(KEY.items()):
-            value = source.name if column == "scenario" else getattr(source, column)
-            rows.insert(place, column, series([value] * len(rows), kind))
-        yield rows
+    for item in items(source):
+        if isinstance(item, pd.DataFrame):
+            # A table of runs may be made by hand, with only the metrics that are of interest.
+            is_runs = name == "runs" and "seed" in item and any(column in METRICS for column in item)
+            require(
+                item, () if is_runs else TABLES[name], f"expected the table of {name}, or the result itself"
+            )
+            yield of_table(item)
+        elif isinstance(item, Result):
+            rows = of_run(item)
+            for place, (column, kind) in enumerate(KEY.items()):
+                value = item.name if column == "scenario" else getattr(item, column)
+                rows.insert(place, column, series([value] * len(rows), kind))
+            yield rows
+        elif isinstance(item, Sweep) and item.results:
+            for summary, results in item.results.items():
+                varied = {f"vary.{path}": value for path, value in summary.varied.items()}
+                yield from (rows.assign(**varied) for rows in _parts(results, name, of_run, of_table))
+        elif isinstance(item, Sweep):
+            yield of_table(item.table(name))
+        elif is_sweep(item):
+            yield of_table(read_sweep(item, {name}.intersection(STORED)).table(name))
+        else:  # keeps one run in memory at a time
+            yield from _parts(map(read_run, run_folders(item) or [item]), name, of_run, of_table)
+
+
+def items(source: Any) -> Iterator[Result | Sweep | Path | pd.DataFrame]:
+    """Yield the elements of a source. Raise UserError if it is something else."""
+    if isinstance(source, Result | Sweep | pd.DataFrame):
+        yield source
     elif isinstance(source, str | Path):
-        path = Path(source)
-        if is_sweep(path):
-            yield of_table(_swept(path, name))
-            return
-        for folder in run_folders(path) or [path]:  # keeps one run in memory at a time
-            yield from _parts(read_run(folder), name, of_run, of_table)
-    elif isinstance(source, Iterable):
+        yield Path(source)
+    elif isinstance(source, Collection | Iterator) and not isinstance(source, Mapping | bytes | pd.Series):
         for item in source:
-            yield from _parts(item, name, of_run, of_table)
+            yield from items(item)
     else:
-        raise UserError(f"expected a result, a path or several of them, found {type(source).__name__}")
+        raise UserError(
+            f"expected a Result, a Sweep, a path or a list of them, found {type(source).__name__}"
+        )
+
+
+def sweeps(source: Source) -> list[Sweep]:
+    """Return the sweeps in a source, after one that is gathered from all its single results."""
+    loaded = [read(item) if isinstance(item, Path) else item for item in items(source)]
+    if any(isinstance(item, pd.DataFrame) for item in loaded):
+        raise UserError("expected a Result, a Sweep or a path, found a DataFrame; pass what it came from")
+    results = [item for item in loaded if isinstance(item, Result)]
+    return [*([gather(results)] if results else []), *(item for item in loaded if isinstance(item, Sweep))]
+
+
+def require(rows: pd.DataFrame, columns: Iterable[Any], remedy: str = "") -> None:
+    """Raise UserError unless the table has these columns."""
+    for name in columns:
+        if not isinstance(name, str) or name not in rows.columns:
+            choices = ", ".join(str(each) for each in rows.columns if not str(each).startswith("detail."))
+            raise UserError(f"the table has no column {name!r}; {remedy or f'choose from {choices}'}")
 
 
 def run_columns(rows: pd.DataFrame) -> list[str]:
     """Return the columns that identify the run of a row."""
-    return [name for name in rows.columns if name in KEY or name.startswith("vary.")]
-
-
-def _empty(name: str) -> pd.DataFrame:
-    return pd.DataFrame({column: series([], kind) for column, kind in (KEY | TABLES[name]).items()})
-
-
-# Sweeps ------------------------------------------------------------------------------------------
-
-
-def is_sweep(path: Path) -> bool:
-    """Return whether a directory was written by `leadersim run --seeds N --out`."""
-    return (path / parts.DESCRIPTION).is_file()
-
-
-def _swept(path: Path, name: str) -> pd.DataFrame:
-    """Read a whole table of a sweep, ordered by configuration and seed. It is empty if no run has finished.
-
-    Raises:
-        UserError: Sweeps do not keep this table.
-        TraceError: The directory is from another version, or a part is missing or corrupt.
-    """
-    if name in _NOT_IN_SWEEPS:
-        level = LEVELS.get(name, ("digest",))[0]
-        raise UserError(f"{path}: a sweep keeps no {name}; run one of its seeds with --trace {level}")
-    parts.describe(path)
-    finished = parts.parts(path)
-    if len(parts.disjoint(finished)) < len(finished):
-        raise TraceError(f"{path}: parts have runs in common; the same command with --resume puts that right")
-    if finished and not (path / name).is_dir():
-        raise TraceError(f"{path}: a sweep without the table {name}")
-    if not finished:
-        return _empty(name)
-    stored = KEY | TABLES[name] | {"seed": "seed"}
-    rows = pa.concat_tables([parts.read(path, name, part, stored, whole=True) for part in finished])
-    kinds = {column.name: TABLES[name].get(column.name) or _kind(column.type) for column in rows.schema}
-    return pd.DataFrame({column: _column(rows.column(column), kind) for column, kind in kinds.items()})
-
-
-def _kind(type_: pa.DataType) -> str:
-    if pa.types.is_floating(type_):
-        return "float"
-    return "int" if pa.types.is_integer(type_) else "text"
-
-
-def _column(values: pa.ChunkedArray, kind: str) -> pd.Series[Any]:
-    if kind in ("texts", "ints"):
-        return series(map(tuple, values.to_pylist()), kind)
-    if kind == "int":
-        missing = values.is_null().to_numpy() if values.null_count else None
-        whole = values.fill_null(0).to_numpy().astype("int64", copy=False)
-        numbers = pd.Series(whole).astype("Int64")
-        return numbers if missing is None else numbers.mask(missing)
-    converted: pd.Series[Any] = values.to_pandas()
-    return converted.astype("string") if kind == "text" else converted
+    return [name for name in rows.columns if name in KEY or str(name).startswith("vary.")]

@@ -13,8 +13,8 @@ from analysis.measures.columns import series, with_columns
 from analysis.measures.election_phases import Election
 from analysis.measures.timeline import Interval, overlaps_ns
 from analysis.result import Result
-from analysis.tables.across_runs import by_group
-from analysis.tables.per_run import Source, collect, run_columns
+from analysis.tables.across_runs import By, by_group
+from analysis.tables.per_run import Source, collect, require, run_columns
 from sim.trace.records import Crashed, Message, Record, Saved, Synced
 
 PHASES = (
@@ -33,8 +33,7 @@ def failover_phases(source: Source) -> pd.DataFrame:
     of the run, or if the protocol has no such phase.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, a list of these, or
-            a table from `elections`.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `elections`.
 
     Returns:
         A DataFrame with one row per election, starting with the initial one, and these columns:
@@ -52,7 +51,7 @@ def failover_phases(source: Source) -> pd.DataFrame:
           `first_service_s`. Below trace level `full` it is NaN, and those two columns include it.
         - `first_service_s` (seconds): until the first commit.
         - `client_discovery_s` (seconds): until the first success that a client saw.
-        - `total_s` (seconds): from the fault to the end of the last finished phase.
+        - `total_s` (seconds): from the fault to the end of the last phase; NaN if it did not recover.
         - `not_recovered` (boolean): whether the run ended before a new leader served.
 
     Raises:
@@ -68,24 +67,24 @@ def failover_phases(source: Source) -> pd.DataFrame:
         2  crash          NaN      NaN      NaN
     """
     if isinstance(source, pd.DataFrame) and "client_discovery_s" in source.columns:
+        require(source, ["cause", "not_recovered", *(f"{phase}_s" for phase in PHASES)])
         return source
     return collect(source, "elections", _of_run, _phases)
 
 
-def phases(source: Source, by: str | Sequence[str] = "protocol") -> pd.DataFrame:
+def phases(source: Source, by: By = None) -> pd.DataFrame:
     """Return the mean duration of each phase of a failover. The initial election is left out.
 
     Args:
-        source: A `Result`, the path of a trace file or of a directory written by `--out`, a list of these, or
-            a table from `failover_phases`.
-        by: The column or columns to group by, such as "protocol" or "vary.network.loss".
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `failover_phases`.
+        by: The column or columns to group by. By default each configuration is a group.
 
     Returns:
         A DataFrame with one row per group and phase. It has the columns of `by`, followed by:
 
         - `phase` (string): a phase of `failover_phases`, without the suffix `_s`.
-        - `mean_s` (seconds): mean over the failovers that finished the phase; NaN if none did.
-        - `failovers` (integer): failovers that finished the phase.
+        - `mean_s` (seconds): mean over the failovers that recovered; NaN if none had this phase.
+        - `failovers` (integer): the number of failovers in that mean.
         - `not_recovered` (integer): failovers in which no new leader had served by the end of the run.
 
     Raises:
@@ -97,7 +96,7 @@ def phases(source: Source, by: str | Sequence[str] = "protocol") -> pd.DataFrame
         >>> table = leadersim.phases(leadersim.examples.three_elections())
         >>> table.query("failovers > 0")[["phase", "mean_s", "failovers", "not_recovered"]].round(3)
                       phase  mean_s  failovers  not_recovered
-        0            until_outage    0.00          2              1
+        0            until_outage    0.00          1              1
         1         detection    0.20          1              1
         2     failed_rounds    0.00          1              1
         3         candidacy    0.00          1              1
@@ -107,7 +106,7 @@ def phases(source: Source, by: str | Sequence[str] = "protocol") -> pd.DataFrame
     """
 
     def rows_of(rows: pd.DataFrame) -> list[dict[str, Any]]:
-        durations = {phase: rows[f"{phase}_s"].dropna() for phase in PHASES}
+        durations = {phase: rows.loc[~rows["not_recovered"], f"{phase}_s"].dropna() for phase in PHASES}
         not_recovered = int(rows["not_recovered"].sum())
         return [
             {
@@ -147,8 +146,8 @@ def _phases(
         disk_s=votes.add(service, fill_value=0),
         first_service_s=table["first_service_s"] - service.fillna(0),
         client_discovery_s=(table["answered_s"] - table["served_s"]).clip(lower=0),
-        total_s=table[["answered_s", "served_s", "elected_s"]].max(axis=1),
-        not_recovered=table["served_s"].isna(),
+        total_s=table[["answered_s", "served_s", "elected_s"]].max(axis=1).mask(table["not_recovered"]),
+        not_recovered=table["not_recovered"],
     )
 
 

@@ -26,7 +26,7 @@ def measure(
     request: Request, purpose: Purpose = "sweep", goal: str = "downtime", refused: list[Refused] | None = None
 ) -> Exit:
     """Run the sweep, print its summary, and return the exit code."""
-    sweep = Sweep(request, refused)
+    sweep = Sweep(request, refused, purpose, goal)
     summaries = {c.key: c.summary() for c in sweep.plan.configurations}
     if purpose == "tune":
         sweep.plan.require_one_scenario()
@@ -93,7 +93,13 @@ class Sweep:
         skipped: The scenarios that are invalid with one of the protocols, each with the reason.
     """
 
-    def __init__(self, request: Request, refused: list[Refused] | None = None) -> None:
+    def __init__(
+        self,
+        request: Request,
+        refused: list[Refused] | None = None,
+        purpose: Purpose = "sweep",
+        goal: str = "downtime",
+    ) -> None:
         """Plan the sweep, so that invalid input is reported before anything runs.
 
         If `refused` is a list, invalid combinations of varied values are appended to it instead of raising.
@@ -103,7 +109,7 @@ class Sweep:
         if request.resume and request.out is None:
             raise UserError("--resume needs the directory of the interrupted sweep: --out DIR")
         self.out = request.out
-        self._store = None if self.out is None else self.plan.store(self.out, request.resume)
+        self._store = None if self.out is None else self.plan.store(self.out, request.resume, purpose, goal)
         self._where = request.jobs, request.scheduler
         self.quiet = request.quiet
         self.code, self.stopped = Exit.PASS, ""

@@ -18,9 +18,11 @@ from urllib.parse import parse_qs, urldefrag
 
 import yaml
 
-from analysis.measures.facts import Facts
+from analysis.formatting import format_duration, format_value
+from analysis.result import Result
 from analysis.summary.lanes import drawing
 from analysis.summary.lanes.messages import messages
+from analysis.summary.summary import Summary
 from leadersim.loading import load
 from leadersim.runner.single import run
 from protocols.api import MS, SECOND
@@ -165,17 +167,17 @@ class Playground:
     def draw(self, setup: Setup) -> dict[str, Any]:
         """Run a setup, and return the data of the lanes and a description in sentences."""
         result = run(self.scenario(setup), seed=int(setup["seed"]))
-        return {**drawing(result.metrics), "answer": result.summary.lines}
+        return {
+            **drawing(result.metrics),
+            "answer": result.summary.lines,
+            "outcome": _outcome(result.summary),
+        }
 
-    def glance(self, setup: Setup) -> list[int]:
-        """Run a setup, and return [stale writes, µs of split brain, µs of downtime in failovers]."""
-        finished = simulate(self.scenario(setup), int(setup["seed"]), digest=False)
-        facts = Facts(finished)
-        return [
-            len(facts.stale_writes),
-            sum(to - since for since, to in facts.timeline.split_brain) // 1000,
-            sum(outage.downtime_ns for outage in facts.outages) // 1000,
-        ]
+    def glance(self, setup: Setup) -> dict[str, Any]:
+        """Run a setup, and return only the `outcome` of `draw`."""
+        return _outcome(
+            Result(**vars(simulate(self.scenario(setup), int(setup["seed"]), digest=False))).summary
+        )
 
     def look(self, setup: Setup, from_us: int, to_us: int) -> list[list[Any]]:
         """Return the messages sent between two times."""
@@ -194,6 +196,18 @@ class Playground:
             else:
                 lines.append(f"{key}: {_flow(value)}")
         return "\n".join(lines) + "\n"
+
+
+def _outcome(summary: Summary) -> dict[str, Any]:
+    """Return a run's serious findings in a few words, and its stale writes, split brain and downtime."""
+    stale, *times = (
+        sum(summary.values(name).values()) for name in ("stale_writes", "split_brain_time", "downtime")
+    )
+    return {
+        "topics": list(dict.fromkeys(topic for finding in summary.findings for topic in finding.topics)),
+        "values": [stale, *times],
+        "texts": [format_value(stale, "count"), *(format_duration(time * SECOND) for time in times)],
+    }
 
 
 def example(link: str) -> tuple[Path, str]:

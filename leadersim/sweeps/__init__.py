@@ -15,10 +15,12 @@ from heapq import merge
 from pathlib import Path
 from typing import Any
 
-from analysis.summary.summary import SUMMARY_METRICS, Summary
+from analysis.summary.comparison import Purpose
+from analysis.summary.summary import SUMMARY_METRICS
 from analysis.sweep import Sweep
 from leadersim.arguments import Overrides, Seeds, Source, checked, seed_list, settings, sources, varied
 from leadersim.runner.notebook_progress import progress
+from leadersim.runner.single import run
 from leadersim.sweeps.dispatch import TARGET_S, Dispatch, Finished
 from leadersim.sweeps.grid import Configuration, Refused, Span, configurations
 from leadersim.sweeps.pools import DaskPool, LocalPool, Pool, cores
@@ -58,7 +60,7 @@ def sweep(
         vary: The values to try for each setting, such as `{"network.loss": ["0%", "5%"]}`.
         protocols: The names of the protocols to use. The default is each scenario's own.
         overrides: Values to change in all scenarios, such as `{"protocol.nodes": 7}`, as for `load`.
-        out: A directory in which to save Parquet files. The table and plot functions can read it.
+        out: A directory in which to save Parquet files. `leadersim.read` loads it.
         jobs: The number of worker processes. The default is one per core. It does not affect the results.
         scheduler: The address or scheduler file of a Dask cluster to use instead of local processes.
         resume: Whether to continue the sweep in `out` and run only what is missing there.
@@ -78,7 +80,7 @@ def sweep(
         [['0%', 0], ['0%', 1], ['1%', 0], ['1%', 1]]
     """
     planned = plan(scenarios, seeds=seeds, vary=vary, protocols=protocols, overrides=overrides)
-    return Sweep(_summaries(planned, out, jobs, scheduler, resume))
+    return _run(planned, out, jobs, scheduler, resume)
 
 
 @checked
@@ -128,7 +130,7 @@ def compare(
         raise UserError("compare(): expected two or more protocols")
     overrides = (*WITHOUT_CONDITIONS, *overrides)
     planned = plan(scenarios, seeds=seeds, vary=vary, protocols=protocols, overrides=overrides)
-    return Sweep(_summaries(planned, out, jobs, scheduler, resume), "compare")
+    return _run(planned, out, jobs, scheduler, resume, "compare")
 
 
 @checked
@@ -186,23 +188,30 @@ def tune(
     planned.require_one_scenario()
     for _, values, reason in refused:
         logging.getLogger("leadersim").warning("refused %s: %s", ", ".join(settings(values)), reason)
-    return Sweep(_summaries(planned, out, jobs, scheduler, resume), "tune", minimise)
+    return _run(planned, out, jobs, scheduler, resume, "tune", minimise)
 
 
-def _summaries(
-    planned: SweepPlan, out: Path | str | None, jobs: int | None, scheduler: str | None, resume: bool
-) -> list[Summary]:
-    """Run a sweep, and return the summary of each configuration, with the rows of all tables."""
+def _run(
+    planned: SweepPlan,
+    out: Path | str | None,
+    jobs: int | None,
+    scheduler: str | None,
+    resume: bool,
+    purpose: Purpose = "sweep",
+    goal: str = "downtime",
+) -> Sweep:
+    """Run a sweep, and keep the rows of all tables."""
     if resume and out is None:
         raise UserError("resume needs out, the directory of the sweep to continue")
-    store = None if out is None else planned.store(Path(out), resume)
+    store = None if out is None else planned.store(Path(out), resume, purpose, goal)
     summaries = {configuration.key: configuration.summary() for configuration in planned.configurations}
     with progress(
         f"{planned.planned} runs", lambda: sum(s.runs for s in summaries.values()) / planned.planned
     ):
         for batch in run_sweep(planned, store, jobs, scheduler):
             summaries[batch.configuration.key].add(batch.rows)
-    return list(summaries.values())
+    scenarios = {summaries[each.key]: each.load().as_dict() for each in planned.configurations}
+    return Sweep(list(scenarios), purpose, goal, planned.planned, scenarios, rerun=run)
 
 
 def plan(
@@ -262,10 +271,11 @@ class SweepPlan:
         expected = (c.metric for configuration in self.configurations for c in configuration.load().expect)
         return list(dict.fromkeys((*SUMMARY_METRICS, goal, *expected)))
 
-    def store(self, folder: Path, resume: bool) -> Store:
+    def store(self, folder: Path, resume: bool, purpose: Purpose = "sweep", goal: str = "downtime") -> Store:
         """Open and lock the output directory of this sweep."""
         store = Store(folder, self.identity)
-        store.open(resume)
+        described = [configuration.described() for configuration in self.configurations]
+        store.open(resume, purpose=purpose, goal=goal, planned=self.planned, configurations=described)
         return store
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import json
 import pickle
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from itertools import product
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from analysis.summary.summary import Summary
 from leadersim.arguments import Source
@@ -67,6 +67,18 @@ class Configuration:
     def summary(self) -> Summary:
         """Return an empty summary, to which the rows of this configuration can be added."""
         return Summary(self.scenario, self.protocol, self.varied, self.load().expect, self.replay)
+
+    def described(self) -> dict[str, Any]:
+        """Return what `analysis.sweep` needs to rebuild the summary and to repeat a run, as JSON values."""
+        scenario = self.load()
+        return {
+            "scenario": self.scenario,
+            "protocol": self.protocol,
+            "vary": self.varied,
+            "expect": [asdict(condition) for condition in scenario.expect],
+            "replay": self.replay(0),
+            "values": scenario.as_dict(),
+        }
 
     def replay(self, seed: int) -> str:
         """Return the shell command that replays one seed of this configuration."""

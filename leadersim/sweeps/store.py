@@ -82,8 +82,10 @@ class Store:
         self._identity = json.loads(json.dumps(identity))
         self._lock: ExitStack | None = None
 
-    def open(self, resume: bool) -> None:
+    def open(self, resume: bool, **described: Any) -> None:
         """Lock the directory until `close`, and start a new sweep in it or resume the same one.
+
+        `described` is added to `sweep.json`, so that `analysis.sweep` can summarise the directory.
 
         Raises:
             UserError: The directory is not writable or is locked, or it holds a sweep and either `resume` is
@@ -104,16 +106,11 @@ class Store:
                         path.unlink(missing_ok=True)
         elif any(self.spans()):
             raise UserError(f"{self.folder}: has parts of a sweep, but no sweep.json; take another directory")
-        else:
-            versions = {name: version(name) for name in ("numpy", "simpy", "pyarrow")}
-            versions["python"] = platform.python_version()
-            contents = {
-                "format": sweep_files.FORMAT,
-                "version": sweep_files.VERSION,
-                **self._identity,
-                "versions": versions,
-            }
-            write_text(description, json.dumps(contents, indent=2) + "\n")
+        versions = {name: version(name) for name in ("numpy", "simpy", "pyarrow")}
+        versions["python"] = platform.python_version()
+        contents = {"format": sweep_files.FORMAT, "version": sweep_files.VERSION, **self._identity}
+        contents |= {**described, "versions": versions}
+        write_text(description, json.dumps(contents, indent=2, default=str) + "\n")
 
     def close(self) -> None:
         """Release the lock on the directory."""
@@ -153,10 +150,9 @@ class Store:
 
     def _load(self, table: str, span: Span) -> list[Row]:
         try:
-            rows: list[Row] = sweep_files.read(self.folder, table, _part(span), COLUMNS[table]).to_pylist()
+            return sweep_files.read(self.folder, table, _part(span), COLUMNS[table])
         except TraceError as error:
             raise UserError(f"{error}; remove {part(span)} in runs/") from error
-        return rows
 
 
 def part(span: Span) -> str:

@@ -1,7 +1,7 @@
 // The lanes of a run. Colour identifies a leadership, pattern shows a node's condition, and red marks an anomaly.
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { type Drawing, type Excerpt, type Part, counted, excerptHue, hue, onHue, formatDuration } from './drawing';
+import { type Drawing, type Excerpt, type Part, counted, excerptHue, hue, onHue } from './drawing';
 import { type Layout, type Row, layout, ticks, useWidth } from './layout';
 
 interface Props {
@@ -41,7 +41,36 @@ export function Lanes({ drawing, fenced, open, onOpen, overlay, onBackground }: 
           {zoomButtons}
         </svg>
       )}
+      <Legend drawing={drawing} fenced={fenced} />
       {table}
+    </div>
+  );
+}
+
+/** What the nodes are, and the meaning of each symbol that is drawn. */
+function Legend({ drawing, fenced }: { drawing: Drawing; fenced?: boolean }) {
+  const keys = new Map<string, ComponentChildren>();
+  for (const part of drawing.parts) {
+    const [, role, condition, reign] = part;
+    const name = condition || { leads: 'leader', follows: reign < 0 ? 'no known leader' : 'follower', campaigns: 'candidate', serves: 'leader of the servers', none: '' }[role];
+    if (name !== 'not started' && !keys.has(name)) keys.set(name, <Segment x={0} to={22} y={7} part={part} thick={12} />);
+  }
+  const band = (kind: string) => <g class={`band ${kind}`}><rect class="cap" y="1" width="22" height="12" rx="3" /></g>;
+  const others: [name: string, isDrawn: unknown, symbol: ComponentChildren][] = [
+    ['no effective leader', drawing.outages.length, band('none')],
+    ['split brain', drawing.split_brain.length, band('split-brain')],
+    ['anomaly or violation', drawing.anomalies.length, band('anomaly')],
+    ['store, in the colour of its newest writer', drawing.resources.length && drawing.owners.length, <rect y="1" width="22" height="12" fill={hue(0)} />],
+    ['stale write', drawing.stale.length, <path class="stale-write" d="M11 0v14" />],
+    ['write rejected by fencing', drawing.refused.length, <><path class="write-path" d="M11 0v11" /><path class="fence" d="M0 12h22" /></>],
+    ['fencing', fenced && drawing.resources.length, <path class="fence" d="M0 7h22" />],
+    ['fault', drawing.faults.length, <rect x="1" y="1" width="20" height="12" rx="4" fill="none" stroke="var(--soft)" />],
+    ['show messages', drawing.excerpts.length, <path d="M12.6 8.6l3 3M13.2 6.2a3 3 0 1 1 -6 0a3 3 0 1 1 6 0" fill="none" stroke="var(--ink)" stroke-width="1.5" />],
+  ];
+  return (
+    <div class="legend" aria-hidden="true">
+      {[...keys, ...others.filter(([, isDrawn]) => isDrawn).map(([name, , symbol]) => [name, symbol])].map(([name, symbol]) => <span><svg width="22" height="14">{symbol}</svg>{name}</span>)}
+      <p>{drawing.roles.join(', ')}. Each leadership has its own colour, which its followers share.</p>
     </div>
   );
 }
@@ -62,17 +91,17 @@ function Axis({ g, end }: { g: Layout; end: number }) {
   ))}</>;
 }
 
-/** The labelled bands above the lanes: failovers, split brain and other anomalies. */
+/** The labelled bands above the lanes: outages, split brain and other anomalies. */
 function Annotations({ g, drawing }: { g: Layout; drawing: Drawing }) {
   const bands = [
-    ...drawing.failovers.map(([from, to]) => ({ kind: 'none', label: 'no leader', from, to })),
-    ...drawing.split_brain.map(([from, to]) => ({ kind: 'split-brain', label: 'split brain', from, to })),
-    ...drawing.anomalies.map(([at, label]) => ({ kind: 'anomaly', label, from: at, to: at })),
+    ...drawing.outages.map(([from, to, label, lasted]) => ({ kind: 'none', label, lasted, from, to })),
+    ...drawing.split_brain.map(([from, to, lasted]) => ({ kind: 'split-brain', label: 'split brain', lasted, from, to })),
+    ...drawing.anomalies.map(([at, label]) => ({ kind: 'anomaly', label, lasted: '', from: at, to: at })),
   ].sort((a, b) => a.from - b.from);
   let free = 0; // the x coordinate up to which labels have been placed
   return <>{bands.map((band, i) => {
-    const { kind, label, from, to } = band, x = g.x(from), w = Math.max(2, g.x(to) - x);
-    const length = to > from ? ` ${formatDuration(to - from)}` : '';
+    const { kind, label, lasted, from, to } = band, x = g.x(from), w = Math.max(2, g.x(to) - x);
+    const length = lasted && ` ${lasted}`;
     // Split brain can overlap a failover. The shorter band is then drawn as a line without a label.
     const under = bands.some((other) => other !== band && other.to - other.from > to - from && 2 * (Math.min(to, other.to) - Math.max(from, other.from)) > to - from);
     const next = bands.slice(i + 1).find((other) => other.to > to), room = next ? g.x(next.from) : g.width;
@@ -140,7 +169,7 @@ function Store({ g, row, drawing, fenced }: { g: Layout; row: Row; drawing: Draw
   const staleMarks = [...new Set(drawing.stale.map(([, at]) => `M${g.x(at).toFixed(0)} ${top}v14`))].join('');
   return (
     <g class="store">
-      <text class="name" x={g.left - 9} y={row.mid + 4} text-anchor="end">{g.narrow ? 'db' : 'store'}</text>
+      <text class="name" x={g.left - 9} y={row.mid + 4} text-anchor="end">{row.name}</text>
       {drawing.owners.map(([reign, from], i) => {
         const x = g.x(from), to = g.x(drawing.owners[i + 1]?.[1] ?? drawing.end);
         return <rect key={from} x={x} width={Math.max(0, to - x)} y={top} height="14" fill={hue(reign)} />;
@@ -200,7 +229,7 @@ function ScreenReaderTable({ drawing }: { drawing: Drawing }) {
   };
   const writes = (list: Drawing['stale'], what: string) => (list.length ? [`${counted(list.length, what)} ${span(list[0][1], list.at(-1)![1])}`] : []);
   const all = [
-    ...drawing.failovers.map(([from, to]) => `no leader for ${formatDuration(to - from)} ${span(from, to)}`), ...drawing.split_brain.map(([from, to]) => `split brain ${span(from, to)}`),
+    ...drawing.outages.map(([from, to, what, lasted]) => `${what}${lasted && ` of ${lasted}`} ${span(from, to)}`), ...drawing.split_brain.map(([from, to]) => `split brain ${span(from, to)}`),
     ...drawing.anomalies.map(([when, what]) => `${what} at ${at(when)}`), ...writes(stale, 'stale write'), ...writes(refused, 'refused write'),
   ];
   return (

@@ -22,8 +22,10 @@ export interface Drawing {
   parts: Part[];
   owners: [reign: number, from: number][];
   faults: Fault[];
-  failovers: [from: number, to: number][];
-  split_brain: [from: number, to: number][];
+  roles: string[];
+  /** Durations are text, so that they equal the summary's. An outage that did not end has none. */
+  outages: [from: number, to: number, what: string, length: string][];
+  split_brain: [from: number, to: number, length: string][];
   stale: [lane: number, at: number][];
   refused: [lane: number, at: number][];
   anomalies: [at: number, what: string][];

@@ -16,7 +16,7 @@ const MANY_NODES = 9; // with this many contenders, lanes are low and faults hav
 
 export function layout(drawing: Drawing, width: number): Layout {
   const narrow = width < 560, left = narrow ? 30 : 52, right = narrow ? 4 : 12, top = 32;
-  const names = [...drawing.nodes, ...(drawing.resources.length ? ['store'] : [])];
+  const names = [...drawing.nodes, ...drawing.resources.slice(0, 1)];
   const rows: Row[] = [];
   let y = top;
   names.forEach((name, i) => {

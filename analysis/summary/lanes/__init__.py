@@ -11,6 +11,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
+from analysis.formatting import format_duration
+from analysis.measures.facts import Facts
 from analysis.measures.metrics import ANOMALIES, Metrics
 from analysis.measures.split_brain import Leadership, leaderships
 from analysis.measures.state_history import bands, end_ns, nodes_of, started, stays
@@ -111,6 +113,45 @@ def _split(part: Part, heard: Sequence[tuple[int, int]]) -> Iterator[Part]:
     yield Part(part.node, part.role, part.condition, reign, since, part.to_ns)
 
 
+def roles(records: Sequence[Record]) -> list[str]:
+    """Return the entries of a legend that say what the nodes are, such as "n1..n3 contenders"."""
+    start = started(records)
+    by_role = {
+        "contender": start.contenders,
+        "coordination server": [node for node in start.servers if node not in start.contenders],
+        "store": start.resources,
+    }
+    return [
+        f"{nodes[0]}{f'..{nodes[-1]}' * (len(nodes) > 1)} {role}{'s' * (len(nodes) > 1)}"
+        for role, nodes in by_role.items()
+        if nodes
+    ]
+
+
+@dataclass(frozen=True, slots=True)
+class Outage:
+    """A period without an effective leader, with its name and its duration in words."""
+
+    from_ns: int
+    to_ns: int
+    what: str
+    length: str
+
+
+def outages(facts: Facts) -> list[Outage]:
+    """Return the outages, or the whole run if it never had a leader. A censored one shows no duration."""
+    if facts.first_leader_ns is None:
+        return [Outage(0, facts.duration_ns, "never had a leader", "")]
+    return [
+        Outage(each.from_ns, each.to_ns, each.kind, format_duration(each.duration_ns))
+        if each.recovered
+        else Outage(
+            each.from_ns, each.to_ns, "outage until the end" if facts.was_stopped else "not recovered", ""
+        )
+        for each in facts.outages
+    ]
+
+
 # Faults ------------------------------------------------------------------------------------------
 
 
@@ -177,8 +218,9 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
             [item.number, item.what, [lane[n] for n in item.nodes if n in lane], *_times(item)]
             for item in strikes(records)
         ],
-        "failovers": [_times(failover) for failover in facts.outages],
-        "split_brain": [[_us(since), _us(to)] for since, to in facts.timeline.split_brain],
+        "roles": roles(records),
+        "outages": [[*_times(period), period.what, period.length] for period in outages(facts)],
+        "split_brain": [[*_times(each), format_duration(each.duration_ns)] for each in facts.split_brain],
         "stale": [[lane[r.node], _us(r.at_ns)] for r in judged if r.is_stale],
         "refused": [[lane[r.node], _us(r.at_ns)] for r in judged if not r.accepted],
         "anomalies": [[_us(at_ns), text] for at_ns, text in _anomalies(records)],
@@ -201,7 +243,7 @@ def _span(led: Sequence[Leadership]) -> tuple[int, int]:
     return _us(led[0].from_ns), _us(led[-1].to_ns)
 
 
-_SHOWN = ("convergence", "stale_write", "exclusive_leadership")
+VISIBLE_IN_LANES = ("convergence", "stale_write", "exclusive_leadership")
 """The properties whose violation is visible in the lanes: no leader, stale writes and split brain."""
 
 
@@ -209,7 +251,7 @@ def _anomalies(records: Sequence[Record]) -> Iterator[tuple[int, str]]:
     """Yield the first occurrence of each kind of anomaly or violation that the lanes do not already show."""
     seen = set()
     for record in records:
-        if type(record) is Violated and record.property not in _SHOWN:
+        if type(record) is Violated and record.property not in VISIBLE_IN_LANES:
             name = record.property
         elif (
             type(record) is AnomalyDetected

@@ -102,7 +102,7 @@ def close_up(metrics: Metrics, excerpt: Excerpt | None) -> list[Any]:
     """
     data, run = drawing(metrics), metrics.facts.run
     excerpts = data["excerpts"]
-    failover_us = data["failovers"][0][0] if data["failovers"] else 0
+    failover_us = data["outages"][0][0] if data["outages"] else 0
     violations_us = {record.at_ns // 1000 for record in run.records if type(record) is Violated}
     stale = [i for i, item in enumerate(excerpts) if item[4] == STALE]
     violating = [i for i, item in enumerate(excerpts) if item[1] in violations_us]

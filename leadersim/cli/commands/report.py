@@ -11,13 +11,20 @@ from typing import Any
 
 import click
 
-from leadersim.cli.output.console import Exit, color_option, import_matplotlib, read_duration, say
+from leadersim.cli.output.console import (
+    Exit,
+    color_option,
+    find_modules_here,
+    import_matplotlib,
+    read_duration,
+    say,
+)
 from sim.errors import LeadersimError, UserError, one_line
 from sim.files import write_atomically, write_text
 
 # Duplicated from `analysis.plots`, so that --help does not import matplotlib. A test keeps them equal.
 KINDS = (
-    "lanes", "cdf", "tail", "phases", "availability", "incidents", "messages", "heatmap", "forest",
+    "lanes", "cdf", "tail", "phases", "availability", "split-brain", "messages", "heatmap", "forest",
     "latency",
 )  # fmt: skip
 _FORMULA = r"^(?=[=@]|[+-].*[(|!])"
@@ -34,12 +41,13 @@ PLOT_FORMATS = (".png", ".svg", ".pdf")
     "--kind", metavar="NAME",
     help=f"The plot: {', '.join(KINDS)}. For .csv, the table: runs, elections, outages ...",
 )  # fmt: skip
-@click.option("--by", metavar="COLUMN", help="Draw a curve or bar per value, such as protocol.")
+@click.option("--by", metavar="COLUMN", help="Draw a curve or bar per value of this column.")
 @click.option("--metric", metavar="NAME", help="The metric of a heatmap, or the duration for cdf and tail.")
 @click.option("--x", metavar="COLUMN", help="The horizontal axis of a heatmap.")
 @click.option("--y", metavar="COLUMN", help="The vertical axis of a heatmap.")
 @click.option("--from", "from_ns", metavar="TIME", type=read_duration, help="Start time of a .json trace.")
 @click.option("--to", "to_ns", metavar="TIME", type=read_duration, help="End time of a .json trace.")
+@click.option("--trust", is_flag=True, help="Allow a saved scenario to import code, to show its worst run.")
 @color_option
 def report(
     results: tuple[Path, ...],
@@ -47,6 +55,7 @@ def report(
     kind: str | None,
     from_ns: int | None,
     to_ns: int | None,
+    trust: bool,
     **draw: Any,
 ) -> Exit:
     """Export saved results as an HTML page, a plot, a CSV table or a Perfetto trace.
@@ -72,15 +81,21 @@ def report(
     for name, value in given.items():
         if value is not None and name not in accepted[suffix]:
             raise UserError(f"{name} has no effect on a {suffix} file")
+    if trust:
+        find_modules_here(None)
     try:
+        sources = _read(results, ("noted",) if suffix == ".html" else (), trust)
         if suffix == ".html":
-            _write_page(results, out)
+            import_matplotlib()
+            from analysis.report import report as page
+
+            write_text(out, page(sources))
         elif suffix == ".csv":
-            _write_table(results, out, kind or "runs")
+            _write_table(sources, out, kind or "runs")
         elif suffix == ".json":
-            _write_trace(results, out, from_ns or 0, to_ns)
+            _write_trace(sources, out, from_ns or 0, to_ns)
         else:
-            _draw(results, out, kind, draw)
+            _draw(sources, out, kind, draw)
     except LeadersimError:
         raise
     except Exception as error:
@@ -94,48 +109,42 @@ def report(
     return Exit.PASS
 
 
-def _write_page(results: Sequence[Path], out: Path) -> None:
-    """Write the HTML report: verdict, metrics, plots, faults, incidents and the message timeline."""
-    from sim.trace.files import without_collector
-
-    import_matplotlib()
-    with without_collector():
-        sources = _read(results, leave_out=("noted",))
-        from analysis.report import report as page
-
-        sweeps = [source for source in sources if isinstance(source, Path)]
-        write_text(out, page([source for source in sources if not isinstance(source, Path)], sweeps))
-
-
-def _write_table(results: Sequence[Path], out: Path, name: str) -> None:
+def _write_table(sources: Sequence[Any], out: Path, name: str) -> None:
     from analysis.measures.columns import TABLES
+    from analysis.tables import distributions, failovers
     from analysis.tables.per_run import table
 
-    if name not in TABLES:
-        raise UserError(f"--kind {name}: expected one of {', '.join(TABLES)}")
-    frame = table(_read(results), name)
+    tables = {each: partial(table, name=each) for each in TABLES} | {
+        "failovers": failovers,
+        "distributions": distributions,
+    }
+    if name not in tables:
+        raise UserError(f"--kind {name}: expected one of {', '.join(tables)}")
+    frame = tables[name](sources)
     column: str
     for column in frame.select_dtypes("string"):  # escape cells that a spreadsheet would run as formulas
         frame[column] = frame[column].str.replace(_FORMULA, "'", regex=True)
     write_text(out, frame.to_csv(index=False, lineterminator="\n"))
 
 
-def _write_trace(results: Sequence[Path], out: Path, from_ns: int, to_ns: int | None) -> None:
+def _write_trace(sources: Sequence[Any], out: Path, from_ns: int, to_ns: int | None) -> None:
+    from analysis.result import Result
+
     if to_ns is not None and to_ns < from_ns:
         raise UserError("--to comes before --from")
-    sources = _read(results)
-    if len(sources) != 1 or isinstance(sources[0], Path):
+    if len(sources) != 1 or not isinstance(sources[0], Result):
         raise UserError(f"-o {out}: expected the directory of one run; run one seed with --out")
     from analysis.report.perfetto import perfetto
 
     write_text(out, perfetto(sources[0], from_ns, to_ns))
 
 
-def _draw(results: Sequence[Path], out: Path, kind: str | None, options: Mapping[str, Any]) -> None:
+def _draw(sources: Sequence[Any], out: Path, kind: str | None, options: Mapping[str, Any]) -> None:
+    from analysis.result import Result
+
     if kind is not None and kind not in KINDS:
         raise UserError(f"--kind {kind}: expected one of {', '.join(KINDS)}")
-    sources = _read(results)
-    is_single_run = len(sources) == 1 and not isinstance(sources[0], Path)
+    is_single_run = len(sources) == 1 and isinstance(sources[0], Result)
     import_matplotlib()
     from analysis.plots import draw, save
 
@@ -145,18 +154,11 @@ def _draw(results: Sequence[Path], out: Path, kind: str | None, options: Mapping
     write_atomically(out, partial(save, plot, kind=out.suffix.lower().removeprefix(".")))
 
 
-def _read(paths: Sequence[Path], leave_out: Collection[str] = ()) -> list[Any]:
-    """Load the runs in these paths. A sweep is returned as its path, which the analysis reads itself.
+def _read(paths: Sequence[Path], leave_out: Collection[str], trusted: bool) -> list[Any]:
+    from leadersim.reporting import read
+    from sim.trace.files import without_collector
 
-    Raises:
-        UserError: A file cannot be read. The message names the file and the record.
-    """
-    from analysis.result import read
-    from analysis.tables.per_run import is_sweep
-
-    sources: list[Any] = []
-    for path in paths:
-        runs = path if is_sweep(path) else read(path, leave_out)
-        sources += runs if isinstance(runs, list) else [runs]
+    with without_collector():
+        sources = [read(path, leave_out, trusted=trusted) for path in paths]
     gc.freeze()  # the records live until exit, and scanning them for garbage takes a second
     return sources

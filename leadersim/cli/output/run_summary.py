@@ -20,6 +20,7 @@ from analysis.measures.metrics import ANOMALIES, METRICS, format_metric, headlin
 from analysis.measures.state_history import nodes_of, started
 from analysis.measures.verdict import bounds
 from analysis.summary.events import events
+from analysis.summary.lanes import roles
 from analysis.summary.summary import LABELS
 from leadersim.cli.output.console import Look, drawn
 from leadersim.cli.output.lanes import (
@@ -152,24 +153,8 @@ def _lanes(result: Result, look: Look) -> Parts:
         broken
     )
     yield Text("   ".join(keys), "dim")
-    yield from (Text(line, "dim") for line in _roles(result))
-
-
-def _roles(result: Result) -> Iterator[str]:
-    """Yield what the nodes are, unless all of them are contenders."""
-    start = started(result.records)
-    roles = {
-        "contender": start.contenders,
-        "coordination server": [node for node in start.servers if node not in start.contenders],
-        "store": start.resources,
-    }
-    named = [
-        f"{nodes[0]}{f'..{nodes[-1]}' * (len(nodes) > 1)} {role}{'s' * (len(nodes) > 1)}"
-        for role, nodes in roles.items()
-        if nodes
-    ]
-    if len(named) > 1:
-        yield "   ".join(named)
+    if len(named := roles(result.records)) > 1:
+        yield Text("   ".join(named), "dim")
 
 
 def _lanes_and_faults(result: Result, look: Look) -> Parts:

@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
 import { Lanes } from '../Lanes';
 import { ExcerptPanel } from '../ExcerptPanel';
-import { counted, hue, formatDuration } from '../drawing';
+import { hue } from '../drawing';
 import { layout } from '../layout';
 import { EditableFault, Suggestion, spansOf } from './EditableFault';
 import { Seeds } from './Seeds';
@@ -50,15 +50,13 @@ export function Page({ state }: { state: State }) {
 
 /** The protocol selector. Below each name is the outcome of the current faults on that protocol. */
 function Protocols({ state: { start, setup, view, outcomes } }: { state: State }) {
-  const total = (spans: [number, number][]) => spans.reduce((sum, [from, to]) => sum + to - from, 0);
-  const here: Outcome = [view.stale.length, total(view.split_brain), total(view.failovers)];
   return (
     <fieldset class="protocols">
       <legend class="sr-only">Protocol</legend>
       {Object.entries(start.protocols).map(([key, name]) => (
         <label key={key}>
           <input type="radio" name="protocol" checked={key === setup.protocol} onChange={() => change({ protocol: key })} />
-          <span class={key === setup.protocol || outcomes[key]?.of === setup ? '' : 'old'}>{name}<OutcomeLabel of={key === setup.protocol ? here : outcomes[key]?.outcome} /></span>
+          <span class={key === setup.protocol || outcomes[key]?.of === setup ? '' : 'old'}>{name}<OutcomeLabel of={key === setup.protocol ? view.outcome : outcomes[key]?.outcome} /></span>
         </label>
       ))}
     </fieldset>
@@ -67,24 +65,20 @@ function Protocols({ state: { start, setup, view, outcomes } }: { state: State }
 
 function OutcomeLabel({ of }: { of?: Outcome | string }) {
   if (!of || typeof of === 'string') return <small title={of}>{of ? 'cannot run this' : '…'}</small>;
-  const [stale, splitBrain, down] = of;
-  if (stale) return <small class="anomaly">{counted(stale, 'stale write')}</small>;
-  return <small>{down ? `no leader ${formatDuration(down)}` : splitBrain ? `split brain ${formatDuration(splitBrain)}` : 'no failover'}</small>;
+  if (of.topics.length) return <small class="anomaly" title={of.topics.join(', ')}>{of.topics.slice(0, 2).join(', ')}{of.topics.length > 2 && ' …'}</small>;
+  return <small>downtime {of.texts[2]}</small>;
 }
 
 /** The summary sentences of `leadersim run`, and a suggestion for what to try next. */
 function Headline({ state }: { state: State }) {
   const { setup, view, error } = state;
-  const hasAnomaly = view.stale.length > 0 || view.anomalies.length > 0;
-  // If fencing rejected writes, lead with that and not with the failover.
-  const [head, ...rest] = view.refused.length && !hasAnomaly ? view.answer.toReversed() : view.answer;
+  const [head, ...rest] = view.answer, isSerious = view.outcome.topics.length > 0;
   if (error) return <ErrorMessage error={error} />;
-  if (!setup.faults.length && !hasAnomaly && !view.failovers.length && view.reigns.length) return <NoFaults view={view} />;
-  const [, anomaly, detail] = (hasAnomaly && /^(.*?)(: .*)$/.exec(head)) || [];
+  if (!setup.faults.length && !isSerious && !view.outages.length && view.reigns.length) return <NoFaults view={view} />;
   return (
     <div class="headline" aria-live="polite">
-      <h1>{anomaly ? <><em>{anomaly}</em>{detail}</> : head}</h1>
-      <p>{rest.join(' ')}{view.stale.length > 0 && setup.fenced === false && <> The store accepted writes from a deposed leader. <button class="link" onClick={() => change({ fenced: true })}>Reject them with fencing tokens</button></>}</p>
+      <h1>{view.stale.length || view.anomalies.length ? <em>{head}</em> : head}</h1>
+      <p>{rest.join(' ')}{view.stale.length > 0 && setup.fenced === false && <> <button class="link" onClick={() => change({ fenced: true })}>Reject stale writes with fencing tokens</button></>}</p>
     </div>
   );
 }

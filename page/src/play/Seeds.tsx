@@ -1,25 +1,24 @@
 // A dot plot of the same faults under 100 seeds. Each dot opens its run.
-// The axis is stale writes if there are any, else split brain time if there is any, else the time without a leader.
-import { formatDuration } from '../drawing';
+// The axis is stale writes if there are any, else split brain time if there is any, else the downtime.
 import { ticks, useWidth } from '../layout';
 import type { Outcome } from './setup';
 import { SEED_COUNT, open } from './state';
 
 const DOT = 9, MAX_STACK = 12;
-const LABELS = ['stale writes', 'split brain for', 'no leader for'];
+const LABELS = ['stale writes', 'split brain', 'downtime'];
 
 export function Seeds({ runs, seed }: { runs: [seed: number, outcome: Outcome][]; seed: number }) {
   const [ref, width] = useWidth();
-  const by = [0, 1].find((i) => runs.some(([, outcome]) => outcome[i] > 0)) ?? 2;
-  const format = (value: number) => (by ? formatDuration(value) : value.toLocaleString('en'));
-  const sorted = [...runs].sort((a, b) => a[1][by] - b[1][by] || a[0] - b[0]), values = sorted.map(([, outcome]) => outcome[by]);
-  const max = values.at(-1) ?? 0, anomalous = runs.filter(([, outcome]) => outcome[0] > 0).length;
-  const range = values[0] === max ? format(max) : `${format(values[0])} to ${format(max)}`;
-  const left = 8, high = Math.max(max, by ? 1000 : 1), x = (value: number) => left + (value / high) * (width - left - 24);
+  const by = [0, 1].find((i) => runs.some(([, outcome]) => outcome.values[i] > 0)) ?? 2;
+  const sorted = [...runs].sort((a, b) => a[1].values[by] - b[1].values[by] || a[0] - b[0]), max = sorted.at(-1)?.[1].values[by] ?? 0;
+  const range = [...new Set([sorted[0], sorted.at(-1)].map((run) => run?.[1].texts[by]))].join(' to ');
+  const topics = runs.flatMap(([, outcome]) => outcome.topics);
+  const findings = [...new Set(topics)].map((topic) => `${topic} in ${topics.filter((other) => other === topic).length}`).join(', ');
+  const left = 8, high = Math.max(max, by ? 0.001 : 1), x = (value: number) => left + (value / high) * (width - left - 24);
   // When a column is full, further dots go in the next column towards the middle.
   const columns = new Map<number, number>();
   const dots = [...runs].sort((a, b) => a[0] - b[0]).map(([runSeed, outcome]) => {
-    let column = Math.round(x(outcome[by]) / DOT);
+    let column = Math.round(x(outcome.values[by]) / DOT);
     const aside = column * DOT > width / 2 ? -1 : 1;
     while ((columns.get(column) ?? 0) >= MAX_STACK) column += aside;
     const above = columns.get(column) ?? 0;
@@ -36,14 +35,14 @@ export function Seeds({ runs, seed }: { runs: [seed: number, outcome: Outcome][]
   return (
     <section class="seeds" ref={ref}>
       <p aria-live="polite"><b>{runs.length < SEED_COUNT ? `${runs.length} of ${SEED_COUNT} seeds` : `${SEED_COUNT} seeds`}: </b>
-        {anomalous ? <em>{anomalous} with stale writes</em> : runs.length ? 'no stale writes' : 'running'}{max > 0 && <>; {by ? `${LABELS[by]} ${range}` : `${range} per run`}</>}.</p>
+        {findings && <><em>{findings}</em>; </>}{runs.length ? `${LABELS[by]} ${range} per run` : 'running'}.</p>
       {width > 0 && runs.length > 0 && (
         <svg width={width} height={height + 22} tabindex={0} role="group" aria-label={`Seed ${seed}; the arrow keys open the next run`} onKeyDown={step}>
           <path class="ground" d={`M${left - 4} ${height}H${width - 16}`} />
-          {ticks(0, high, width < 560 ? 3 : 6).filter((v) => by || Number.isInteger(v)).map((v) => <text key={v} x={x(v)} y={height + 16} text-anchor={v ? 'middle' : 'start'}>{v || by === 0 ? format(v) : '0'}</text>)}
+          {ticks(0, high, width < 560 ? 3 : 6).filter((v) => by || Number.isInteger(v)).map((v) => <text key={v} x={x(v)} y={height + 16} text-anchor={v ? 'middle' : 'start'}>{+v.toPrecision(6)}{by ? ' s' : ''}</text>)}
           {dots.map(({ runSeed, outcome, column, above }) => (
-            <circle key={runSeed} role="button" tabindex={-1} aria-pressed={runSeed === seed} class={`${outcome[0] ? 'anomalous' : ''} ${runSeed === seed ? 'now' : ''}`} r="3.6" onClick={() => open(runSeed)}
-              cx={column * DOT + 4} cy={height - 6 - above * DOT}><title>{`Seed ${runSeed}: ${LABELS[by]} ${format(outcome[by])}`}</title></circle>
+            <circle key={runSeed} role="button" tabindex={-1} aria-pressed={runSeed === seed} class={`${outcome.topics.length ? 'anomalous' : ''} ${runSeed === seed ? 'now' : ''}`} r="3.6" onClick={() => open(runSeed)}
+              cx={column * DOT + 4} cy={height - 6 - above * DOT}><title>{`Seed ${runSeed}: ${LABELS[by]} ${outcome.texts[by]}`}</title></circle>
           ))}
         </svg>
       )}

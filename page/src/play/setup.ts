@@ -5,8 +5,9 @@ import type { Drawing, Message } from '../drawing';
 export interface FaultSetup { of: number | null; kind: string; moves: boolean; at: number | null; for: number | null; who: string[] | null }
 export interface Setup { protocol: string; seed: number; fenced: boolean | null; faults: FaultSetup[] }
 export interface Start { name: string; description: string; duration: number; protocols: Record<string, string>; setup: Setup }
-export interface RunView extends Drawing { answer: string[] }
-export type Outcome = [stale: number, split_brain: number, down: number];
+export interface RunView extends Drawing { answer: string[]; outcome: Outcome }
+/** The serious findings of a run, and its stale writes, split brain and downtime (in seconds) as numbers and as text. */
+export interface Outcome { topics: string[]; values: number[]; texts: string[] }
 export interface Calls {
   start: () => Start;
   draw: (setup: Setup) => RunView;
