@@ -14,5 +14,5 @@ expect:
   # Followers never talk to each other while there is a leader, so every link in use is intact.
   detail.leaderships: 1
   leader_changes: 0
-  detail.gaps.effective: 1 # before the first leader
+  outages: 0
   failed_writes: "<= 10%"

@@ -16,4 +16,4 @@ expect:
   leader_changes: 1
   detail.unforced_changes: 0
   # Five timeouts of 300 ms on a clock that is 5 % slow; see initial-election.
-  detail.election.elected.longest: < 1.6s
+  election_time: < 1.6s

@@ -14,5 +14,5 @@ preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
   # At 50 writes/s the leader writes, and dies, within 200 ms. A normal election follows; see initial-election.
-  detail.election.elected.longest: < 1.7s
+  election_time: < 1.7s
   detail.gaps.no_majority: 0s

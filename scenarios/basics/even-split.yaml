@@ -12,6 +12,6 @@ faults:
 preconditions: [detail.operations.info >= 1]
 expect:
   # A majority of four is three, so neither side elects a leader, and the old leader commits nothing.
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   detail.gaps.no_majority: ">= 5s"
   availability: "<= 75%"

@@ -14,6 +14,6 @@ expect:
   leader_changes: 0
   # Five timeouts of at most 300 ms. A round fails if two timers expire within one round trip of each other. With a
   # spread of 150 ms that happens in about 1 round in 10, so four failed rounds in a row occur once in 10,000 runs.
-  detail.election.elected.longest: < 1.5s
+  startup_time: < 1.5s
   # Only requests made before the first election are answered late.
   failed_writes: "<= 10%"

@@ -12,6 +12,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
-  detail.election.elected.longest: < 1.5s
+  election_time: < 1.5s
   # The vote request also goes to the old leader and takes at most 5 ms; winning the election takes at least 2 ms.
-  detail.stale_leaders.longest: < 5ms
+  stale_leader_time: < 5ms

@@ -9,9 +9,9 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s, clients: 2}
 faults:
   - {at: 7s..9s, partition: [[leader, c1], [others, c2]], for: 5s}
-preconditions: [leader_changes >= 1, detail.stale_leaders >= 1]
+preconditions: [leader_changes >= 1, stale_leader_time > 0s]
 expect:
-  detail.stale_leaders.longest: [3.5s, 5.1s]
+  stale_leader_time: [3.5s, 5.1s]
   # The old leader commits nothing, so c1's requests in the first 4 s time out after 1 s. That leaves about 100
   # commands with an unknown outcome.
   detail.operations.info: ">= 50"

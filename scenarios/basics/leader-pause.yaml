@@ -9,10 +9,10 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 7s..9s, pause: leader, for: 2s}
-preconditions: [leader_changes >= 1, detail.stale_leaders >= 1]
+preconditions: [leader_changes >= 1, stale_leader_time > 0s]
 expect:
   leader_changes: 1
-  detail.election.elected.longest: < 1.5s
+  election_time: < 1.5s
   # The overlap lasts from the election (less than 1.5 s into the pause) until the pause ends. Messages with the new
   # term are already queued when the old leader resumes.
-  detail.stale_leaders.longest: [500ms, 2s]
+  stale_leader_time: [500ms, 2s]

@@ -15,6 +15,6 @@ expect:
   # has 2400 heartbeats.
   detail.unforced_changes: 0
   # Five timeouts of at most 600 ms; see initial-election.
-  detail.election.elected.longest: < 3s
+  election_time: < 3s
   # Two elections of less than 3 s. Lost requests are retried after 300 ms, within the client timeout of 1 s.
   failed_writes: "<= 25%"

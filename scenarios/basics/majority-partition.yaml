@@ -9,11 +9,11 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, partition: [[minority with the leader], [others]], for: 5s}
-preconditions: [leader_changes >= 1, detail.stale_leaders >= 1]
+preconditions: [leader_changes >= 1, stale_leader_time > 0s]
 expect:
   # The overlap lasts from the election (less than 1.5 s into the partition) until the old leader learns the new
   # term. When the partition heals after 5 s, it sends a heartbeat within 50 ms and gets the reply within 10 ms.
-  detail.stale_leaders.longest: [3.5s, 5.1s]
-  detail.election.elected.longest: < 1.5s
+  stale_leader_time: [3.5s, 5.1s]
+  election_time: < 1.5s
   # Three servers were connected throughout.
   detail.gaps.no_majority: 0s

@@ -12,7 +12,7 @@ faults:
 preconditions: [detail.highest_term >= 16]
 expect:
   # Two of five servers cannot elect a leader.
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # They campaign at least every 300 ms, which is at least 15 times in the 4.7 s after the first timeout. Plain Raft
   # has no pre-vote to keep the term from growing.
   detail.highest_term: ">= 16"

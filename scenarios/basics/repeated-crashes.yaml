@@ -15,8 +15,8 @@ expect:
   leader_changes: 5
   detail.unforced_changes: 0
   # Five timeouts: see initial-election.
-  detail.election.elected.longest: < 1.5s
+  election_time: < 1.5s
   # A crashed leader cannot overlap with its successor; that takes a partition or a pause.
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # Six elections (one at the start) of less than 1.5 s each in 30 s.
   availability: ">= 70%"

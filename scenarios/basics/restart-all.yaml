@@ -14,6 +14,6 @@ preconditions: [detail.leaderships >= 2]
 expect:
   # All servers are down for 1 s, and their election timers restart afterwards.
   detail.gaps.no_majority: [1s, 1.1s]
-  detail.election.elected.longest: [1s, 2.5s]
+  election_time: [1s, 2.5s]
   # At most 1.5 s for each of the two elections (see initial-election), plus the time to the first commit.
   detail.gaps.with_majority: < 3.5s

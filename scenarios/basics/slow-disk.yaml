@@ -14,6 +14,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # Four servers have healthy disks, so the new leader does not wait for the slow one.
-  detail.election.elected.longest: < 1.5s
+  election_time: < 1.5s
   detail.gaps.no_majority: 0s
   failed_writes: "<= 20%"

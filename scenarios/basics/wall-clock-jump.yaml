@@ -16,5 +16,5 @@ expect:
   # A wall-clock step moves no timer, so the run is the same as without it.
   detail.leaderships: 1
   leader_changes: 0
-  detail.gaps.effective: 1 # before the first leader
+  outages: 0
   failed_writes: "<= 10%"

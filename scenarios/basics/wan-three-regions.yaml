@@ -24,7 +24,7 @@ preconditions: [leader_changes >= 1]
 expect:
   # Three timeouts of 2 s, plus round trips of up to 203 ms. With a spread of 1 s, two timers expire within a
   # one-way trip (0.1 s) of each other in about one round in four, so three failed rounds in a row are rare.
-  detail.election.elected.longest: < 7s
+  election_time: < 7s
   # A commit needs a second region, so it takes at least the shortest round trip between regions.
   detail.latency.p50: ">= 67ms"
   # Two elections of less than 7 s could take 14 s of 30. The first is shorter, since it has no failure to detect.

@@ -11,6 +11,6 @@ faults:
 preconditions: [leader_changes >= 2]
 expect:
   leader_changes: 2
-  detail.election.elected.longest: < 1s
-  # The interim coordinator is deposed without having failed, because the highest rank always leads.
-  detail.stale_leaders: 1
+  election_time: < 1s
+  # The highest rank leads as soon as it restarts. The interim coordinator also does until it is told so.
+  split_brain_incidents: 1

@@ -8,6 +8,6 @@ network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 10s, partition: [[n1, n2], [n3, n4, n5]], for: 10s}
-preconditions: [detail.stale_leaders >= 1]
+preconditions: [split_brain_incidents >= 1]
 expect:
-  detail.stale_leaders.longest: [8s, 11s]
+  split_brain_time: [8s, 11s]

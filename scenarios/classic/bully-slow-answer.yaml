@@ -8,6 +8,7 @@ network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 10s, degrade: {from: [n5], to: [n4], latency: 700ms}, for: 2s}
-preconditions: [detail.stale_leaders >= 1]
+preconditions: [split_brain_incidents >= 1]
 expect:
   leader_changes: ">= 2"
+  split_brain_incidents: ">= 1"

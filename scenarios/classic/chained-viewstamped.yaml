@@ -10,5 +10,5 @@ faults:
   - {at: 10s, partition: [[n1], [n3]], for: 15s, description: n2 hears both}
 preconditions: [detail.elections >= 2]
 expect:
-  detail.gaps.effective.longest: < 4s  # 8 rounds of 500 ms
+  longest_outage: < 4s  # 8 rounds of 500 ms
   leader_changes: "<= 2"

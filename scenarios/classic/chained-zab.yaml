@@ -14,4 +14,4 @@ preconditions: [detail.elections >= 1]
 expect:
   # n2 keeps following n3, which therefore keeps its quorum. The calibration (partial-connectivity) explains why.
   leader_changes: 0
-  detail.gaps.effective.longest: < 4s  # 8 times the leader timeout of 500 ms
+  longest_outage: < 4s  # 8 times the leader timeout of 500 ms

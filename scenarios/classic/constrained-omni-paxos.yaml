@@ -11,6 +11,6 @@ faults:
   - {at: 9700ms, cut: {from: [n1], to: [n2]}, for: 15300ms}
   - {at: 9700ms, cut: {from: [n2], to: [n1]}, for: 15300ms}
   - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, description: all but the leader hear n2}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
-  detail.gaps.effective.longest: < 4s  # 8 rounds of 500 ms
+  longest_outage: < 4s  # 8 rounds of 500 ms

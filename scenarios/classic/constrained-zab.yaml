@@ -12,8 +12,8 @@ faults:
   - {at: 9700ms, cut: {from: [n5], to: [n2]}, for: 15300ms}
   - {at: 9700ms, cut: {from: [n2], to: [n5]}, for: 15300ms}
   - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, description: all but the leader hear n2 that lacks entries}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
   # At least 95 % of the partition. Unanswered servers double their retry interval, so recovery can take as long
   # again.
-  detail.gaps.effective.longest: [">= 14.2s", "<= 31s"]
+  longest_outage: [">= 14.2s", "<= 31s"]

@@ -9,6 +9,6 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 1ms, campaign: n1}
   - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, description: all hear n2 and nobody else}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
-  detail.gaps.effective.longest: ">= 14.2s"  # 95 % of the partition
+  longest_outage: ">= 14.2s"  # 95 % of the partition

@@ -10,4 +10,4 @@ faults:
   - {at: 10s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.election.elected.longest: < 1s
+  election_time: < 1s

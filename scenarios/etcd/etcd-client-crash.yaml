@@ -10,6 +10,6 @@ faults:
   - {at: 12s, crash: leader, restart_after: 8s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # The TTL minus the age of the last keep-alive (at most 2 s), plus 0.5 s for the expiry scan, plus a commit.
-  detail.election.elected.longest: ["> 2.9s", "<= 5.6s"]
+  election_time: ["> 2.9s", "<= 5.6s"]

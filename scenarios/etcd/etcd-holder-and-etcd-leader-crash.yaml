@@ -10,6 +10,6 @@ faults:
   - {at: 12s, crash: [leader, service leader]}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # etcd's own election (1 to 3 s), plus the TTL and an election timeout (6 s), plus 0.5 s for the expiry scan.
-  detail.election.elected.longest: ["> 6.8s", "<= 9.6s"]
+  election_time: ["> 6.8s", "<= 9.6s"]

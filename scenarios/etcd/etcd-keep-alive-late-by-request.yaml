@@ -11,4 +11,4 @@ faults:
   - {when: {event: leader_elected}, delay: 10100ms, cut: {from: leader, to: servers}, for: 10s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s

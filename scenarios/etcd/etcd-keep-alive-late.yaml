@@ -13,5 +13,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # 1.5 s of delay, plus up to 1 s for the client's deadline loop, minus up to 0.5 s for the lessor's expiry scan.
-  detail.stale_leaders: ">= 1"
-  detail.stale_leaders.longest: [">= 1s", "<= 2.6s"]
+  split_brain_incidents: ">= 1"
+  split_brain_time: [">= 1s", "<= 2.6s"]

@@ -11,4 +11,4 @@ faults:
 preconditions: [detail.leaderships >= 1]
 expect:
   leader_changes: 0
-  detail.stale_leaders: 0
+  stale_leader_time: 0s

@@ -12,8 +12,8 @@ faults:
   - {every: 10s, first: 21s, pause: service leader, for: 4s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # Of every 10 s, an election takes up to 3 s, 2 s are lost since the last checkpoint (whole seconds, rounded up),
   # and the new leader adds 1 s. At least 4 of the 20 s elapse per round, so five rounds and part of another
   # suffice.
-  detail.election.elected.longest: [">= 21s", "<= 62s"]
+  election_time: [">= 21s", "<= 62s"]

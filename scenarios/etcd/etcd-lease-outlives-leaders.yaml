@@ -12,6 +12,6 @@ faults:
   - {every: 10s, first: 21s, pause: service leader, for: 4s}
 preconditions: [detail.elections >= 2]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # E09: no client is elected during the 121 s of leader changes, and then a full TTL has to pass.
   failover_time: ">= 140s"

@@ -7,6 +7,6 @@ seed: 1  # with a few other seeds, no two nodes check at the same time
 protocol: {name: etcd-naive-blind-put, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
-preconditions: [detail.stale_leaders.longest >= 5s]
+preconditions: [split_brain_time >= 5s]
 expect:
-  detail.violations.exclusive_leadership: ">= 0"
+  split_brain_incidents: ">= 1"

@@ -10,4 +10,4 @@ faults:
   - {at: 3s, crash: leader, restart_after: 1s}
 preconditions: [detail.leaderships >= 3]
 expect:
-  detail.stale_leaders: ">= 1"
+  split_brain_incidents: ">= 1"

@@ -8,5 +8,5 @@ network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 preconditions: [detail.leaderships >= 3]
 expect:
-  detail.stale_leaders: ">= 1"
-  detail.stale_leaders.longest: ">= 1s"
+  split_brain_incidents: ">= 1"
+  split_brain_time: ">= 1s"

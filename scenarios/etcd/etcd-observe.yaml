@@ -10,7 +10,7 @@ faults:
   - {at: 12s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   not_recovered: 0
   # At most the TTL plus the lessor's 0.5 s scan. Observers see the deletion at the same time as the next leader,
   # and then read the key.

@@ -13,4 +13,4 @@ expect:
   detail.violations: 0
   detail.violations.assumptions_broken: 1
   # The holder relies on the lease for 4.901 s of its clock, which is 6.535 s of real time.
-  detail.stale_leaders.longest: [1.5s, 1.54s]
+  split_brain_time: [1.5s, 1.54s]

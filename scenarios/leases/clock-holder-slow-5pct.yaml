@@ -14,4 +14,4 @@ expect:
   detail.violations.assumptions_broken: 1
   # The holder relies on the lease for 5 s x 0.99 / 1.01 = 4.901 s of its clock, which is 5.159 s of real time. The
   # next holder gets it after 5 s, plus a one-way trip, up to 10 ms until its poll, and a round trip.
-  detail.stale_leaders.longest: [130ms, 165ms]
+  split_brain_time: [130ms, 165ms]

@@ -14,4 +14,4 @@ expect:
   detail.violations.assumptions_broken: 1
   # The lease expires on the server after 4.762 s of real time, and on the holder after 4.901 s. Acquiring it takes
   # up to 12 ms.
-  detail.stale_leaders.longest: [115ms, 140ms]
+  split_brain_time: [115ms, 140ms]

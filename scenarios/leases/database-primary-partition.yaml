@@ -14,4 +14,4 @@ expect:
   detail.violations.assumptions_broken: 0
   # The old primary stops when its lease expires, before the next one can start.
   detail.anomalies.updates_overwritten: 0
-  detail.stale_leaders: 0
+  stale_leader_time: 0s

@@ -10,10 +10,10 @@ faults:
   - {at: 10s, crash: leader, restart_after: 10s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # The last renewal was at most a third of the lease, plus a round trip, before the crash. Contenders poll every
   # 200 ms.
-  detail.election.elected.longest: [1.9s, 3.3s]
+  election_time: [1.9s, 3.3s]
   # No jobs start during the outage, and the next leader catches up. No job is missed or runs twice.
   detail.anomalies.jobs_run_twice: 0
   detail.anomalies.jobs_missed: 0

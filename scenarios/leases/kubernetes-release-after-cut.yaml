@@ -13,5 +13,5 @@ expect:
   # The leader stops 12 s after its last renewal, as it would without a release, plus 5 s for the release request. A
   # standby may take over after 15 s. Polls are 2 s to 4.4 s apart, so with an unlucky seed none of the 24 is in
   # time.
-  detail.stale_leaders: ">= 1"
-  detail.stale_leaders.longest: < 2.1s
+  split_brain_incidents: ">= 1"
+  split_brain_time: < 2.1s

@@ -14,4 +14,4 @@ expect:
   detail.violations.assumptions_broken: 0
   # The leader acts until 3.1 s after the reply, which is 3.5 s after the renewal. Standbys wait at least 4 s from
   # the renewal, because they may miss those within the same second.
-  detail.stale_leaders: 0
+  stale_leader_time: 0s

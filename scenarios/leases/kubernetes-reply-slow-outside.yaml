@@ -14,5 +14,5 @@ expect:
   detail.violations: 0
   # The leader acts until 6 s after the renewal. A standby takes over after 5 s, plus up to two polls of 100 ms to
   # 220 ms.
-  detail.stale_leaders: 1
-  detail.stale_leaders.longest: [500ms, 1s]
+  split_brain_incidents: 1
+  split_brain_time: [500ms, 1s]

@@ -14,4 +14,4 @@ expect:
   detail.violations.assumptions_broken: 1
   # The leader acts for 12 s after its last renewal. The standby sees that renewal at its next poll, at most 2.2 s
   # later given its fast clock, and then waits 7.5 s and one more poll.
-  detail.stale_leaders.longest: [100ms, 4.5s]
+  split_brain_time: [100ms, 4.5s]

@@ -12,4 +12,4 @@ preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
   # 15 s on the fast clock is 12.1 s of real time. The leader gives up within 12 s of its last renewal.
-  detail.stale_leaders: 0
+  stale_leader_time: 0s

@@ -14,5 +14,5 @@ preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"
-  # The overlap lasts from a standby's next poll, up to 4.4 s after the step, until the leader has retried for 10 s.
-  detail.stale_leaders.longest: < 7s
+  # Split brain lasts from a standby's next poll, up to 4.4 s after the step, until the leader has retried for 10 s.
+  split_brain_time: < 7s

@@ -13,7 +13,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   detail.anomalies.duplicate_numbers: 0
   # The isolation of the leader leaves subscribers with a stale configuration for this long.
   detail.anomalies.staleness.max: [9s, 25s]

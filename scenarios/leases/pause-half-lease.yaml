@@ -13,6 +13,6 @@ preconditions: [detail.writes.accepted >= 100]
 expect:
   # When a pause begins, at most a third of the lease has elapsed (667 ms, plus a round trip).
   detail.violations.assumptions_broken: 0
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   stale_writes: 0
   leader_changes: 0

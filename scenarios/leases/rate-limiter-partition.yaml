@@ -14,4 +14,4 @@ expect:
   detail.violations.assumptions_broken: 0
   detail.anomalies.admitted_over_limit: 0
   detail.anomalies.refused_below_limit: < 3
-  detail.stale_leaders: 0
+  stale_leader_time: 0s

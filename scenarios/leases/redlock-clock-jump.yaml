@@ -15,4 +15,4 @@ expect:
   stale_writes: "> 0"
   # Redlock assumes that clocks agree to about 1%.
   detail.violations.assumptions_broken: ">= 1"
-  detail.stale_leaders.longest: ">= 2s"
+  split_brain_time: ">= 2s"

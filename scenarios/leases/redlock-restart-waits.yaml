@@ -14,4 +14,4 @@ faults:
 preconditions: [detail.writes.accepted >= 50]
 expect:
   detail.violations.assumptions_broken: 0
-  detail.stale_leaders: 0
+  stale_leader_time: 0s

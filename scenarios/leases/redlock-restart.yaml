@@ -15,4 +15,4 @@ preconditions: [leader_changes >= 1]
 expect:
   split_brain_time: "> 0s"
   stale_writes: "> 0"
-  detail.stale_leaders: ">= 1"
+  stale_leader_time: "> 0s"

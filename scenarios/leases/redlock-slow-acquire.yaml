@@ -17,4 +17,4 @@ expect:
   detail.violations.assumptions_broken: ">= 1"
   # n1 connects to the five nodes and asks them in sequence, and counts 2 s from the last reply, which arrives 2.5 s
   # after the start. The lock has expired on three nodes after 3.25 s, and n2, which retries every 200 ms, acquires it.
-  detail.stale_leaders.longest: [1s, 1.3s]
+  split_brain_time: [1s, 1.3s]

@@ -15,4 +15,4 @@ expect:
   detail.violations.assumptions_broken: ">= 1"
   # The leader acts for 27 s after its last renewal. A standby takes over after 15 s, plus up to two polls of 2 s to
   # 4.4 s.
-  detail.stale_leaders.longest: [3s, 14s]
+  split_brain_time: [3s, 14s]

@@ -16,4 +16,4 @@ expect:
   # Timing the lease from the reply breaks an assumption, so the overlap is not counted as a bug in the protocol.
   detail.violations.assumptions_broken: ">= 1"
   # The reply took 1.2 s, so the holder acts for 1.2 s too long. Subtract the time until the next poll.
-  detail.stale_leaders.longest: [900ms, 1.2s]
+  split_brain_time: [900ms, 1.2s]

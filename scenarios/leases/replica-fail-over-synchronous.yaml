@@ -13,5 +13,5 @@ faults:
 preconditions: [detail.operations.ok >= 300]
 expect:
   detail.violations.assumptions_broken: 0
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   detail.anomalies: 0

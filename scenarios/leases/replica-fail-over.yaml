@@ -12,6 +12,6 @@ faults:
   - {at: 3s, crash: s1}
 preconditions: [detail.leaderships >= 2]
 expect:
-  detail.stale_leaders: ">= 1"
+  stale_leader_time: "> 0s"
   # The replica has no record of the lease, so terms restart and fencing cannot distinguish the two holders.
   same_term: ">= 1"

@@ -13,7 +13,7 @@ preconditions: [leader_changes >= 1]
 expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"
-  # The overlap lasts until the old holder's next renewal fails, up to 1 s later.
-  detail.stale_leaders.longest: < 1.1s
+  # Split brain lasts until the old holder's next renewal fails, up to 1 s later.
+  split_brain_time: < 1.1s
   # Two jobs are due per second, so whether one causes a stale write depends on the seed.
   stale_writes: 0..3

@@ -11,6 +11,6 @@ faults:
 preconditions: [detail.elections >= 2]
 expect:
   detail.violations.assumptions_broken: 0
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # The cost is an outage from the end of the old lease to the end of the wait.
   detail.gaps.claimed: 2

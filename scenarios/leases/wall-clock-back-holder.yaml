@@ -14,4 +14,4 @@ expect:
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"
   # 4 s, minus the time until the next poll and the drift margin.
-  detail.stale_leaders.longest: [3.8s, 4s]
+  split_brain_time: [3.8s, 4s]

@@ -16,6 +16,6 @@ expect:
   # The holders overwrite each other's writes.
   lost_writes: "> 0"
   detail.violations.assumptions_broken: ">= 1"
-  detail.stale_leaders: ">= 1"
+  split_brain_incidents: ">= 1"
   # The critical section takes 1 s, and the new holder enters before the old one has left.
   detail.anomalies.two_in_critical_section: ">= 1"

@@ -15,5 +15,5 @@ expect:
   # A new leader is elected each time. If n2 wins it stays; if n1 wins it lasts until n3's next campaign. Omni-Paxos
   # (Table 1 and its artifact) reports recovery within 8 election timeouts of 500 ms. Split votes double that once
   # in a few hundred runs.
-  detail.gaps.effective.longest: < 8s
+  longest_outage: < 8s
 liveness: {heal_at: 23s, within: 4s}

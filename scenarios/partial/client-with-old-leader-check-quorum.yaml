@@ -15,6 +15,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The old leader steps down within two timeouts of 150 ms.
-  detail.stale_leaders.longest: < 300ms
+  stale_leader_time: < 300ms
   failed_writes: ">= 40%"
 liveness: {heal_at: 14s, within: 4s}

@@ -13,8 +13,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The others elect a new leader, and n1 believes that it leads until the partition heals.
-  detail.stale_leaders: ">= 1"
-  detail.stale_leaders.longest: ">= 9s"
+  stale_leader_time: ">= 9s"
   # Writes fail for 10 of the 18 s, as do those that were pending.
   failed_writes: ">= 40%"
 liveness: {heal_at: 14s, within: 4s}

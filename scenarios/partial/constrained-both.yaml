@@ -15,10 +15,10 @@ faults:
   - {at: 1700ms, cut: {from: n1, to: n2}, for: 20300ms}
   - {at: 1700ms, cut: {from: n2, to: n1}, for: 20300ms}
   - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 20s, description: all but the leader hear n2 that lacks entries}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
   # Howard and Abraham conclude that pre-vote and CheckQuorum make Raft live; Omni-Paxos gives this counterexample.
   # Only n2 has a quorum, and only the others have an up-to-date log. A Raft leader needs both (Raft §5.4.1). The
   # outage lasts for at least 95 % of the 20 s partition.
-  detail.gaps.effective.longest: ">= 19s"
+  longest_outage: ">= 19s"
 liveness: {heal_at: 23s, within: 4s}

@@ -17,5 +17,5 @@ expect:
   # The follower's term deposes the leader only once, when it receives messages again at 13 s.
   detail.highest_term: ">= 33"
   detail.elections: 1..2
-  detail.gaps.effective.longest: < 2s
+  longest_outage: < 2s
 liveness: {heal_at: 14s, within: 4s}

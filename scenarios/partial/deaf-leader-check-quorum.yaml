@@ -16,5 +16,5 @@ preconditions: [leader_changes >= 1]
 expect:
   # The old leader steps down within two timeouts of 150 ms, and another is elected within two more rounds of
   # 300 ms.
-  detail.gaps.effective.longest: < 1s
+  longest_outage: < 1s
 liveness: {heal_at: 14s, within: 4s}

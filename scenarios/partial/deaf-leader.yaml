@@ -10,9 +10,9 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, isolate: n1, direction: in, for: 10s}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
   # Followers never time out, and nothing is acknowledged.
   leader_changes: 0
-  detail.gaps.effective.longest: ">= 9500ms"
+  longest_outage: ">= 9500ms"
 liveness: {heal_at: 14s, within: 4s}

@@ -14,5 +14,5 @@ faults:
 preconditions: [detail.elections >= 2]
 expect:
   # Each outage is short, because the third server votes for whichever side campaigns.
-  detail.gaps.effective.longest: < 8s
+  longest_outage: < 8s
 liveness: {heal_at: 66s, within: 8s}

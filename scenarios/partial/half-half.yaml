@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 3s, partition: [[n1, n2], [n3, n4]], for: 10s}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
   # Two of four is not a majority, so no protocol could serve during these 10 s.
   detail.gaps.no_majority: ">= 9900ms"

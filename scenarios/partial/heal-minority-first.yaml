@@ -11,7 +11,7 @@ faults:
   - {at: 0s, campaign: n1}
   - {at: 2s, partition: [[n1, n2], [n3], [n4], [n5]], for: 5s, description: two and three times one}
   - {at: 7s, partition: [[n1, n2], [n3, n4], [n5]], for: 5s, description: two and two and one}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
   # No side has a majority for 10 s.
   detail.gaps.no_majority: ">= 9900ms"

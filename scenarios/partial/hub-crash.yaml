@@ -11,7 +11,7 @@ faults:
   - {at: 0s, campaign: n1}
   - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 11s}
   - {at: 6s, crash: n2, restart_after: 7s}
-preconditions: [leader_changes >= 1, detail.gaps.effective >= 2]
+preconditions: [leader_changes >= 1, outages >= 1]
 expect:
   # For the 7 s from the crash to the heal, no two servers are connected.
   detail.gaps.no_majority: ">= 6900ms"

@@ -15,6 +15,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The others time out within 300 ms; the new leader's first message reaches the old one within 5 ms of its election.
-  detail.stale_leaders.longest: < 100ms
-  detail.gaps.effective.longest: < 2s
+  stale_leader_time: < 100ms
+  longest_outage: < 2s
 liveness: {heal_at: 14s, within: 4s}

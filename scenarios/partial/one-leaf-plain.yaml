@@ -16,5 +16,5 @@ preconditions: [leader_changes >= 1]
 expect:
   # Howard and Abraham, 2020, second example. n2 relays every term, so n4 disrupts the others until one of them
   # wins, which happens in one round in two or three.
-  detail.gaps.effective.longest: < 15s
+  longest_outage: < 15s
 liveness: {heal_at: 23s, within: 4s}

@@ -12,10 +12,10 @@ faults:
   - {at: 1s, power_off: n5}
   # n1, n2 and n3 are fully connected. Only n2 also reaches the leader.
   - {at: 2s, partition: [[n4], [n1, n3]], for: 20s}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
   # Howard and Abraham, 2020, second example. The outage lasts for at least 95 % of the 20 s partition.
-  detail.gaps.effective.longest: ">= 19s"
+  longest_outage: ">= 19s"
   leader_changes: 0
   detail.elections: 1
 liveness: {heal_at: 23s, within: 4s}

@@ -17,5 +17,5 @@ preconditions: [leader_changes >= 1]
 expect:
   # Omni-Paxos (Table 1 and its artifact) reports recovery within 8 election timeouts of 500 ms. Split votes double
   # that once in a few hundred runs.
-  detail.gaps.effective.longest: < 8s
+  longest_outage: < 8s
 liveness: {heal_at: 23s, within: 4s}

@@ -10,10 +10,10 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 20s, description: all hear n2 and nobody else}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
   # The outage lasts for at least 95 % of the 20 s partition.
-  detail.gaps.effective.longest: ">= 19s"
+  longest_outage: ">= 19s"
   # The leader has no quorum, but nothing makes it step down. After the heal, a pre-vote beats its heartbeat with 4
   # seeds in 100.
   leader_changes: "<= 1"

@@ -18,4 +18,4 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The old leader may overlap with its successor for up to 11 ticks, but it answers no reads in that time.
-  detail.stale_leaders.longest: < 1.15s
+  stale_leader_time: < 1.15s

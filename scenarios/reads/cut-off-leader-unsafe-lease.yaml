@@ -20,4 +20,4 @@ expect:
   # The leader is replaced one election timeout (10 ticks) after the partition at the earliest, and steps down after
   # two at the latest. It may therefore serve stale reads for 11 ticks (2 x 10 - 9, since a follower's first tick
   # may come at once).
-  detail.stale_leaders.longest: < 1.15s
+  stale_leader_time: < 1.15s

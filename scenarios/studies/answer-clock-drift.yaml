@@ -17,5 +17,5 @@ expect:
   detail.violations.assumptions_broken: ">= 1"
   # The holder relies on the lease for almost 10 s of its clock, which is 13.2 s of real time. The others poll once
   # a second.
-  detail.stale_leaders.longest: [2s, 3.5s]
+  split_brain_time: [2s, 3.5s]
   stale_writes: ">= 1"

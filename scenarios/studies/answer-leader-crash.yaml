@@ -13,4 +13,4 @@ preconditions: [leader_changes >= 1]
 expect:
   # A crashed leader cannot make stale writes.
   stale_writes: 0
-  detail.election.elected.longest: < 1s
+  election_time: < 1s

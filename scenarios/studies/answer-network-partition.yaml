@@ -14,5 +14,5 @@ expect:
   # The majority rule holds: no term has two leaders.
   same_term: 0
   # In plain Raft the old leader still reaches the store, and writes ten times a second for most of 70 s.
-  detail.stale_leaders.longest: [60s, 71s]
+  split_brain_time: [60s, 71s]
   stale_writes: ">= 500"

@@ -11,4 +11,4 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The second leader is elected before the run ends.
-  detail.election.elected.longest: < 1s
+  election_time: < 1s

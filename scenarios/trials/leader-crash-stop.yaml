@@ -11,4 +11,4 @@ faults:
 stop_when: {event: leader_elected, nth: 2}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.election.elected.longest: < 1s
+  election_time: < 1s

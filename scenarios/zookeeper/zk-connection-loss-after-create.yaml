@@ -11,6 +11,6 @@ faults:
   - {at: 30s, crash: leader, restart_after: 15s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # A second znode of the same candidate would block the queue for as long as that candidate lives.
-  detail.election.elected.longest: "< 10s"
+  election_time: "< 10s"

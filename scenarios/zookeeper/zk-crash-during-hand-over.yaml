@@ -12,6 +12,6 @@ faults:
   - {at: 14s, crash: service leader, restart_after: 5s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # 2 s until the second crash, an election of 0.3 s to 0.6 s, and 4 s rounded up to a 2 s tick.
-  detail.election.elected.longest: ["> 6.2s", "< 9s"]
+  election_time: ["> 6.2s", "< 9s"]

@@ -10,4 +10,4 @@ faults:
   - {at: 12s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s

@@ -11,6 +11,6 @@ faults:
   - {at: 12s, crash: leader, restart_after: 5s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # finalizeWait, one connection retry, and the five steps that start a new leader; rarely a second round of votes.
-  detail.election.elected.longest: ["> 200ms", "< 1s"]
+  election_time: ["> 200ms", "< 1s"]

@@ -14,4 +14,4 @@ expect:
   # The leader checks its followers once per tick, so after resuming it leads for at most one more tick.
   stale_leader_time: "< 14s"
   # Five ticks minus the age of the last ping, plus an election.
-  detail.election.elected.longest: ["> 9s", "< 11s"]
+  election_time: ["> 9s", "< 11s"]

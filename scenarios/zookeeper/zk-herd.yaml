@@ -9,7 +9,7 @@ faults:
   - {at: 6s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # Sixty join one by one, and every join and the departure notify all waiters: 60 x 60 / 2 events, and as many
   # reads.
   detail.messages: "> 8000"

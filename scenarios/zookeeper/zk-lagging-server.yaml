@@ -9,6 +9,7 @@ faults:
   # n1 reaches only s1. s1 is partitioned for 8 s, less than syncLimit ticks. n1 moves to s2, where it sees a newer
   # state, and then back to s1, which is still partitioned.
   - {at: 0s, cut: {from: n1, to: [s2, s3]}, for: 14s}
+  - {at: 0s, crash: n2, restart_after: 5s}  # it joins the queue last, so its second crash leaves the leader in place
   - {at: 10s, cut: {from: [s2, s3], to: s1}, for: 8s}
   - {at: 10s, cut: {from: s1, to: [s2, s3]}, for: 8s}
   - {at: 14s, cut: {from: n1, to: s1}, for: 3s}
@@ -17,4 +18,4 @@ faults:
   - {at: 26s, crash: leader, restart_after: 5s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s

@@ -20,4 +20,4 @@ faults:
   - {at: 23001ms, crash: [s1, s2], restart_after: 1s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s

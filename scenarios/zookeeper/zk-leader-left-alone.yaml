@@ -23,5 +23,5 @@ expect:
   # s3 last heard from s2 between 21 s and 22.5 s, and gives up 20 s later at the end of a 2 s tick, between 41 s
   # and 45 s. The others have a leader by 25 s, which expires n1's session after 12 s and less than a tick, so by
   # 39 s.
-  detail.stale_leaders: 1
-  detail.stale_leaders.longest: ["> 2s", "< 9s"]
+  split_brain_incidents: 1
+  split_brain_time: ["> 2s", "< 9s"]

@@ -15,4 +15,4 @@ faults:
   - {at: 30s, cut: {from: [s2, s3], to: s1}, for: 50s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s

@@ -16,6 +16,6 @@ faults:
   - {at: 22s, crash: leader, restart_after: 30s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # The session timeout, a tick, and two reads of 1.1 s for each of at most three znodes.
-  detail.election.elected.longest: "< 20s"
+  election_time: "< 20s"

@@ -13,5 +13,5 @@ faults:
 # The leader is occasionally Disconnected, and continues in the same term when it reconnects.
 preconditions: [detail.leaderships >= 2]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   leader_changes: 0

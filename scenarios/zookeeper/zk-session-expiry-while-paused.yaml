@@ -9,6 +9,6 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: external-store, rate: 20/s, fenced: true}
 faults:
   - {at: 12s, pause: leader, for: 12s}
-preconditions: [leader_changes >= 1, detail.stale_leaders >= 1]
+preconditions: [leader_changes >= 1, stale_leader_time > 0s]
 expect:
   stale_writes: 0

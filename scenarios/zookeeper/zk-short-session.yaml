@@ -16,5 +16,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # s1 waits 10 s for s3, and n1 stays connected to it. n1's session expires 4 to 6 s into the partition.
-  detail.stale_leaders: 1
-  stale_leader_time: ["> 2s", "< 8s"]
+  split_brain_incidents: 1
+  split_brain_time: ["> 2s", "< 8s"]

@@ -13,5 +13,5 @@ faults:
   - {at: 20s..22s, partition: [[leader], [others]], for: 3s}
 preconditions: [leader_changes >= 2]
 expect:
-  detail.election.elected.longest: < 1s
+  election_time: < 1s
   failed_writes: "<= 5%"

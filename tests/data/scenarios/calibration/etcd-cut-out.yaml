@@ -12,4 +12,4 @@ preconditions: [leader_changes >= 1]
 expect:
   detail.election.elected.longest: ">= 800ms"
   # The new leader's first message deposes it, unless CheckQuorum already has.
-  detail.stale_leaders.longest: "< 10ms"
+  stale_leader_time: "< 10ms"

@@ -13,6 +13,6 @@ faults:
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # The TTL minus the age of the last keep-alive (at most 2 s), plus 0.5 s for the scan.
   detail.election.elected.longest: "<= 5510ms"

@@ -12,6 +12,6 @@ faults:
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: 0
+  stale_leader_time: 0s
   # The TTL minus the age of the last renewal, plus the time until the next poll.
   detail.election.elected.longest: "<= 3.3s"

@@ -25,4 +25,4 @@ expect:
   # The old leader stays for up to two election timeouts. The others elect after one at the earliest, minus a tick
   # of 100 ms.
   detail.stale_leaders: 0..1
-  detail.stale_leaders.longest: <= 1200ms
+  stale_leader_time: <= 1200ms

@@ -14,5 +14,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The overlap lasts from the election, 2 to 4 s into the partition, until the heal.
-  detail.stale_leaders.longest: ">= 2s"
+  stale_leader_time: ">= 2s"
 liveness: {heal_at: 15s, within: 5s}

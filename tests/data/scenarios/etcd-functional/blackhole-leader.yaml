@@ -15,6 +15,6 @@ preconditions: [leader_changes >= 1]
 expect:
   # The quorum check runs every second, and fails after a second without replies. The others elect after 900 ms at
   # the earliest.
-  detail.stale_leaders.longest: <= 1200ms
-  detail.gaps.effective.longest: < 5s
+  stale_leader_time: <= 1200ms
+  longest_outage: < 5s
 liveness: {heal_at: 15s, within: 5s}

@@ -12,7 +12,7 @@ faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, degrade: {from: n1, latency: {uniform: [900ms, 1500ms]}}, for: 6s}
   - {at: 3s, degrade: {from: [n2, n3], to: n1, latency: {uniform: [900ms, 1500ms]}}, for: 6s}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
-  detail.gaps.effective.longest: < 8s
+  longest_outage: < 8s
 liveness: {heal_at: 15s, within: 5s}

@@ -13,5 +13,5 @@ faults:
   - {at: 3s, disk: {of: leader, stall: true}, for: 5s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.gaps.effective.longest: < 5s
+  longest_outage: < 5s
 liveness: {heal_at: 15s, within: 5s}

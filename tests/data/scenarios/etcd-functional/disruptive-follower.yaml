@@ -14,5 +14,5 @@ faults:
 preconditions: [detail.elections >= 2]
 expect:
   detail.elections: 2
-  detail.gaps.effective.longest: < 4s
+  longest_outage: < 4s
 liveness: {heal_at: 15s, within: 5s}

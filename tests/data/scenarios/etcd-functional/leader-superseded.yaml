@@ -14,5 +14,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # It would learn of its successor only after the heal, but CheckQuorum makes it step down earlier.
-  detail.stale_leaders.longest: < 1s
+  stale_leader_time: < 1s
 liveness: {heal_at: 15s, within: 5s}

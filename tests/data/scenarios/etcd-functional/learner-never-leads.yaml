@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, crash: [n1, n2], restart_after: 5s}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
-  detail.gaps.effective.longest: ">= 4900ms"
+  longest_outage: ">= 4900ms"
 liveness: {heal_at: 15s, within: 5s}

@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {when: {event: saving, nth: 40}, times: 5, crash: that node, restart_after: 500ms}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
   same_term: 0
 liveness: {heal_at: 15s, within: 5s}

@@ -14,5 +14,5 @@ faults:
   - {at: 4s, campaign: [n2, n3]}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.gaps.effective.longest: < 8s
+  longest_outage: < 8s
 liveness: {heal_at: 15s, within: 5s}

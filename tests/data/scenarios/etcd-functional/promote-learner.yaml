@@ -13,7 +13,7 @@ faults:
   - {at: 3s, members: {voters: n4}}
   - {at: 6s, crash: n2, restart_after: 8s}
   - {at: 9s, crash: leader, restart_after: 2s}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
   # From 9 s to 11 s two of four voters are down.
   detail.gaps.no_majority: ">= 1900ms"

@@ -18,4 +18,4 @@ faults:
 preconditions: [detail.operations >= 100]
 expect:
   detail.elections: 1
-  detail.gaps.effective.longest: < 500ms
+  longest_outage: < 500ms

@@ -13,4 +13,4 @@ faults:
   - {at: 3s, members: {remove: leader}}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.gaps.effective.longest: < 5s
+  longest_outage: < 5s

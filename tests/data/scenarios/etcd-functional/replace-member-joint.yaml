@@ -17,4 +17,4 @@ preconditions: [detail.operations >= 100]
 expect:
   # n1 and n4 are a majority of the new members.
   detail.elections: 1
-  detail.gaps.effective.longest: < 500ms
+  longest_outage: < 500ms

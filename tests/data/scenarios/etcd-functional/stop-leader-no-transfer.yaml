@@ -14,5 +14,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # Nobody campaigns before nine ticks; two timeouts of a second, and more if votes are split.
-  detail.gaps.effective.longest: 700ms..4s
+  longest_outage: 700ms..4s
 liveness: {heal_at: 15s, within: 5s}

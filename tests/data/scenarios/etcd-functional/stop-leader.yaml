@@ -14,5 +14,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # Two round trips of up to 2 ms and two writes of some milliseconds, instead of a timeout of a second.
-  detail.gaps.effective.longest: < 100ms
+  longest_outage: < 100ms
 liveness: {heal_at: 15s, within: 5s}

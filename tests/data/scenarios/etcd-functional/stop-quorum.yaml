@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, stop: majority, restart_after: 4s}
-preconditions: [detail.gaps.effective >= 1]
+preconditions: [outages >= 1]
 expect:
   # There is no majority for 4 s, minus up to 1 s in which a stopping leader waits for its transfer.
   detail.gaps.no_majority: ">= 2900ms"

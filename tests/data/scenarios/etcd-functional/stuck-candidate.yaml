@@ -15,5 +15,5 @@ preconditions: [detail.elections >= 2]
 expect:
   detail.elections: 2
   detail.highest_term: ">= 5"
-  detail.gaps.effective.longest: < 4s
+  longest_outage: < 4s
 liveness: {heal_at: 15s, within: 5s}

@@ -15,5 +15,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
-  detail.gaps.effective.longest: < 500ms
+  longest_outage: < 500ms
 liveness: {heal_at: 15s, within: 5s}

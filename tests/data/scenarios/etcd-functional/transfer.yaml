@@ -15,5 +15,5 @@ preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
   detail.highest_term: 2
-  detail.gaps.effective.longest: < 100ms
+  longest_outage: < 100ms
 liveness: {heal_at: 15s, within: 5s}

@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 2s, isolate: majority without the leader, for: 2s}
-preconditions: [detail.gaps.effective >= 2]
+preconditions: [outages >= 1]
 expect:
   detail.gaps.no_majority: ">= 1900ms"
   # No client was told that these commands succeeded.

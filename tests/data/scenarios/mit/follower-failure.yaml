@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 2s, isolate: a follower, for: 2s}
   - {at: 5s, isolate: followers, for: 2s}
-preconditions: [detail.gaps.effective >= 2]
+preconditions: [outages >= 1]
 expect:
   # One follower is enough for a majority; without any there is none.
   detail.gaps.no_majority: ">= 1900ms"

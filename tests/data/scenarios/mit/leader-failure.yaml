@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {when: {event: leader_elected}, delay: 1500ms, times: 2, isolate: that node, for: 4s}
-preconditions: [leader_changes >= 1, detail.gaps.effective >= 2]
+preconditions: [leader_changes >= 1, outages >= 1]
 expect:
   # From the second cut until the first heals.
   detail.gaps.no_majority: ">= 1s"

@@ -13,5 +13,5 @@ preconditions: [detail.elections >= 2]
 expect:
   # Four of seven are connected throughout.
   detail.gaps.no_majority: 0s
-  detail.gaps.effective.longest: < 2s
+  longest_outage: < 2s
 liveness: {heal_at: 11s, within: 4s}

@@ -14,5 +14,5 @@ preconditions: [leader_changes >= 1]
 expect:
   # No leader can be elected while every server is isolated. That is the only long outage without a majority.
   detail.gaps.no_majority: ">= 1900ms"
-  detail.stale_leaders: ">= 1"
+  stale_leader_time: "> 0s"
 liveness: {heal_at: 6s, within: 4s}

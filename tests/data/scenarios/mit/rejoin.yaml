@@ -12,5 +12,5 @@ faults:
   - {at: 4s, isolate: leader, for: 2s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.stale_leaders: ">= 1"
+  stale_leader_time: "> 0s"
 liveness: {heal_at: 7s, within: 4s}
