@@ -54,7 +54,9 @@ _durations_pareto_pareto = TypedDict('_durations_pareto_pareto', {'minimum': str
 _durations_pareto = TypedDict('_durations_pareto', {'pareto': _durations_pareto_pareto})
 _durations_empirical_empirical = TypedDict('_durations_empirical_empirical', {'file': str, 'column': NotRequired[str], 'unit': NotRequired[str]})
 _durations_empirical = TypedDict('_durations_empirical', {'empirical': str | _durations_empirical_empirical})
-_durations: TypeAlias = str | _durations_uniform | _durations_normal | _durations_lognormal | _durations_exponential | _durations_pareto | _durations_empirical
+_durations_histogram_histogram = TypedDict('_durations_histogram_histogram', {'file': NotRequired[str], 'metric': NotRequired[str], 'buckets': NotRequired[Mapping[str, Any]], 'maximum': NotRequired[str]})
+_durations_histogram = TypedDict('_durations_histogram', {'histogram': str | _durations_histogram_histogram})
+_durations: TypeAlias = str | _durations_uniform | _durations_normal | _durations_lognormal | _durations_exponential | _durations_pareto | _durations_empirical | _durations_histogram
 _Stalls = TypedDict('_Stalls', {'every': _durations, 'length': _durations})
 _triggerNodes: TypeAlias = Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'contenders', 'servers', 'clients', 'resources'] | str | Sequence[Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'contenders', 'servers', 'clients', 'resources'] | str]
 _Burst = TypedDict('_Burst', {'rate': str, 'length': float})
@@ -90,7 +92,7 @@ class ConsulCluster(_Protocol):
         """
 
 class DatabaseRow(_Protocol):
-    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_interval: str | None = None, poll_interval: str | None = None, request_timeout: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, clock_error: str | None = None, time: str | None = None, validity_from: str | None = None, method: str | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: str | None = None, promote_after: str | None = None, hold_for: str | None = None, unsafe: bool | None = None, preset: Literal['postgres-row'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_interval: str | None = None, poll_interval: str | None = None, request_timeout: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, clock_error: str | None = None, time: str | None = None, validity_from: str | None = None, method: str | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: str | None = None, promote_after: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, preset: Literal['postgres-row'] | None = None) -> None:
         r"""A lease in a database row (UPDATE ... WHERE expires_at < now), with a fencing token
 
         Args:
@@ -106,16 +108,17 @@ class DatabaseRow(_Protocol):
             validity_from: When the holder starts counting its lease: when it sends the request (send), or when the reply arrives (reply, unsafe).
             method: How the row is acquired: with one conditional UPDATE (update), or with a SELECT followed by an unconditional UPDATE (select-then-update, unsafe).
             replicas: Number of standby databases, 0 or 1. The standby is promoted if it stops hearing from the primary.
-            synchronous: Use synchronous replication: the primary acknowledges a commit only after the connected standby has stored it. Disabling this is unsafe if there is a standby.
+            synchronous: Use synchronous replication: the primary acknowledges a commit only after the connected standby has stored it. PostgreSQL does not by default, so a failover can lose the lease.
             replication_delay: Delay before the primary sends a commit to the standby.
             promote_after: How long the standby waits without hearing from the primary before it promotes itself.
             hold_for: How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.
+            release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class Dynamodb(_Protocol):
-    def __init__(self, *, nodes: int | None = None, lease_duration: str | None = None, heartbeat_period: str | None = None, refresh_period: str | None = None, request_timeout: str | None = None, clock: str | None = None, hold_for: str | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, lease_duration: str | None = None, heartbeat_period: str | None = None, refresh_period: str | None = None, additional_time_to_wait: str | None = None, request_timeout: str | None = None, connect_timeout: str | None = None, clock: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
         r"""DynamoDB lock client: a lock expires when its record version stops changing
 
         Args:
@@ -123,9 +126,12 @@ class Dynamodb(_Protocol):
             lease_duration: How long a contender must see the lock unchanged before it may take over. Must be at least twice heartbeat_period.
             heartbeat_period: Interval between the holder's heartbeats, each of which renews the lock.
             refresh_period: Interval at which a waiting contender reads the lock.
-            request_timeout: How long a contender waits for a reply before it treats the request as failed.
+            additional_time_to_wait: How much longer than one lease duration acquireLock waits before it gives up (additionalTimeToWaitForLock). The application calls it again, which starts the wait anew.
+            request_timeout: How long a contender waits for a reply (socketTimeout in the AWS SDK for Java).
+            connect_timeout: How long a contender waits for a connection (connectionTimeout in the SDK).
             clock: The clock on which contenders measure the lease: monotonic, or wall (unsafe).
             hold_for: How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.
+            release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
@@ -341,7 +347,7 @@ class Kubernetes(_Protocol):
         """
 
 class LockServer(_Protocol):
-    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_fraction: float | str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, validity_from: str | None = None, client_clock: str | None = None, server_clock: str | None = None, request_timeout: str | None = None, poll_interval: str | None = None, waiters: str | None = None, hold_for: str | None = None, unsafe: bool | None = None, durable: str | None = None, restart_wait: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_fraction: float | str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, validity_from: str | None = None, client_clock: str | None = None, server_clock: str | None = None, request_timeout: str | None = None, poll_interval: str | None = None, waiters: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, durable: str | None = None, restart_wait: bool | None = None) -> None:
         r"""A single lock server that grants leases with increasing fencing tokens
 
         Args:
@@ -357,6 +363,7 @@ class LockServer(_Protocol):
             poll_interval: Interval between a waiting contender's attempts to acquire the lock.
             waiters: How waiting contenders learn that the lock is free: by asking every poll_interval (poll), or from a notification that the server sends to the longest waiter (notify).
             hold_for: How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.
+            release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
             durable: What the server persists across a crash: the current grant (table), only the last fencing token (token), or nothing (unsafe).
             restart_wait: After a restart, grant no new lease until every earlier one must have expired. Disabling this is unsafe.
@@ -395,7 +402,7 @@ class OmniPaxos(_Protocol):
         """
 
 class PaxosLease(_Protocol):
-    def __init__(self, *, nodes: int | None = None, lease: str | None = None, max_lease: str | None = None, renew_interval: str | None = None, round_timeout: str | None = None, backoff: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, silent_restart: bool | None = None, hold_for: str | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, lease: str | None = None, max_lease: str | None = None, renew_interval: str | None = None, round_timeout: str | None = None, backoff: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, silent_restart: bool | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
         r"""PaxosLease: a majority of the nodes grants the lease, without disk writes
 
         Args:
@@ -409,6 +416,7 @@ class PaxosLease(_Protocol):
             pause_bound: Longest process pause to tolerate. The holder subtracts it from its lease.
             silent_restart: After a restart, an acceptor ignores proposers for max_lease, because it has forgotten what it accepted. Disabling this is unsafe.
             hold_for: How long the owner holds the lease before it releases it voluntarily. 0 means indefinitely.
+            release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
@@ -450,7 +458,7 @@ class Raft(_Protocol):
         """
 
 class Redlock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, servers: int | None = None, ttl: str | None = None, node_timeout: str | None = None, drift_factor: float | str | None = None, count_elapsed: bool | None = None, quorum: int | None = None, retry_delay: str | None = None, renew_fraction: float | str | None = None, release_failed: bool | None = None, persistence: str | None = None, restart_wait: bool | None = None, client_clock: str | None = None, hold_for: str | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, servers: int | None = None, ttl: str | None = None, node_timeout: str | None = None, drift_factor: float | str | None = None, count_elapsed: bool | None = None, quorum: int | None = None, retry_delay: str | None = None, renew_fraction: float | str | None = None, release_failed: bool | None = None, persistence: str | None = None, restart_wait: bool | None = None, client_clock: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
         r"""Redlock: a lock on a majority of independent Redis nodes, without fencing tokens
 
         Args:
@@ -464,15 +472,16 @@ class Redlock(_Protocol):
             retry_delay: Upper bound on the random delay before a client retries a failed acquisition.
             renew_fraction: Interval between extensions of the lock, as a fraction of ttl. Must be shorter than the lock's validity.
             release_failed: After a failed acquisition, unlock all nodes. Otherwise partial locks can block every client indefinitely.
-            persistence: What a Redis node persists across a restart: nothing (none), all but the last second (everysec), or every write (always).
-            restart_wait: After a restart, a Redis node ignores requests for ttl (delayed restart). Required for safety unless persistence is always.
+            persistence: What a Redis node persists across a restart: nothing (none), a snapshot on SIGTERM only, as stock Redis does (snapshot), or an append-only file with all but the last second (everysec) or with every write (always).
+            restart_wait: After a restart, a Redis node ignores requests for ttl (delayed restart). Redis has no such setting, so the operator must arrange it. It is required for safety unless persistence is always.
             client_clock: The clock on which the holder measures the lock's validity: monotonic, or wall (unsafe).
             hold_for: How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.
+            release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
 class ReplicatedLock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[str] | None = None, heartbeat_interval: str | None = None, max_entries_per_message: int | None = None, snapshot_entries: int | None = None, overlap_own_vote: bool | None = None, announce_commits: bool | None = None, candidate_timeout: Sequence[str] | None = None, tick: str | None = None, election_ticks: int | None = None, heartbeat_ticks: int | None = None, polled_contact: bool | None = None, async_heartbeat_interval: str | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, leader_lease_timeout: str | None = None, voter_stickiness: bool | None = None, priorities: str | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, on_stop: str | None = None, idle_timeout: str | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, pipeline: int | None = None, batch_delay: str | None = None, ttl: str | None = None, renew_fraction: float | str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, validity_from: str | None = None, client_clock: str | None = None, server_clock: str | None = None, request_timeout: str | None = None, poll_interval: str | None = None, waiters: str | None = None, hold_for: str | None = None, unsafe: bool | None = None, servers: int | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[str] | None = None, heartbeat_interval: str | None = None, max_entries_per_message: int | None = None, snapshot_entries: int | None = None, overlap_own_vote: bool | None = None, announce_commits: bool | None = None, candidate_timeout: Sequence[str] | None = None, tick: str | None = None, election_ticks: int | None = None, heartbeat_ticks: int | None = None, polled_contact: bool | None = None, async_heartbeat_interval: str | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, leader_lease_timeout: str | None = None, voter_stickiness: bool | None = None, priorities: str | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, on_stop: str | None = None, idle_timeout: str | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, pipeline: int | None = None, batch_delay: str | None = None, ttl: str | None = None, renew_fraction: float | str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, validity_from: str | None = None, client_clock: str | None = None, server_clock: str | None = None, request_timeout: str | None = None, poll_interval: str | None = None, waiters: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, servers: int | None = None) -> None:
         r"""A lock service replicated with Raft: leases and fencing tokens survive a server crash
 
         Args:
@@ -515,6 +524,7 @@ class ReplicatedLock(_Protocol):
             poll_interval: Interval between a waiting contender's attempts to acquire the lock.
             waiters: How waiting contenders learn that the lock is free: by asking every poll_interval (poll), or from a notification that the server sends to the longest waiter (notify).
             hold_for: How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.
+            release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
             servers: Number of Raft servers that replicate the lock.
         """
@@ -850,24 +860,31 @@ class Trigger(_Trigger):
         """
 
 class Expect(dict[str, Any]):
-    def __init__(self, *, failover_time: str | int | Sequence[str | int] | None = None, election_time: str | int | Sequence[str | int] | None = None, recovery_time: str | int | Sequence[str | int] | None = None, handover_time: str | int | Sequence[str | int] | None = None, startup_time: str | int | Sequence[str | int] | None = None, downtime: str | int | Sequence[str | int] | None = None, availability: str | int | Sequence[str | int] | None = None, leader_changes: str | int | Sequence[str | int] | None = None, split_brain_time: str | int | Sequence[str | int] | None = None, split_brain_incidents: str | int | Sequence[str | int] | None = None, stale_writes: str | int | Sequence[str | int] | None = None, lost_writes: str | int | Sequence[str | int] | None = None, same_term: str | int | Sequence[str | int] | None = None, failed_writes: str | int | Sequence[str | int] | None = None, messages_per_second: str | int | Sequence[str | int] | None = None) -> None:
+    def __init__(self, *, failover_time: str | int | Sequence[str | int] | None = None, election_time: str | int | Sequence[str | int] | None = None, recovery_time: str | int | Sequence[str | int] | None = None, handover_time: str | int | Sequence[str | int] | None = None, acquire_time: str | int | Sequence[str | int] | None = None, startup_time: str | int | Sequence[str | int] | None = None, outages: str | int | Sequence[str | int] | None = None, longest_outage: str | int | Sequence[str | int] | None = None, downtime: str | int | Sequence[str | int] | None = None, availability: str | int | Sequence[str | int] | None = None, not_recovered: str | int | Sequence[str | int] | None = None, recovery_timeouts: str | int | Sequence[str | int] | None = None, leadership_lost: str | int | Sequence[str | int] | None = None, leader_changes: str | int | Sequence[str | int] | None = None, split_brain_time: str | int | Sequence[str | int] | None = None, split_brain_incidents: str | int | Sequence[str | int] | None = None, stale_leader_time: str | int | Sequence[str | int] | None = None, stale_writes: str | int | Sequence[str | int] | None = None, lost_writes: str | int | Sequence[str | int] | None = None, same_term: str | int | Sequence[str | int] | None = None, failed_writes: str | int | Sequence[str | int] | None = None, messages_per_second: str | int | Sequence[str | int] | None = None) -> None:
         r"""conditions by metric that must hold, or the run fails
 
         Args:
-            failover_time: longest unplanned time from one working leader to the next (seconds); a duration such as < 1s
+            failover_time: longest unplanned outage that ended with a new leadership, or did not end (seconds); a duration such as < 1s
             election_time: longest time from the start of an unplanned failover until the next leader was elected (seconds); a duration such as < 1s
-            recovery_time: longest unplanned failover, counting only the time in which a majority was up and connected (seconds); a duration such as < 1s
-            handover_time: longest planned time from one working leader to the next (seconds); a duration such as < 1s
-            startup_time: time from the start of the run to the first working leader (seconds); a duration such as < 1s
-            downtime: total time without a working leader, after the first one (the whole run if there never was one) (seconds); a duration such as < 1s
-            availability: fraction of the time with a working leader, counted from the first one (fraction); a percentage such as >= 95%
+            recovery_time: longest unplanned failover, counting only the time in which a leader could be elected (seconds); a duration such as < 1s
+            handover_time: longest failover that a graceful stop or a leadership transfer began (seconds); a duration such as < 1s
+            acquire_time: longest time from the deliberate release of a lock to its next holder; this is not an outage (seconds); a duration such as < 1s
+            startup_time: time from the start of the run to the first effective leader (seconds); a duration such as < 1s
+            outages: periods without an effective leader, after the first one (count); an integer such as 0 or >= 1
+            longest_outage: duration of the longest outage, whether or not the leader changed; 0 if there was none (seconds); a duration such as < 1s
+            downtime: total time of the outages up to the scenario's duration (all of it if no leader came by then) (seconds); a duration such as < 1s
+            availability: fraction of the time with an effective leader, from the first one to the scenario's duration (fraction); a percentage such as >= 95%
+            not_recovered: 1 if the run ended without an effective leader even after its extension, and otherwise 0 (count); an integer such as 0 or >= 1
+            recovery_timeouts: times that no leader became effective within the recovery bound, although no fault prevented one (count); an integer such as 0 or >= 1
+            leadership_lost: times that a leader lost its leadership, even if it regained it; releasing a lock does not count (count); an integer such as 0 or >= 1
             leader_changes: terms whose leader differs from the previous leader (the first leader is not a change) (count); an integer such as 0 or >= 1
-            split_brain_time: time in which two leaders were running and could both write; a replicated log does not count (seconds); a duration such as < 1s
+            split_brain_time: time in which two running nodes were leader, and the older could act without anyone's consent (seconds); a duration such as < 1s
             split_brain_incidents: intervals that make up split_brain_time (count); an integer such as 0 or >= 1
+            stale_leader_time: time in which a node, paused or not, still considered itself leader after a successor was elected (seconds); a duration such as < 1s
             stale_writes: writes that a store accepted from a replaced leader after its successor had written or read there (count); an integer such as 0 or >= 1
             lost_writes: acknowledged writes that were lost, and logs that diverged (count); an integer such as 0 or >= 1
             same_term: terms with two leaders, simultaneous or not; always a bug (count); an integer such as 0 or >= 1
-            failed_writes: fraction of client commands that were not acknowledged within client_timeout (fraction); a percentage such as >= 95%
+            failed_writes: fraction of client commands that were not acknowledged within client_timeout, or were lost later (fraction); a percentage such as >= 95%
             messages_per_second: messages sent per simulated second (per_second); a rate such as < 100/s
         """
 

@@ -7,17 +7,20 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, replace
+from functools import partial
 from typing import Any
 
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import started
 from leadersim.annual.arrivals import YEAR_S, Arrivals, Band, Strike, causes_of
+from leadersim.annual.slow_fsyncs import with_slow_fsyncs
 from leadersim.loading import from_dict
 from leadersim.sweeps.store import Row, Rows
 from protocols.api import MS, SECOND
 from sim.engine.recorder import Level
 from sim.errors import UserError
+from sim.rng.distributions import Histogram
 from sim.rng.streams import Seed
 from sim.run import simulate, topology_of
 from sim.scenario import Scenario
@@ -84,6 +87,7 @@ class Incidents:
         lead_ns: The earliest time of an incident's first fault.
         jitter_ns: The length of the window in which the first fault occurs.
         anomalies: The names of the anomalies that the workload counts, beyond `FIGURES`.
+        warm_up: Entries of `faults:` that precede every incident, and are not measured.
     """
 
     values: dict[str, Any]
@@ -92,6 +96,7 @@ class Incidents:
     lead_ns: int
     jitter_ns: int
     anomalies: tuple[str, ...] = field(default=())
+    warm_up: tuple[dict[str, Any], ...] = ()
 
     @classmethod
     def of(cls, scenario: Scenario) -> Incidents:
@@ -101,6 +106,10 @@ class Incidents:
             UserError: A fault has no rate or no end, faults are almost always active, or no leader is elected
                 even without faults.
         """
+        if isinstance(scenario.disk.fsync, Histogram):
+            values = _without_faults(scenario)
+            start_ns, _ = _settle(values, "1min")
+            scenario = with_slow_fsyncs(scenario, values, start_ns, partial(_does_harm, values, start_ns))
         causes = causes_of(scenario)
         timer_ns = _longest_timer(scenario)
         arrivals = Arrivals(causes, max(CALM_NS, 2 * timer_ns))
@@ -111,6 +120,9 @@ class Incidents:
             )
         values = _without_faults(scenario)
         start_ns, has_churn = _settle(values)
+        warm_up: tuple[dict[str, Any], ...] = ()
+        if "session_lifetime" in scenario.protocol.spec.guarantees:
+            warm_up, start_ns = _handover(values, start_ns)
         n = len(topology_of(scenario).group.contenders)
         kinds = []
         for band in arrivals.bands:
@@ -140,6 +152,7 @@ class Incidents:
             start_ns + SETTLED_NS,
             max(MIN_JITTER_NS, timer_ns),
             anomalies,
+            warm_up,
         )
 
     @property
@@ -178,7 +191,7 @@ class Incidents:
                 **self.values.get("nodes", {}),
                 "start": {"uniform": ("0s", written_duration(SPREAD_NS, "s", MS))},
             },
-            "faults": tuple(self._entry(first_ns, strike, stratum.who) for strike in strikes),
+            "faults": (*(self._entry(first_ns, strike, stratum.who) for strike in strikes), *self.warm_up),
         }
         return self.values | changed, first_ns
 
@@ -192,6 +205,8 @@ class Incidents:
         timing = at if not at_ns else f"{at}..{written_duration(first_ns + at_ns + 1_000_000, 's', MS)}"
         key = "restart_after" if "restart_after" in entry else "for"
         length = {key: written_duration(max(length_ns, 1_000_000), "s", MS)} if key in entry else {}
+        if "next_fsync" in entry.get("disk", ()) and entry["disk"]["next_fsync"] == entry.get("for"):
+            entry["disk"] = {**entry["disk"], "next_fsync": length["for"]}
         return {"at": timing, **_retargeted(entry, who), **length}
 
 
@@ -260,20 +275,43 @@ def _longest_timer(scenario: Scenario) -> int:
         for setting in fields(parameters)
         if setting.metadata["unit"] == "duration" and setting.metadata["kind"] != "hold_time"
     ]
-    return max(times, default=0)
+    return max([*times, getattr(parameters, "longest_timer", 0)])
 
 
-def _settle(values: dict[str, Any]) -> tuple[int, bool]:
+def _settle(values: dict[str, Any], duration: str = "10min") -> tuple[int, bool]:
     """Return the time by which a leader is working, and whether anything goes wrong without faults."""
     start_ns, has_churn = 0, False
     for seed in range(3):
-        run = simulate(from_dict({**values, "duration": "10min", "faults": ()}), seed, digest=False)
+        run = simulate(from_dict({**values, "duration": duration, "faults": ()}), seed, digest=False)
         facts = Facts(run)
         if facts.first_leader_ns is None:
-            raise UserError(f"{values['name']}: no leader within 10min, even without a fault")
+            raise UserError(f"{values['name']}: no leader within {duration}, even without a fault")
         start_ns = max(start_ns, facts.first_leader_ns)
         has_churn |= any(figures_of(run, facts, start_ns + SPREAD_NS).values())
     return start_ns + SPREAD_NS, has_churn
+
+
+def _does_harm(values: dict[str, Any], start_ns: int, entry: dict[str, Any]) -> bool:
+    """Return whether an entry of `faults:` that occurs once changes any figure, in a few runs."""
+    fault = {"at": written_duration(start_ns), **entry}
+    scenario = from_dict({**values, "duration": written_duration(start_ns + CALM_NS), "faults": (fault,)})
+    runs = (simulate(scenario, seed, digest=False) for seed in range(3))
+    return any(any(figures_of(run, Facts(run), start_ns).values()) for run in runs)
+
+
+def _handover(values: dict[str, Any], start_ns: int) -> tuple[tuple[dict[str, Any], ...], int]:
+    """Return a fault that replaces the first leader, and the time by which its successor works.
+
+    Contenders that hold a session wait in a queue. Only the first leader begins its session and its work at
+    the same instant, which keeps their timers in step. After a pause it therefore notices the end of its
+    session before its next write more often than any later leader does, and causes fewer stale writes.
+    """
+    end_ns = start_ns + SPREAD_NS
+    at = f"{written_duration(start_ns)}..{written_duration(end_ns)}"
+    faults = ({"at": at, "stop": "leader", "restart_after": "1s", "description": "warm-up, not measured"},)
+    scenario = from_dict({**values, "duration": written_duration(end_ns + 2 * SECOND), "faults": faults})
+    # A run goes on until it has a leader.
+    return faults, max(simulate(scenario, seed, digest=False).records[-1].at_ns for seed in range(3))
 
 
 def _count_any_contender(value: Any) -> int:

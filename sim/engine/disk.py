@@ -27,7 +27,7 @@ class Disk:
     """The durable state of a node, and its pending writes."""
 
     __slots__ = (
-        "_block", "_fsync", "_generation", "_interrupted", "_kernel", "_lied", "_next", "_stalls",
+        "_block", "_fsync", "_generation", "_interrupted", "_kernel", "_lied", "_next", "_once_ns", "_stalls",
         "_syncing", "_write", "corrupt", "durable", "flawless", "fsyncs", "full", "image", "instant", "lying",
     )  # fmt: skip
 
@@ -41,6 +41,7 @@ class Disk:
         self.fsyncs = 0  # completed fsyncs
         self.full = self.lying = self.corrupt = False
         self._stalls = 0  # active stalls
+        self._once_ns = 0  # the duration of the next fsync, if it is not drawn
         self._lied: list[Any] = []
         self._interrupted = False  # the current fsync is waiting for a stall to end
         self._generation = 0
@@ -57,7 +58,7 @@ class Disk:
 
     def assess(self) -> None:
         """Update `flawless`, which enables the fast path: no latency, no fault and no pending fsync."""
-        troubled = self._stalls or self.full or self.lying or self._syncing
+        troubled = self._stalls or self._once_ns or self.full or self.lying or self._syncing
         self.flawless = self.instant and not troubled
 
     @property
@@ -87,7 +88,9 @@ class Disk:
         self._syncing = records
         kernel = self._kernel
         time_ns = kernel._now
-        if not self.instant:
+        if self._once_ns:
+            time_ns, self._once_ns = time_ns + self._once_ns, 0
+        elif not self.instant:
             time_ns += (self._block or self._draw()).pop()
         heappush(kernel.queue, (time_ns, kernel.next_key(), self._synced, self._generation))
 
@@ -118,6 +121,11 @@ class Disk:
             if self.instant:
                 self.assess()
         self.durable(len(records))
+
+    def slow_down_once(self, duration_ns: int) -> None:
+        """Make the next fsync take this long."""
+        self._once_ns = duration_ns
+        self.assess()
 
     def stall(self) -> None:
         """Block fsyncs until the matching `release`. Stalls may overlap."""

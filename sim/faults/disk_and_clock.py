@@ -10,7 +10,7 @@ from pydantic import Field, model_validator
 from sim.faults.base import ActiveFault, Fault
 from sim.rng.distributions import Distribution
 from sim.schema.base import Model, RateError, SignedDuration, validation_error
-from sim.schema.distributions import DurationDistribution
+from sim.schema.distributions import DurationDistribution, FsyncDistribution
 from sim.schema.selectors import Nodes, Targets
 from sim.trace.records import ClockChanged
 
@@ -42,7 +42,10 @@ class _ToDisks(_OneOf):
 
     of: Targets = Field(description="nodes whose disks are affected")
     stall: Literal[True] | None = Field(None, description="no write or fsync completes")
-    fsync: DurationDistribution | None = Field(None, description="the duration of an fsync")
+    fsync: FsyncDistribution | None = Field(None, description="the duration of an fsync")
+    next_fsync: DurationDistribution | None = Field(
+        None, description="the duration of the next fsync only, whenever that begins"
+    )
     full: Literal[True] | None = Field(None, description="the disk is full; a process that writes crashes")
     lying: Literal[True] | None = Field(None, description="fsync succeeds without making data durable")
     corrupt: Literal[True] | None = Field(
@@ -70,6 +73,11 @@ class DiskFault(Fault):
                     restore = partial(self._set_fsync, on, node, "after fault")
                     on.replace(("fsync", name), self.disk.fsync, restore)
                     self._set_fsync(on, node, "fault", self.disk.fsync)
+                case "next_fsync":
+                    from sim.rng.sampling import quantiles  # imported late: loading a scenario needs no numpy
+
+                    assert self.disk.next_fsync is not None
+                    disk.slow_down_once(*quantiles(self.disk.next_fsync, [on.stream.random()]))
                 case "lying":
                     disk.lying = True
                     # The assumption is broken at once, not at a later crash: new commits are not durable.

@@ -48,6 +48,21 @@ class Empirical:
 
 
 @dataclass(frozen=True, slots=True)
+class Histogram:
+    """Measured values in buckets; uniform within each, as Prometheus' `histogram_quantile` assumes.
+
+    `counts` has the number of values up to each of the ascending `edges`, and starts with 0.
+    """
+
+    edges: tuple[int, ...]
+    counts: tuple[int, ...]
+
+    def words(self) -> list[int]:
+        """Return the 32-bit word at each edge. They replace `GRID`, which would blur the tail."""
+        return [count * _TOP // self.counts[-1] for count in self.counts]
+
+
+@dataclass(frozen=True, slots=True)
 class Normal:
     """The normal distribution. Values below `minimum` are raised to it."""
 
@@ -117,7 +132,7 @@ class Pareto:
         return [_rounded(_EXACT.multiply(Decimal(self.minimum), x.exp(_EXACT))) for x in exponents]
 
 
-Distribution = Constant | Uniform | Empirical | Normal | Lognormal | Exponential | Pareto
+Distribution = Constant | Uniform | Empirical | Histogram | Normal | Lognormal | Exponential | Pareto
 
 
 @lru_cache(maxsize=64)

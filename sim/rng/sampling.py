@@ -12,7 +12,7 @@ from functools import lru_cache
 import numpy as np
 import numpy.typing as npt
 
-from sim.rng.distributions import GRID, Constant, Distribution, Empirical, Uniform
+from sim.rng.distributions import GRID, Constant, Distribution, Empirical, Histogram, Uniform
 from sim.rng.streams import BLOCK, block_after, words
 
 Words = npt.NDArray[np.uint64]
@@ -60,6 +60,9 @@ def transform(distribution: Distribution) -> Transform:
         return lambda block: np.full(block.shape, value, dtype=np.int64)
     if isinstance(distribution, Uniform):
         return _uniform(distribution.low, float(distribution.high - distribution.low))
+    if isinstance(distribution, Histogram):
+        used = distribution.counts.index(distribution.counts[-1]) + 1  # the rest of the buckets are empty
+        return _lookup(np.array(distribution.words()[:used], dtype=np.uint64), [*distribution.edges[:used]])
     if not isinstance(distribution, Empirical):
         return _lookup(np.array(GRID, dtype=np.uint64), distribution.quantiles())
     values = sorted(distribution.values)

@@ -23,7 +23,7 @@ from sim.schema.base import (
     either,
     validation_error,
 )
-from sim.schema.distributions import DurationDistribution, OffsetDistribution
+from sim.schema.distributions import DurationDistribution, FsyncDistribution, OffsetDistribution
 from sim.schema.quantities import Syntax
 from sim.schema.selectors import per_node
 
@@ -127,7 +127,7 @@ class Disk(Model):
     """The nodes' disks."""
 
     write: DurationDistribution = Field("0s", validate_default=True, description="time to write a record")
-    fsync: DurationDistribution = Field(
+    fsync: FsyncDistribution = Field(
         "0s", validate_default=True, description="time to make written records durable"
     )
     torn_writes: Fraction = Field(

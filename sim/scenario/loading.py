@@ -69,13 +69,15 @@ def build(
             document.problems += error.problems
     _expand_shorthand(document)
     upgrade_machine_crashes(document)
+    context = Context(document, trust, metrics)
     try:
-        scenario = cls.model_validate(document.values, context=Context(document, trust, metrics))
+        scenario = cls.model_validate(document.values, context=context)
     except ValidationError as error:
         raise ScenarioError(_problems(error, document)) from None
     if document.problems:
         raise ScenarioError(document.problems)
     scenario._dropped = dropped
+    scenario._notices = tuple(context.notices)
     scenario._source = document.name
     scenario._needs_trust = trust.used
     scenario._upgraded = upgraded

@@ -189,6 +189,7 @@ class Scenario(Model):
         {}, validate_default=True, description="conditions by metric that must hold, or the run fails"
     )
     _dropped: tuple[str, ...] = PrivateAttr(())
+    _notices: tuple[str, ...] = PrivateAttr(())
     _source: str = PrivateAttr("")
     _needs_trust: bool = PrivateAttr(False)
     _upgraded: bool = PrivateAttr(False)
@@ -283,7 +284,7 @@ class Scenario(Model):
         """Remarks on the settings, such as a value that the real program rounds, or an unsafe default."""
         spec, parameters = self.protocol.spec, self.protocol.parameters
         of_faults = (line for fault in self.faults for line in fault.notices(spec, parameters))
-        return tuple(dict.fromkeys((*spec.notices(parameters), *of_faults)))
+        return tuple(dict.fromkeys((*spec.notices(parameters), *of_faults, *self._notices)))
 
     @property
     def written(self) -> dict[str, Any]:
@@ -323,7 +324,7 @@ def _absolute(value: Any, folder: Path, key: str = "") -> Any:
         }
     if isinstance(value, tuple):
         return tuple(_absolute(part, folder) for part in value)
-    is_file = key in ("empirical", "matrix") and isinstance(value, str)
+    is_file = key in ("empirical", "histogram", "matrix") and isinstance(value, str)
     return str((folder / value).resolve()) if is_file else value
 
 

@@ -76,6 +76,8 @@ class Context:
     heal_at_ns: int | None = None
     place: dict[str, str] = field(default_factory=dict)  # node -> region
     columns: dict[tuple[Any, ...], tuple[int, ...]] = field(default_factory=dict)  # read from CSV files
+    histograms: dict[tuple[Any, ...], dict[float, float]] = field(default_factory=dict)  # read from files
+    notices: list[str] = field(default_factory=list)  # for `Scenario.notices`
 
 
 # Errors -----------------------------------------------------------------------------------------

@@ -22,11 +22,8 @@ _MISSING = ("", "-", "na", "n/a", "nan", "null", "none", "*", "inf")
 Rows = list[tuple[int, list[str]]]  # line number from 1, cells
 
 
-def rows(path: Path) -> Rows:
-    """Return the rows of a file whose cells are separated by commas, semicolons, tabs or spaces.
-
-    Empty lines and lines that start with `#` are skipped.
-    """
+def text_of(path: Path) -> str:
+    """Return the text of a data file, unless it is too large."""
     try:
         data = read_file(path, FILE_MAX)
     except OSError as error:
@@ -36,9 +33,17 @@ def rows(path: Path) -> Rows:
     if data.count(b"\n") > LINES_MAX:
         raise ValueError(f"{path} has more lines than the limit of {LINES_MAX}")
     try:
-        text = data.decode("utf-8-sig")
+        return data.decode("utf-8-sig")
     except UnicodeDecodeError:
         raise ValueError(f"{path} is not UTF-8 text") from None
+
+
+def rows(path: Path) -> Rows:
+    """Return the rows of a file whose cells are separated by commas, semicolons, tabs or spaces.
+
+    Empty lines and lines that start with `#` are skipped.
+    """
+    text = text_of(path)
     lines = [
         (n, line) for n, line in enumerate(text.splitlines(), 1) if line.strip() and line.lstrip()[0] != "#"
     ]

@@ -17,7 +17,7 @@ from sim.rng.distributions import (
     Pareto,
     Uniform,
 )
-from sim.schema import quantities
+from sim.schema import histograms, quantities
 from sim.schema.base import Context, collect_errors, nearest, read_fields, required_fields
 from sim.schema.csv_tables import column
 from sim.schema.quantities import Quantity, Syntax, describe, mapping
@@ -25,13 +25,18 @@ from sim.schema.quantities import Quantity, Syntax, describe, mapping
 BY_FIELDS = {kind.__name__.lower(): kind for kind in (Normal, Lognormal, Exponential, Pareto)}
 """The distributions that are written as a mapping of their dataclass fields."""
 
-NAMES = ("uniform", *BY_FIELDS, "empirical")
+NAMES = ("uniform", *BY_FIELDS, "empirical", "histogram")
+DURATIONS = (quantities.duration, quantities.positive_duration)
+"""The quantities that a histogram can have."""
 VALUES_MAX = 4_000_000
 """A scenario that has read more than this many values from CSV files may not read another column."""
 
 
-def read(value: Any, unit: Quantity[int], context: Context) -> Distribution:
-    """Parse a constant or a distribution whose values are quantities of the kind `unit`."""
+def read(value: Any, unit: Quantity[int], context: Context, usual_metric: str = "") -> Distribution:
+    """Parse a constant or a distribution whose values are quantities of the kind `unit`.
+
+    `usual_metric` is the histogram to take from a file that has several, unless the scenario names one.
+    """
     if not isinstance(value, Mapping):
         try:
             return Constant(unit(value))
@@ -45,6 +50,10 @@ def read(value: Any, unit: Quantity[int], context: Context) -> Distribution:
             return _uniform(content, unit)
         if name == "empirical":
             return _empirical(content, unit, context)
+        if name == "histogram":
+            if unit not in DURATIONS:
+                raise ValueError("found a histogram, which only latencies and durations can have")
+            return histograms.read(content, context, usual_metric)
         if name not in NAMES:
             raise ValueError(f"unknown distribution '{name}'{nearest(name, NAMES)}")
         return _by_fields(BY_FIELDS[name], content, unit)
@@ -115,11 +124,12 @@ def _fault_duration(value: Any, context: Context) -> int | Distribution:
     return distribution.value if isinstance(distribution, Constant) else distribution
 
 
-def _of(unit: Quantity[int], name: str) -> Syntax:
-    return Syntax(lambda value, context: read(value, unit, context), lambda: schema(unit), name)
+def _of(unit: Quantity[int], name: str, usual_metric: str = "") -> Syntax:
+    return Syntax(lambda value, context: read(value, unit, context, usual_metric), lambda: schema(unit), name)
 
 
 DurationDistribution = Annotated[Distribution, _of(quantities.duration, "durations")]
+FsyncDistribution = Annotated[Distribution, _of(quantities.duration, "durations", histograms.ETCD_FSYNC)]
 FaultDuration = Annotated[
     int | Distribution, Syntax(_fault_duration, lambda: schema(quantities.positive_duration), "faultDuration")
 ]
@@ -139,5 +149,7 @@ def schema(unit: Quantity[int]) -> dict[str, Any]:
         keys = {field.name: value if field.type == "int" else number for field in fields(kind)}
         kinds[name] = mapping(keys, required_fields(kind), kind.__doc__)
     kinds["empirical"] = {"anyOf": [text, file], "description": measured}
+    if unit in DURATIONS:
+        kinds["histogram"] = histograms.schema()
     constant = {**value, "description": f"a constant: {unit.expected}"}
     return {"oneOf": [constant, *(mapping({name: kind}, [name]) for name, kind in kinds.items())]}

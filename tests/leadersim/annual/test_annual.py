@@ -26,6 +26,7 @@ from sim.rng.streams import Seed
 from sim.run import simulate
 from sim.scenario import Scenario
 from sim.schema.quantities import written_duration
+from sim.trace.records import Led
 
 S = 1_000_000_000
 FREEZE = {
@@ -322,3 +323,32 @@ def test_numbers_are_written_as_people_say_them() -> None:
         "5s",
         "0.001s",
     ]
+
+
+# The tail of fsync times, and the first leader ------------------------------------------------------
+
+
+def test_the_tail_of_an_fsync_histogram_becomes_elections() -> None:
+    """Six fsyncs in a million take 4 to 5 s. Each of them deposes the leader, and none matters to a follower.
+
+    At one write a second, the leader has 31.5 million fsyncs a year, of which 189 are slow.
+    """
+    buckets = {"2ms": 999_994, "4s": 999_994, "5s": 1_000_000}
+    loaded = scenario(
+        protocol={"name": "etcd-cluster", "heartbeat_interval": "200ms"},
+        workload={"name": "database-primary", "rate": "1/s"},
+        disk={"fsync": {"histogram": {"buckets": buckets}}},
+    )
+    estimate = leadersim.year({**loaded.as_dict(), "faults": ()}, max_incidents=1, jobs=1)
+
+    assert estimate.figures["failovers"].mean == pytest.approx(189, rel=0.1)
+    assert estimate.figures["failovers"].causes["slow fsync"] > 0.95
+
+
+def test_incidents_do_not_strike_the_first_leader_of_a_queue() -> None:
+    """Its timers are in step with those of its session, unlike those of every later leader."""
+    incidents = Incidents.of(scenario(protocol={"name": "etcd-election", "ttl": "10s", "servers": 1}))
+    values, first_ns = incidents.scenario(1)
+    run = simulate(from_dict(values), 1)
+
+    assert sum(type(record) is Led and record.at_ns < first_ns for record in run.records) == 2
