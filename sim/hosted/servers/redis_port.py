@@ -89,6 +89,20 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
 
     transport: asyncio.Transport
     _command = ""
+    _waiting: asyncio.Task[Any] | None = None  # runs the last command that blocked
+
+    async def _async_blocking(self, *arguments: Any) -> None:
+        self._waiting = asyncio.current_task()
+        await super()._async_blocking(*arguments)
+
+    def close(self) -> None:
+        """Forget a client that has disconnected. Like Redis, abandon a command that is blocked."""
+        if self._waiting is None or self._waiting.done():
+            super().close()
+        else:
+            self.put_response = self.resume = lambda *_: None  # type: ignore[method-assign]
+            self._waiting.add_done_callback(lambda _: self.close())
+            self._waiting.cancel()
 
     def _get_server_runtime(self, server: Any) -> Any:
         """Return the Lua runtime, set to collect garbage and reject globals itself: fakeredis is slower."""

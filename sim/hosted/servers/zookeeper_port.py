@@ -28,6 +28,7 @@ from protocols.zookeeper.parameters import PRESETS, ZooKeeperParameters
 from protocols.zookeeper.server import QuorumPeer
 from protocols.zookeeper.service import ClientService
 from protocols.zookeeper.tree import Outcome
+from sim.hosted.servers.common import refuse
 from sim.hosted.sockets import Data
 
 PORT = "2181"
@@ -35,7 +36,7 @@ PING, AUTHENTICATION, SET_WATCHES = 11, 100, 101
 CLOSE_SESSION = -11
 ERRORS = {
     "": 0, "no_node": -101, "bad_version": -103, "no_children_for_ephemerals": -108, "node_exists": -110,
-    "not_empty": -111, "session_expired": -112, "session_moved": -118, "unimplemented": -6,
+    "not_empty": -111, "session_expired": -112, "session_moved": -118,
 }  # fmt: skip
 EVENTS = {"created": 1, "deleted": 2, "changed": 3, "children": 4}
 EPHEMERAL, SEQUENTIAL = 1, 2
@@ -116,11 +117,10 @@ class Client:
         if kind == AUTHENTICATION:
             self._send_frame(struct.pack("!iqi", xid, 0, 0))
             return None
-        path = frame.path() if kind != CLOSE_SESSION else ""
         operation = _OPERATIONS.get(kind)
         if operation is None:
-            self._send_frame(struct.pack("!iqi", xid, 0, ERRORS["unimplemented"]))
-            return None
+            refuse("zookeeper", f"the operation with the code {kind}", "use single operations without ACLs")
+        path = frame.path() if kind != CLOSE_SESSION else ""
         self._pending[xid] = kind, path
         return Call(xid, operation(path, frame))
 

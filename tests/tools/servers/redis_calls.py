@@ -45,12 +45,19 @@ def _outcome(call: Any, *arguments: Any) -> Any:
         return type(error).__name__
 
 
-def _client(client: Redis) -> Iterator[Any]:
+def _client(client: Redis, address: tuple[str, int]) -> Iterator[Any]:
     yield "version", client.info()["redis_version"][:3]
     yield "a script defines a global", _outcome(client.eval, "shared = 1", 0)
     first, second = (client.lock("lock", timeout=0.5, blocking=False) for _ in range(2))
     yield "lock", first.acquire(), second.acquire(), first.reacquire(), first.extend(0.1)
     yield "BLPOP times out", client.blpop(["none"], 1)
+    with socket.create_connection(address) as leaving:
+        leaving.sendall(_packed("BLPOP queue 0"))
+        time.sleep(0.1)
+    time.sleep(0.1)
+    client.rpush("queue", "a")
+    time.sleep(0.1)
+    yield "a client that has left pops nothing", client.llen("queue")
     yield "the lock has expired", second.acquire(), _outcome(first.reacquire), _outcome(first.release)
     with client.pipeline() as pipeline:
         pipeline.watch("k")
@@ -67,4 +74,4 @@ def _client(client: Redis) -> Iterator[Any]:
 def dialogue(host: str, port: int) -> Iterator[Any]:
     for protocol in (2, 3):
         yield from _replies(host, port, protocol)
-        yield from _client(Redis(host, port, protocol=protocol))
+        yield from _client(Redis(host, port, protocol=protocol), (host, port))
