@@ -169,11 +169,22 @@ def _import(channel: Connection) -> None:
 
     import sim.run
     import sim.workloads.external_store  # noqa: F401
-    from sim.hosted import files, isolation, process, signals, sockets, stdlib_patches, threads, tls, uncaught
+    from sim.hosted import (
+        files,
+        isolation,
+        libpq,
+        process,
+        signals,
+        sockets,
+        stdlib_patches,
+        threads,
+        tls,
+        uncaught,
+    )
 
     module, sys.path[:], environment = channel.recv()
     os.environ.update(environment | FIXED_ENVIRONMENT)
-    for part in (stdlib_patches, threads, signals, sockets, tls, files, uncaught, process, isolation):
+    for part in (stdlib_patches, threads, signals, sockets, tls, libpq, files, uncaught, process, isolation):
         part.install()
     stdlib_patches.patch_imported_names(
         (*stdlib_patches.OWN_PACKAGES, "importlib", "_frozen_importlib", "posix", "_io")

@@ -37,9 +37,6 @@ _IN_C = "its sockets are in C", "use a pure-Python client or a stub in this test
 _OWN_LOOP = "it has its own event loop", "use asyncio or threads in this test"
 UNAVAILABLE = {
     **dict.fromkeys(("grpc", "MySQLdb._mysql", "confluent_kafka.cimpl", "pycurl", "zmq"), _IN_C),
-    **dict.fromkeys(
-        ("psycopg2._psycopg", "psycopg_c.pq", "psycopg_binary.pq", "psycopg.pq._pq_ctypes"), _IN_C
-    ),
     **dict.fromkeys(("trio", "gevent", "eventlet"), _OWN_LOOP),
 }
 """Modules that cannot be simulated, with the reason and the advice."""

@@ -12,7 +12,8 @@ import sys
 import threading
 from asyncio.events import _get_running_loop, _set_running_loop
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from heapq import heappop, heappush
 from itertools import count
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -118,6 +119,8 @@ class Program:
         self._count = count(1)
         self._idle: list[Waiter] = []  # threads blocked in `wait_until`
         self.notifications = 0
+        self.devices: list[Callable[[], None]] = []  # polled before the threads run, and when all are blocked
+        self._in_c = False  # whether the main thread is in `blocked_in_c`
         self._alarm = host.timer("threads", self._on_alarm)
         self._due = 0  # when the alarm is due, on the node's clock
         self.enter: Callable[[], None] = lambda: None  # called before and after each turn
@@ -181,7 +184,10 @@ class Program:
 
     def _run(self) -> None:
         ready, timers, now = self._ready, self._timers, self.now
+        self._poll_devices()
         while not self.exited:
+            if not ready:
+                self._poll_devices()
             while timers and (timers[0][2].woken or timers[0][0] <= now):
                 heappop(timers)[2].wake(timed_out=True)
             if not ready:
@@ -192,6 +198,10 @@ class Program:
         if timers and timers[0][0] != self._due:
             self._due = timers[0][0]
             self._alarm.set(self._due - now)
+
+    def _poll_devices(self) -> None:
+        for poll in (*self.devices,):
+            poll()
 
     # Waiting ------------------------------------------------------------------------------------
 
@@ -241,8 +251,21 @@ class Program:
         elif self._main_waiter is not None:
             self._ready.append(self._main_waiter)
 
+    @contextmanager
+    def blocked_in_c(self) -> Iterator[None]:
+        """Defer the handlers of signals, as during a call of a C library that resumes its system calls."""
+        if self._in_c or green_thread() is not self._main:
+            yield
+            return
+        self._in_c = True
+        try:
+            yield
+        finally:
+            self._in_c = False
+            self._run_handlers()
+
     def _run_handlers(self) -> None:
-        while self._handlers:
+        while self._handlers and not self._in_c:
             self._handlers.popleft()()
 
     def sleep(self, seconds: float) -> None:

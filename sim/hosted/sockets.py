@@ -46,7 +46,7 @@ def _fail(code: int) -> NoReturn:
 
 
 def _endpoint(fd: int) -> Endpoint:
-    if 0 <= fd < FIRST_FD:
+    if 0 <= fd < FIRST_FD and fd not in program().stack.files:
         refuse("using a file or a real descriptor as a socket", "use a socket or os.pipe")
     found: Endpoint = program().stack.files.get(fd) or _fail(errno.EBADF)
     return found

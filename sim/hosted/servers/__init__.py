@@ -8,6 +8,7 @@ Attributes:
         gRPC. Their disks survive a crash.
     kubernetes: The Kubernetes API server on port 8080, without TLS. It stores Leases, ConfigMaps and
         Endpoints, and does not support watches. The objects survive a crash.
+    postgres: PostgreSQL 15 on port 5432, with advisory locks and without tables. A crash releases all locks.
     redis: Redis 7.4 on port 6379, with the commands and Lua scripting of fakeredis. It has no replicas,
         Sentinel or cluster mode. A crash loses all keys.
     zookeeper: An ensemble of three ZooKeeper 3.8 servers on port 2181. Their disks survive a crash.
@@ -48,9 +49,10 @@ class Ensemble:
 if TYPE_CHECKING:
     etcd: Ensemble
     kubernetes: Callable[[], Awaitable[None]]
+    postgres: Callable[[], None]
     redis: Callable[[], Awaitable[None]]
     zookeeper: Ensemble
-_NAMES = ("etcd", "kubernetes", "redis", "zookeeper")
+_NAMES = ("etcd", "kubernetes", "postgres", "redis", "zookeeper")
 _DISKS = {
     "etcd": ("protocols.raft.log", "RaftStorage"),
     "zookeeper": ("protocols.zookeeper.history", "ZooKeeperStorage"),

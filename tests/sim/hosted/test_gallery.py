@@ -8,12 +8,14 @@ import sys
 import pytest
 
 import leadersim
+from sim.trace.records import Violated
 from tests.tools.gallery.__main__ import FAULTS, PAGE, ROWS, Row, cell, scenario
 
 FAULT = {"at": "15s..20s", "isolate": "leader", "for": "20s"}
 SHORT = {"duration": "45s"}
 DIGESTS = """
 import sys, leadersim
+from sim.trace.records import Violated
 from tests.tools.gallery.__main__ import ROWS, scenario
 from tests.sim.hosted.test_gallery import FAULT, SHORT
 row, seeds = ROWS[int(sys.argv[1])], map(int, sys.argv[2:])
@@ -29,6 +31,32 @@ def same_elsewhere(row: Row, seeds: range) -> None:
 
     assert len(set(here)) == len(seeds)
     assert here == there[::-1]
+
+
+@pytest.mark.parametrize(
+    "row",
+    [
+        pytest.param(row, marks=pytest.mark.slow if row in ROWS[15:20:2] else pytest.mark.soak)
+        for row in ROWS[1::2]
+    ],
+    ids=lambda row: row.module,
+)
+def test_a_library_survives_a_crash_a_stop_a_partition_and_a_pause(row: Row) -> None:
+    """Each fault ends a leadership. The leaders of kazoo and python-redis-lock do not check the clock."""
+    faults = [
+        {"at": "10s", "crash": "leader", "restart_after": "5s"},
+        {"at": "80s", "stop": "leader", "restart_after": "5s"},
+        {"at": "150s", "isolate": "leader", "for": "30s"},
+        {"at": "220s", "pause": "leader", "for": "30s"},
+    ]
+    run = leadersim.run(scenario(row, FAULT, duration_s=260) | {"faults": faults})
+    violated = {record.property for record in run.records if type(record) is Violated}
+
+    assert "uncaught_exception" not in violated
+    assert len(run.leaderships) >= 3
+    if row not in (ROWS[5], ROWS[13]):
+        assert len(run.leaderships) > len(faults)
+        assert "exclusive_leadership" not in violated
 
 
 def test_each_service_has_30_lines_at_most() -> None:

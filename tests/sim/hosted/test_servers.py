@@ -46,12 +46,10 @@ def test_library_whose_sockets_are_in_c_is_refused_by_name(
 ) -> None:
     """Otherwise it would reach the real network, or block on it forever."""
     monkeypatch.setattr(sys, "path", [str(tmp_path), *sys.path])
-    (tmp_path / "psycopg2").mkdir()
-    (tmp_path / "psycopg2" / "__init__.py").write_text("import psycopg2._psycopg\n")
-    (tmp_path / "psycopg2" / "_psycopg.py").touch()
-    (tmp_path / "with_a_database.py").write_text(
-        "import psycopg2\nfrom tests.sim.hosted.lock import THREAD\n"
-    )
+    (tmp_path / "MySQLdb").mkdir()
+    (tmp_path / "MySQLdb" / "__init__.py").write_text("import MySQLdb._mysql\n")
+    (tmp_path / "MySQLdb" / "_mysql.py").touch()
+    (tmp_path / "with_a_database.py").write_text("import MySQLdb\nfrom tests.sim.hosted.lock import THREAD\n")
 
-    with pytest.raises(UserError, match=r"psycopg2._psycopg is not simulated \(called at .* in C, so use a"):
+    with pytest.raises(UserError, match=r"MySQLdb._mysql is not simulated \(called at .* in C, so use a"):
         leadersim.run(scenario("", []) | {"protocol": {"name": "with_a_database:THREAD"}})

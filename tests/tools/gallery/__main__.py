@@ -46,6 +46,10 @@ KUBERNETES = (
 ASYNCIO = "https://github.com/tomplus/kubernetes_asyncio/blob/master/examples/leaderelection.py"
 ELECTION = "https://kazoo.readthedocs.io/en/latest/api/recipe/election.html"
 STATES = "https://kazoo.readthedocs.io/en/latest/basic_usage.html#listening-for-connection-events"
+ADVISORY = "https://www.postgresql.org/docs/15/explicit-locking.html#ADVISORY-LOCKS"
+IDLE = "https://www.postgresql.org/docs/15/runtime-config-client.html#GUC-IDLE-SESSION-TIMEOUT"
+ETCD3GW = "https://docs.openstack.org/etcd3gw/latest/usage.html"
+TOOZ = "https://docs.openstack.org/tooz/latest/user/tutorial/lock.html"
 ROWS = (
     Row("redis-py `Lock`", "default: no timeout", "documented.redis_threads", REDIS),
     Row("", "timeout, renewed, and the leader checks the clock", "hardened.redis_threads", REDIS),
@@ -63,6 +67,16 @@ ROWS = (
     Row("", "the leader checks the clock", "hardened.kubernetes_coroutines", ASYNCIO),
     Row("kazoo `Election`", "its example", "documented.kazoo_election", ELECTION),
     Row("", "the leader listens for lost connections", "hardened.kazoo_election", STATES),
+    Row("psycopg", "advisory lock of a session", "documented.psycopg_advisory", ADVISORY),
+    Row("", "idle timeout, and the leader checks the clock", "hardened.psycopg_advisory", IDLE),
+    Row("asyncpg", "advisory lock of a session", "documented.asyncpg_advisory", ADVISORY),
+    Row("", "idle timeout, and the leader checks the clock", "hardened.asyncpg_advisory", IDLE),
+    Row("SQLAlchemy, psycopg2", "advisory lock of a transaction", "documented.sqlalchemy_advisory", ADVISORY),
+    Row("", "idle timeout, and the leader checks the clock", "hardened.sqlalchemy_advisory", IDLE),
+    Row("etcd3gw `Lock`", "default: 30 s, refreshed, no request timeout", "documented.etcd3gw_lock", ETCD3GW),
+    Row("", "10 s, and the leader checks the clock", "hardened.etcd3gw_lock", ETCD3GW),
+    Row("tooz on etcd", "default: 30 s, heartbeat thread", "documented.tooz_lock", TOOZ),
+    Row("", "10 s, and the leader checks the clock", "hardened.tooz_lock", TOOZ),
 )
 
 

@@ -52,8 +52,8 @@ REQUESTS: list[tuple[str, dict[str, Any]]] = [
     ("kv/txn", {"compare": [{"key": A}], "success": [PUT],
         "failure": [{"request_txn": {"success": [PUT], "failure": [PUT]}}]}),
     ("kv/txn", {"success": [PUT, {"request_range": {"key": A, "revision": 99}}]}),
- 
-      ("kv/deleterange", {"key": B}), ("kv/deleterange", {"key": B}), ("lease/revoke", {"ID": 7}), ("kv/range", PREFIX),
+    ("kv/deleterange", {"key": B}), ("kv/deleterange", {"key": B}),
+    ("lease/revoke", {"ID": 7}), ("kv/range", PREFIX),
     ("kv/deleterange", PREFIX | {"prev_kv": True}),
     ("kv/compaction", {"revision": 3}), ("kv/range", {"key": A, "revision": 2}),
     ("kv/put", {"key": A, "value": B, "retry": None}), ("auth/authenticate", {"name": "a", "password": "b"}),

@@ -12,7 +12,7 @@ from sim.trace.records import Led
 from tests.sim.hosted.servers.support import run
 from tests.tools.servers.dialogues import differences
 
-PORTS = {"etcd": 2379, "kubernetes": 8080, "redis": 6379}
+PORTS = {"etcd": 2379, "kubernetes": 8080, "postgres": 5432, "redis": 6379}
 
 
 def main(server: str = "") -> None:
