@@ -98,7 +98,8 @@ def _describe(record: Any, faults: Mapping[int, FaultStarted]) -> str:
 def _last_received(messages: Sequence[Message], violation: Violated) -> Iterator[Line]:
     """Yield the last messages that the nodes involved received from other nodes, the newest first."""
     remaining = dict.fromkeys(violation.nodes, MESSAGES_PER_NODE)
-    for message in reversed(messages):
+    described = [message for message in messages if "text" in message.fields]
+    for message in reversed(described or messages):
         received = (
             message.outcome == "delivered"
             and message.at_ns <= violation.at_ns
@@ -107,14 +108,28 @@ def _last_received(messages: Sequence[Message], violation: Violated) -> Iterator
         if received and remaining.get(message.target, 0):
             remaining[message.target] -= 1
             age = format_duration(message.at_ns - message.sent_at_ns)
-            yield (
-                message.at_ns,
-                f"{message.target} receives {_content(message)} from {message.source}, {age} old",
-            )
+            line = f"{message.target} receives {_content(message)} from {message.source}, {age} old"
+            yield message.at_ns, line + _last_sent(described, message)
+
+
+def _last_sent(described: Sequence[Message], reply: Message) -> str:
+    """Name what a hosted program had last sent to the source of `reply`, which means little by itself."""
+    link = reply.source, reply.target
+    sent = [
+        each for each in described if (each.target, each.source) == link and each.at_ns <= reply.sent_at_ns
+    ]
+    last_ns = max((each.sent_at_ns for each in sent), default=0)
+    # HTTP clients write the head and the body separately, and the two may arrive in either order.
+    texts = sorted(
+        (each.fields["text"] for each in sent if each.sent_at_ns == last_ns), key=lambda text: text[:1] == "{"
+    )
+    return f", after sending `{' '.join(dict.fromkeys(texts))}`" if texts else ""
 
 
 def _content(message: Message) -> str:
     """Format a message with its first flags and small numbers. Large ones are usually timestamps."""
+    if "text" in message.fields:  # the message has described itself
+        return f"`{message.fields['text']}`"
     shown = [
         f"{name}={value}"
         for name, value in message.fields.items()

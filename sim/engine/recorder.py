@@ -186,7 +186,7 @@ def plain(value: Any) -> Any:
         return [plain(item) for item in value]
     if isinstance(value, dict):
         return {str(key): plain(item) for key, item in value.items()}
-    return value
+    return value.decode("latin-1") if isinstance(value, bytes) else value
 
 
 def record_details(trace: Trace) -> None:

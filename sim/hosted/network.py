@@ -27,6 +27,7 @@ from protocols.tcp import (
     Segment,
 )
 from sim.hosted import stdlib_patches
+from sim.hosted.describe import describe
 from sim.hosted.scheduler import Program, SteadyTimer
 
 if TYPE_CHECKING:
@@ -61,6 +62,10 @@ class Data:
 
     data: bytes
     line: str = ""
+
+    def describe(self) -> str:
+        """Return the request or the reply in the language of the program, for traces."""
+        return describe(self.data)
 
 
 @message

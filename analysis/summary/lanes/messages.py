@@ -80,6 +80,8 @@ def words(kind: str, fields: Mapping[str, Any]) -> str:
     >>> words("RequestVote", {}), words("RenewReply", {"renewed": False}), words("LeaderInfo", {"term": 1})
     ('vote for me?', 'no', 'leader info')
     """
+    if "text" in fields:
+        return str(fields["text"])[:40]
     answer_fields = ("lease",) if kind == "WriteReply" else ANSWERS
     answers = [fields[name] for name in answer_fields if name in fields]
     if answers:

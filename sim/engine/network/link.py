@@ -184,7 +184,8 @@ def _full(
     def keep(message: Any, sent_at: int, outcome: str) -> None:
         shown = content(message)
         name = type(shown).__name__
-        trace.detail(Message(kernel._now, sent_at, source, target.name, name, outcome, plain_fields(shown)))
+        fields = plain_fields(shown) | ({"text": shown.describe()} if hasattr(shown, "describe") else {})
+        trace.detail(Message(kernel._now, sent_at, source, target.name, name, outcome, fields))
 
     def deliver(parcel: tuple[Any, int]) -> None:
         message, sent_at = parcel

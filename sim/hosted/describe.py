@@ -1,0 +1,123 @@
+"""Describes the bytes of a TCP write as a programmer would: a Redis command, SQL, or an HTTP request.
+
+Each write is recognised by itself, without the state of its connection, so this is only for display.
+"""
+
+from __future__ import annotations
+
+import re
+from base64 import b64decode
+from collections.abc import Iterator
+from contextlib import suppress
+
+MAX_LENGTH = 160
+_HTTP = re.compile(rb"(?:([A-Z]+ \S+) HTTP/1\.[01]|HTTP/1\.[01] (\d+[^\r]*))\r\n.*?\r\n\r\n(.*)", re.DOTALL)
+_RESP = re.compile(rb"\$(\d+)\r\n|([-+:,#])([^\r]*)\r\n|(?:_|[$*]-1)\r\n|[*%~>]\d+\r\n")
+_CONSTANT = re.compile(
+    rb'("header":\{[^}]*\}|"(kind|apiVersion|namespace|uid|creationTimestamp)": ?"[^"]*"),? ?'
+)
+"""The fields of etcd and Kubernetes that say little, and would push the others out of the line."""
+_STARTUP = {b"\0\3\0\0": "StartupMessage", b"\4\xd2\x16/": "SSLRequest", b"\4\xd2\x16.": "CancelRequest"}
+_OPERATIONS = dict(enumerate(("create", "delete", "exists", "getData", "setData"), 1))
+_OPERATIONS |= {8: "getChildren", 9: "sync", 12: "getChildren", 15: "create"}
+
+
+def describe(data: bytes) -> str:
+    """Return one short line about `data`."""
+    text = (
+        _http(data) or _redis(data) or _postgres(data) or _zookeeper(data) or _text(data)
+        if data
+        else "end of stream"
+    )
+    text = " ".join(text.split())
+    return text if len(text) <= MAX_LENGTH else f"{text[: MAX_LENGTH - 3]}..."
+
+
+def _text(data: bytes) -> str:
+    with suppress(UnicodeDecodeError):
+        if "".join((text := data.decode()).split()).isprintable():
+            return text
+    return f"{len(data)} bytes"
+
+
+def _http(data: bytes) -> str:
+    if match := _HTTP.match(data):
+        return f"{_text(match[1] or match[2])} {_json(match[3])}"
+    return _json(data) if re.match(rb"([0-9a-f]+\r\n)?\{", data) else ""
+
+
+def _json(body: bytes) -> str:
+    """Return a body without chunk sizes and `_CONSTANT` fields, and with etcd's keys and values decoded."""
+
+    def decoded(match: re.Match[bytes]) -> bytes:
+        with suppress(ValueError):
+            if (text := b64decode(match[2], validate=True).decode()).isprintable():
+                return b'%s"%s"' % (match[1], text.encode())
+        return match[0]
+
+    body = _CONSTANT.sub(b"", re.sub(rb"(?m)^[0-9a-f]+\r\n", b"", body))
+    return _text(re.sub(rb'("(?:key|value|range_end)": ?)"([^"]*)"', decoded, body))
+
+
+def _redis(data: bytes) -> str:
+    words, at = [], 0
+    while match := _RESP.match(data, at):
+        at = match.end()
+        if match[1]:
+            word, at = _text(data[at : at + int(match[1])]), at + int(match[1]) + 2
+            words.append(
+                word[:8] if re.fullmatch("[0-9a-f]{32,}", word) else word or '""'
+            )  # hashes and tokens
+        elif match[2]:
+            words.append(_text(match[3]))
+        elif match[0].startswith((b"_", b"$-", b"*-")):
+            words.append("nil")
+    return " ".join(words) if at == len(data) else ""
+
+
+def _counted(body: bytes) -> Iterator[str]:
+    """Yield the values of a row or of parameters. Short ones that are not text are binary integers."""
+    at = 2
+    for _ in range(int.from_bytes(body[:2])):
+        size = int.from_bytes(body[at : at + 4], signed=True)
+        value, at = body[at + 4 : at + 4 + max(0, size)], at + 4 + max(0, size)
+        binary = size <= 8 and not (value.isascii() and value.decode().isprintable())
+        yield "NULL" if size < 0 else str(int.from_bytes(value, signed=True)) if binary else _text(value)
+
+
+def _postgres(data: bytes) -> str:
+    if int.from_bytes(data[:4]) == len(data) and (name := _STARTUP.get(data[4:8])):
+        return name
+    parts: list[str] = []
+    from_client = data[:1] in b"QPBX"
+    while len(data) >= 5 and 4 <= (size := int.from_bytes(data[1:5])) < len(data):
+        kind, body, data = data[:1], data[5 : size + 1], data[size + 1 :]
+        first, second, rest = (*body.split(b"\0", 2), b"", b"")[:3]
+        if kind == b"B":
+            values = ", ".join(_counted(rest[2 + 2 * int.from_bytes(rest[:2]) :]))
+            parts += ["" if parts else f"EXECUTE {_text(second)}", values and f"({values})"]
+        elif from_client:
+            parts.append({b"Q": _text(first), b"P": _text(second), b"X": "Terminate"}.get(kind, ""))
+        elif kind == b"D":
+            parts.append(f"({', '.join(_counted(body))})")
+        elif kind in b"EN":
+            parts.append(
+                ": ".join(_text(field[1:]) for field in body.split(b"\0") if field[:1] in (b"S", b"M"))
+            )
+        elif kind == b"C" and not (parts and first.startswith(b"SELECT")):
+            parts.append(_text(first))
+    return "" if data else " ".join(parts).strip() or ("" if from_client else "ready")
+
+
+def _zookeeper(data: bytes) -> str:
+    """Return the operation and the path of a request. Replies do not say what they answer."""
+    if int.from_bytes(data[:4]) != len(data) - 4:
+        return ""
+    name, path = _OPERATIONS.get(int.from_bytes(data[8:12])), data[16 : 16 + int.from_bytes(data[12:16])]
+    return (
+        "ping"
+        if data[4:8] == b"\xff\xff\xff\xfe"
+        else f"{name} {_text(path)}"
+        if name and path[:1] == b"/"
+        else ""
+    )

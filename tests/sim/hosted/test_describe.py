@@ -1,0 +1,51 @@
+"""Traces and `explain` show what a program sent in its own language."""
+
+from __future__ import annotations
+
+import struct
+
+import pytest
+
+from leadersim.diagnosis.failure import FailureSignature
+from leadersim.diagnosis.timeline import trace_excerpt
+from sim.hosted.describe import describe
+from tests.tools.gallery.__main__ import ROWS, scenario
+
+
+def postgres(**bodies: bytes) -> bytes:
+    return b"".join(kind.encode() + struct.pack("!i", len(body) + 4) + body for kind, body in bodies.items())
+
+
+@pytest.mark.parametrize(
+    ("data", "text"),
+    [
+        (b"*4\r\n$3\r\nSET\r\n$1\r\nk\r\n$4\r\n\r\n\xff\0\r\n$2\r\nNX\r\n", "SET k 4 bytes NX"),
+        (b"$-1\r\n", "nil"),
+        (b"-NOSCRIPT No matching script\r\n", "NOSCRIPT No matching script"),
+        (b"GET /a?b=1 HTTP/1.1\r\nHost: x\r\n\r\n", "GET /a?b=1"),
+        (
+            b'POST /v3/kv/put HTTP/1.1\r\nHost: x\r\n\r\n{"key": "bGVhZGVy"}',
+            'POST /v3/kv/put {"key": "leader"}',
+        ),
+        (b'HTTP/1.1 409 Conflict\r\nA: b\r\n\r\n7\r\n{"a":1}\r\n0\r\n\r\n', '409 Conflict {"a":1}'),
+        (postgres(Q=b"select\n 1\0"), "select 1"),
+        (postgres(P=b"\0select $1\0\0\0", B=b"\0\0\0\1\0\1\0\1\0\0\0\2\0\7\0\0", S=b""), "select $1 (7)"),
+        (postgres(D=b"\0\1\0\0\0\1t", C=b"SELECT 1\0", Z=b"I"), "(t)"),
+        (postgres(E=b"SERROR\0C40P01\0Mdeadlock detected\0\0"), "ERROR: deadlock detected"),
+        (struct.pack("!4i2s?", 15, 1, 3, 2, b"/a", True), "exists /a"),
+        (b"\xff\0", "2 bytes"),
+        (b"", "end of stream"),
+    ],
+)
+def test_write_is_described(data: bytes, text: str) -> None:
+    assert describe(data) == text
+
+
+@pytest.mark.slow
+def test_explain_names_the_statement_that_a_reply_answers() -> None:
+    row = next(row for row in ROWS if row.module == "documented.psycopg_advisory")
+    crash = {"at": "2s", "crash": "s1", "restart_after": "1s"}
+
+    lines = trace_excerpt(scenario(row, crash, 8) | {"seed": 1}, FailureSignature("exclusive_leadership"))
+
+    assert any("after sending `SELECT pg_advisory_lock(1)`" in text for _, text in lines)
