@@ -1,4 +1,4 @@
-"""The main events of one run in time order: its outages, split brain and stale writes."""
+"""The main events of one run in time order: its outages, exits, split brain and stale writes."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from analysis.formatting import format_duration
 from analysis.measures.facts import Facts
 from analysis.measures.outages import Transition
 from protocols.api import SECOND
-from sim.trace.records import MADE_AT, AnomalyDetected, Crashed, WriteJudged
+from sim.trace.records import MADE_AT, AnomalyDetected, Crashed, Exited, WriteJudged
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,6 +30,10 @@ def events(facts: Facts) -> list[Event]:
     """Return the events of a run."""
     crashes = {(record.at_ns, record.node) for record in facts.of(Crashed)}
     listed = [_outage(o, (o.from_ns, o.old.node) in crashes) for o in facts.outages]
+    for record in facts.of(Exited):
+        restart = f"restarted after {format_duration(record.restart_after_ns)}"
+        effect = f"{record.reason}; {restart if record.restart_after_ns >= 0 else 'not restarted'}"
+        listed.append(Event(record.at_ns, f"{record.node} exited", effect, 0))
     for incident in facts.split_brain:
         effect = (
             f"{' and '.join(dict.fromkeys(incident.nodes))} led for {format_duration(incident.duration_ns)}"

@@ -163,6 +163,8 @@ class _Writer:
             name, assumption = first["property"], first["broken_assumption"]
             where = self._in(r["seed"] for r in rows if r["property"] == name) or f" at {first['at_s']:.1f} s"
             text = f"Invariant {name} violated{where}"
+            if name == "exception":  # added by `explain` to a run that an exception ended
+                text = f"An exception ended the simulation{where}"
             text += ", beyond the protocol's assumptions." if assumption else f": {first['evidence']}."
             if others := [other for other in dict.fromkeys(row["property"] for row in rows) if other != name]:
                 text += f" Also violated: {', '.join(others)}."

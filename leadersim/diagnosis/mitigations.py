@@ -51,7 +51,7 @@ STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
     ("election_timeout", TWICE, "a dead leader is replaced later"),
 )
 PAUSE_COST = "the holder counts on its lease for a shorter time"
-FENCE_COST = "the store has to check the term of each write; two nodes may still lead at once"
+FENCE_COST = "the store has to check the term of each write; split brain remains"
 
 
 def mitigations(scenario: Scenario) -> list[Mitigation]:

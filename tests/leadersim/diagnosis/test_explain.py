@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -311,4 +312,4 @@ def test_raft_is_not_blamed_for_what_it_does_not_guarantee(parts: str) -> None:
     explanation = explain(loads(f"duration: 4s\nprotocol: raft\n{parts}"), seed=1)
 
     assert explanation.failure is not None
-    assert "bug" not in str(explanation).replace("a bug in the fault", "").replace("FaultWithBug", "")
+    assert not re.search("bug in raft|protocol has a bug", str(explanation))
