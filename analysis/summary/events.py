@@ -29,7 +29,11 @@ class Event:
 def events(facts: Facts) -> list[Event]:
     """Return the events of a run."""
     crashes = {(record.at_ns, record.node) for record in facts.of(Crashed)}
-    listed = [_outage(o, (o.from_ns, o.old.node) in crashes) for o in facts.outages]
+    first = {id(outage.fault): outage for outage in reversed(facts.outages)}
+    listed = [
+        _outage(outage, (outage.from_ns, outage.old.node) in crashes, first[id(outage.fault)] is outage)
+        for outage in facts.outages
+    ]
     for record in facts.of(Exited):
         restart = f"restarted after {format_duration(record.restart_after_ns)}"
         effect = f"{record.reason}; {restart if record.restart_after_ns >= 0 else 'not restarted'}"
@@ -42,8 +46,8 @@ def events(facts: Facts) -> list[Event]:
     return sorted([*listed, *_stale_writes(facts)], key=lambda event: event.at_ns)
 
 
-def _outage(outage: Transition, crashed: bool) -> Event:
-    """Describe an outage. The event is dated from the fault, which the leader may survive for a while."""
+def _outage(outage: Transition, crashed: bool, is_first: bool) -> Event:
+    """Describe an outage. A fault's first is dated from the fault, which the leader may survive for a time."""
     effect, old, fault = f"no leader for {format_duration(outage.duration_ns)}", outage.old.node, outage.fault
     if outage.new is None:
         effect = "no leader again until the run ended"
@@ -55,8 +59,9 @@ def _outage(outage: Transition, crashed: bool) -> Event:
         return Event(
             outage.from_ns, f"{old} {'ended' if crashed else 'stopped serving'}", effect, outage.duration_ns
         )
-    if outage.until_outage_ns >= SECOND:
-        effect = f"{old} served for {format_duration(outage.until_outage_ns)} more; {effect}"
+    served_ns = outage.until_outage_ns if is_first else 0
+    if served_ns >= SECOND:
+        effect = f"{old} served for {format_duration(served_ns)} more; {effect}"
     victims = (old,) if old in fault.targets else fault.targets
     subject = (
         " ".join(victims)
@@ -66,7 +71,7 @@ def _outage(outage: Transition, crashed: bool) -> Event:
         else f"{len(victims)} nodes"
     )
     weight = outage.duration_ns if outage.recovered else inf
-    return Event(outage.from_ns - outage.until_outage_ns, f"{subject} {fault.past}", effect, weight)
+    return Event(outage.from_ns - served_ns, f"{subject} {fault.past}", effect, weight)
 
 
 def _stale_writes(facts: Facts) -> Iterator[Event]:

@@ -274,7 +274,8 @@ class Degrade(Fault):
         """Return a phrase such as "network degradation with latency 1s for each vote reply"."""
         changes = dict(entry["degrade"])
         only = f" for each {in_words(changes.pop('message'))}" if "message" in changes else ""
-        return f"{cls.noun} with {in_words(changes)}{only}"
+        ends = "".join(f" {end} {in_words(changes.pop(end))}" for end in ("from", "to") if end in changes)
+        return f"{cls.noun}{ends} with {in_words(changes)}{only}"
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Any]:
         """Return its links. Degradations of different message types do not conflict."""
