@@ -1,0 +1,1 @@
+"""`leadersim check`: a verdict on an existing configuration."""

@@ -1,0 +1,162 @@
+"""What the readers of configuration files return: elections, their settings, and measured latencies.
+
+The keys of `Election.settings` are the parameter names of the protocol that simulates the system, and
+durations are nanoseconds. An election with the status `ok` has all the keys of its system:
+
+| system | protocol | keys | variant |
+|---|---|---|---|
+| kubernetes | kubernetes | lease_duration, renew_deadline, retry_period | a preset, or empty |
+| etcd | etcd-cluster | heartbeat_interval, election_timeout, pre_vote | a preset, such as etcd-3.5 |
+| zookeeper | zookeeper | tick_time, init_limit, sync_limit, min_session_timeout, max_session_timeout | |
+| consul | consul-cluster | raft_multiplier | |
+| nomad | nomad-cluster | raft_multiplier | |
+| vault | vault-cluster | performance_multiplier | |
+
+Kubernetes also has `release_on_cancel` if the file or the program decides it; it overrides the preset.
+
+No field contains text from a file other than the names of objects and settings, so all may be printed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Literal
+
+from protocols.api import MS, SECOND
+from sim.rng.distributions import Histogram
+
+Origin = Literal["written", "default", "guessed"]
+"""A default is that of a known program. A guess is the usual value, for a program that is not known."""
+
+Status = Literal["ok", "unresolved", "disabled", "invalid", "unsupported"]
+"""`unresolved`: a value is not in the files. `disabled`: there is no election. `invalid`: the program would
+not start. `unsupported`: the system or one of its settings cannot be simulated."""
+
+Unit = Literal["duration", "ms", "s", "count", "flag"]
+"""How a file writes a value: as a Go duration (1m30s), in bare milliseconds or seconds, or as it is."""
+
+
+@dataclass(frozen=True, slots=True)
+class Location:
+    """A file as the user named it, and a line counted from 1. The line is 0 for the file as a whole."""
+
+    file: str
+    line: int = 0
+
+    def __str__(self) -> str:
+        return f"{self.file}:{self.line}" if self.line else self.file
+
+
+@dataclass(frozen=True, slots=True)
+class Setting:
+    """One setting of an election.
+
+    Attributes:
+        name: Its name in the user's file, such as `--election-timeout` or `ETCD_ELECTION_TIMEOUT`. If it is
+            not written, this is the name that it would have there. It is empty if that is not known.
+        value: The configured value, which is what the protocol takes. Durations are nanoseconds.
+        unit: How the file writes it.
+        origin: Where the value comes from.
+        location: Where it is written, if it is.
+        adjusted: The value that the program uses instead, if it rounds the configured one.
+        template: The syntax of the file, with `{name}` and `{value}`.
+    """
+
+    name: str
+    value: int
+    unit: Unit
+    origin: Origin
+    location: Location | None = None
+    adjusted: int | None = None
+    template: str = "{name}={value}"
+
+    def text(self, value: int | None = None) -> str:
+        """Return this or another value in the unit of the file, such as `15s`, `1000` or `true`."""
+        value = self.value if value is None else value
+        if self.unit == "flag":
+            return "true" if value else "false"
+        if self.unit == "duration":
+            return f"{value / MS:.12g}ms" if value % SECOND else f"{value // SECOND}s"
+        return f"{value / {'ms': MS, 's': SECOND, 'count': 1}[self.unit]:.12g}"
+
+    def spelled(self, value: int | None = None) -> str:
+        """Return the setting with this or another value, ready to paste: `--election-timeout=2000`."""
+        return self.template.format(name=self.name, value=self.text(value))
+
+    @property
+    def source(self) -> str:
+        """The origin in words, such as `default` or `line 4, adjusted to 1500`."""
+        origin = f"line {self.location.line}" if self.location else self.origin
+        return origin if self.adjusted is None else f"{origin}, adjusted to {self.text(self.adjusted)}"
+
+
+@dataclass(frozen=True, slots=True)
+class Election:
+    """One election that the files configure. The members of a cluster are one election.
+
+    Attributes:
+        system: A system of the table above; for an `unsupported` election also `patroni` or `sentinel`.
+        name: What distinguishes it in its file, such as `namespace/deployment/container`. It may be empty.
+        location: Where its configuration begins.
+        program: The program, such as `kube-scheduler` or `k3s`. It is empty if that is not known.
+        variant: The preset of the protocol that describes the program. It is empty if there is none.
+        settings: The settings by key. Unless the status is `ok` or `invalid`, some may be missing.
+        members: The number of voters or candidates, or None if the files do not say.
+        members_at_least: A lower bound, for when `members` is None. 0 if there is none.
+        status: Whether it can be simulated.
+        reason: Unless the status is `ok`, one line with the reason and the remedy, without the location.
+        notes: Lines that the user should see: settings that are written but not read, members that differ.
+    """
+
+    system: str
+    name: str
+    location: Location
+    program: str = ""
+    variant: str = ""
+    settings: Mapping[str, Setting] = field(default_factory=dict)
+    members: int | None = None
+    members_at_least: int = 0
+    status: Status = "ok"
+    reason: str = ""
+    notes: tuple[str, ...] = ()
+
+    @property
+    def values(self) -> dict[str, int]:
+        """The configured values by key."""
+        return {key: setting.value for key, setting in self.settings.items()}
+
+
+@dataclass(frozen=True, slots=True)
+class Metrics:
+    """The latencies in a scrape of etcd's `/metrics`.
+
+    Attributes:
+        location: The file.
+        fsync: The durations of fsyncs of the write-ahead log, if any were observed.
+        round_trip_ns: The round-trip time to each peer, by member ID. It is the lower quartile, because etcd
+            mixes two probes in one histogram. Half of it is the one-way delay; it says nothing of the tail.
+        members: The number of members, if peers are listed.
+        notes: Lines that the user should see.
+    """
+
+    location: Location
+    fsync: Histogram | None = None
+    round_trip_ns: Mapping[str, int] = field(default_factory=dict)
+    members: int | None = None
+    notes: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Configuration:
+    """All that was read from the files of one call.
+
+    Attributes:
+        elections: The elections of every status, in the order of the files.
+        metrics: One entry for each file of etcd's metrics.
+        errors: One line for each file that gave neither, with the file, the reason and the remedy.
+    """
+
+    elections: tuple[Election, ...] = ()
+    metrics: tuple[Metrics, ...] = ()
+    errors: tuple[str, ...] = ()
