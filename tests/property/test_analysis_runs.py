@@ -12,10 +12,10 @@ from collections.abc import Callable
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from analysis.measures.availability import outages, timeline
-from analysis.measures.election_phases import elections, search_elections
-from analysis.measures.split_brain import leaderships, overlaps
-from sim.trace.client_stats import OperationTally
+from analysis.measures.election_phases import elections
+from analysis.measures.outages import transitions
+from analysis.measures.split_brain import leaderships
+from analysis.measures.timeline import timeline
 from sim.trace.records import (
     Campaigned,
     Crashed,
@@ -34,37 +34,44 @@ from sim.trace.records import (
 )
 
 SERVERS = ("a", "b", "c")
-NODES = (*SERVERS, "x")  # x may lead but is no server
+NODES = (*SERVERS, "x")  # x is no server. Where it contends, the leaders are clients that hold a lease.
 LINKS = [(one, other) for one in NODES for other in NODES if one != other]
 
-node = st.sampled_from(NODES)
 term = st.integers(1, 3)
 links = st.lists(st.sampled_from(LINKS), min_size=1, max_size=6, unique=True).map(tuple)
-event = st.one_of(
-    st.builds(lambda n: lambda at: [Started(at, n, 1)], node),
-    st.builds(lambda n: lambda at: [Crashed(at, n, "crash", True)], node),
-    st.builds(lambda n: lambda at: [Paused(at, n)], node),
-    st.builds(lambda n: lambda at: [Resumed(at, n)], node),
-    st.builds(lambda cut: lambda at: [LinksCut(at, cut)], links),
-    st.builds(lambda cut: lambda at: [LinksHealed(at, cut)], links),
-    st.builds(lambda n, e: lambda at: [Led(at, n, e)], node, term),
-    st.builds(lambda n, e: lambda at: [Campaigned(at, n, e)], node, term),
-    st.builds(lambda n, e: lambda at: [Led(at, n, e), Served(at, n, e)], node, term),
-    st.builds(lambda n, e: lambda at: [Served(at, n, e)], node, term),
-    st.builds(lambda n: lambda at: [Followed(at, n, 0, "x")], node),
-    st.builds(
-        lambda n, e, ago: lambda at: [Stalled(at, n, e, max(0, at - 2 * ago))], node, term, st.integers(1, 4)
-    ),
-)
+
+
+def events(node: st.SearchStrategy[str]) -> st.SearchStrategy[Callable[[int], list[Record]]]:
+    """Return functions that make the records of one event at a given time."""
+    return st.one_of(
+        st.builds(lambda n: lambda at: [Started(at, n, 1)], node),
+        st.builds(lambda n: lambda at: [Crashed(at, n, "crash", True)], node),
+        st.builds(lambda n: lambda at: [Paused(at, n)], node),
+        st.builds(lambda n: lambda at: [Resumed(at, n)], node),
+        st.builds(lambda cut: lambda at: [LinksCut(at, cut)], links),
+        st.builds(lambda cut: lambda at: [LinksHealed(at, cut)], links),
+        st.builds(lambda n, e: lambda at: [Led(at, n, e)], node, term),
+        st.builds(lambda n, e: lambda at: [Campaigned(at, n, e)], node, term),
+        st.builds(lambda n, e: lambda at: [Led(at, n, e), Served(at, n, e)], node, term),
+        st.builds(lambda n, e: lambda at: [Served(at, n, e)], node, term),
+        st.builds(lambda n: lambda at: [Followed(at, n, 0, "x")], node),
+        st.builds(
+            lambda n, e, ago: lambda at: [Stalled(at, n, e, max(0, at - 2 * ago))],
+            node,
+            term,
+            st.integers(1, 4),
+        ),
+    )
 
 
 @st.composite
 def runs(draw: st.DrawFn) -> list[Record]:
     """Return a random run; times are even, so that between any two there is an odd one."""
     at = 0
-    records: list[Record] = [RunStarted(0, "t", "p", 1, 0, NODES, SERVERS, (), (), 6)]
-    records += [Started(0, name, 0) for name in NODES]
-    for make in draw(st.lists(event, max_size=25)):
+    contenders = draw(st.sampled_from([SERVERS, NODES]))
+    records: list[Record] = [RunStarted(0, "t", "p", 1, 1000, contenders, SERVERS, (), (), 6)]
+    records += [Started(0, name, 0) for name in contenders]
+    for make in draw(st.lists(events(st.sampled_from(contenders)), max_size=25)):
         at += 2 * draw(st.integers(0, 2))
         records += make(at)
     return [*records, RunEnded(at + 2 * draw(st.integers(0, 3)), "duration")]
@@ -74,6 +81,7 @@ class Truth:
     """What holds at one moment of a run, by looking at everything up to it."""
 
     def __init__(self, records: list[Record], moment: int) -> None:
+        self.has_log = records[0].contenders == SERVERS
         self.past = [record for record in records if record.at_ns <= moment]
         self.stalled = {
             (r.node, r.term) for r in records if type(r) is Stalled and r.since_ns <= moment < r.at_ns
@@ -113,7 +121,8 @@ class Truth:
         """Return whether the node leads and a command would commit."""
         own = self.belief(name)
         served = any(type(r) is Served and (r.node, r.term) == (name, own) for r in self.past)
-        able = self.quorate(name) if name in SERVERS else self.runs(name)
+        newest = all(other <= (own or 0) for _, other in self.beliefs())
+        able = self.quorate(name) and newest if self.has_log else self.runs(name)
         return served and (name, own) not in self.stalled and able
 
     def system(self) -> bool:
@@ -127,6 +136,11 @@ class Truth:
     def quorum(self) -> bool:
         """Return whether some contender has a quorum."""
         return any(map(self.quorate, NODES))
+
+    def split_brain(self) -> bool:
+        """Return whether two running leaders can both act, which with a log needs them to share a term."""
+        terms = [own for name, own in self.beliefs() if self.runs(name)]
+        return len(terms) > (len(set(terms)) if self.has_log else 1)
 
     def beliefs(self) -> set[tuple[str, int]]:
         """Return who believes what."""
@@ -154,23 +168,27 @@ def intervals(records: list[Record], holds: Callable[[Truth], bool]) -> list[tup
 @settings(max_examples=200, deadline=None)
 @given(records=runs())
 def test_timeline_is_the_predicate_asked_at_every_moment(records: list[Record]) -> None:
-    """Gaps of both views and the time with a quorum."""
+    """The times without an effective leader, without any leader, with a quorum and with split brain."""
     line = timeline(records)
 
-    assert list(line.system_gaps) == intervals(records, lambda truth: not truth.system())
-    assert list(line.leadership_gaps) == intervals(records, lambda truth: not truth.leadership())
-    assert list(line.quorum) == intervals(records, Truth.quorum)
+    assert list(line.gaps) == intervals(records, lambda truth: not truth.system())
+    assert list(line.unclaimed) == intervals(records, lambda truth: not truth.leadership())
+    assert list(line.electable) == intervals(records, Truth.quorum)
+    assert list(line.split_brain) == intervals(records, Truth.split_brain)
 
 
 @settings(max_examples=100, deadline=None)
 @given(records=runs())
-def test_unjustified_is_the_outage_during_which_a_quorum_existed(records: list[Record]) -> None:
-    """Two units for each moment at which both hold; the rest is justified."""
-    system = [outage for outage in outages(records, OperationTally(6)) if outage.view == "system"]
-    truths = [Truth(records, moment) for moment in moments(records)]
+def test_outages_are_the_gaps_after_the_first_leader(records: list[Record]) -> None:
+    """Their recovery time is two units for each moment at which a leader could have been elected."""
+    line = timeline(records)
+    found = [each for each in transitions(records, line, ()) if each.duration_ns]
+    first_ns = line.changes[1].at_ns if len(line.changes) > 1 else records[-1].at_ns
+    gaps = [gap for gap in intervals(records, lambda truth: not truth.system()) if gap[0] >= first_ns]
+    truths = [Truth(records, moment) for moment in moments(records) if moment > first_ns]
 
-    assert sum(o.with_majority_ns for o in system) == 2 * sum(t.quorum() and not t.system() for t in truths)
-    assert sum(o.no_majority_ns for o in system) == 2 * sum(not t.quorum() and not t.system() for t in truths)
+    assert [(each.from_ns, each.to_ns) for each in found] == gaps
+    assert sum(each.recovery_ns for each in found) == 2 * sum(t.quorum() and not t.system() for t in truths)
 
 
 @settings(max_examples=150, deadline=None)
@@ -187,42 +205,21 @@ def test_leaderships_are_the_beliefs_at_every_moment(records: list[Record]) -> N
 
 @settings(max_examples=150, deadline=None)
 @given(records=runs())
-def test_dual_beliefs_are_the_moments_with_two_terms(records: list[Record]) -> None:
-    """Maximal intervals; the nodes and terms of each are those that believe in it."""
-    found = overlaps(leaderships(records))
+def test_there_is_a_stale_leader_whenever_two_nodes_lead(records: list[Record]) -> None:
+    """It can remain after its successor has gone, but not after its own leadership has ended."""
+    stale = timeline(records).stale_leader
 
-    assert [(one.from_ns, one.to_ns) for one in found] == intervals(
-        records, lambda truth: len({own for _, own in truth.beliefs()}) > 1
-    )
-    for one in found:
-        inside = [moment for moment in moments(records) if one.from_ns < moment < one.to_ns]
-        involved = set().union(*(Truth(records, moment).beliefs() for moment in inside))
-        assert set(zip(one.nodes, one.terms, strict=True)) == involved
-
-
-@settings(max_examples=200, deadline=None)
-@given(records=runs())
-def test_outside_of_elections_a_sound_leader_has_served(records: list[Record]) -> None:
-    """A leader that serves is there until the next fault: nothing is missed between elections.
-
-    A run with an averted election is left out: its time is in no row.
-    """
-    windows = [
-        (call.fault_at_ns, records[-1].at_ns if call.served_at_ns is None else call.served_at_ns)
-        for call in search_elections(records).elections
-    ]
-    if search_elections(records).averted == 0:
-        for moment in moments(records):
-            truth = Truth(records, moment)
-            sound = any(truth.quorate(name) and truth.belief(name) is not None for name in NODES)
-            assert sound or any(since <= moment < to for since, to in windows)
+    for moment in moments(records):
+        leaders = len(Truth(records, moment).beliefs())
+        assert leaders == 1 or any(since <= moment < to for since, to in stale) == (leaders > 1)
 
 
 @settings(max_examples=200, deadline=None)
 @given(records=runs())
 def test_durations_of_elections_are_in_order_and_add_up(records: list[Record]) -> None:
     """No length is negative or longer than the run; the phases that are known make up belief and service."""
-    found = elections(records)
+    line = timeline(records)
+    found = elections(records, line, list(transitions(records, line, ())))
 
     assert (found[0].cause, found[0].fault_at_ns) == ("start", 0)
     for row in found:

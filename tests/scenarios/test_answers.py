@@ -15,8 +15,6 @@ import pytest
 import yaml
 
 import leadersim
-from analysis.measures.metrics import Metrics
-from analysis.summary.narrative import answer
 from sim.trace.records import Led
 from tests.support.paths import ROOT
 
@@ -115,9 +113,7 @@ def test_kubernetes_frozen_for_20_s() -> None:
     calculated = kubernetes(15)
     early = float(np.mean(calculated < 20))  # replaced before it woke up
 
-    assert same(
-        [run.failovers.iloc[0]["duration_s"] for run in runs], np.minimum(calculated, 20), besides=0.2
-    )
+    assert same([run.outages.iloc[0]["duration_s"] for run in runs], np.minimum(calculated, 20), besides=0.2)
     split_brain_times = [
         float(run.metrics["split_brain_time"] or 0) for run in runs if run.metrics["stale_writes"]
     ]
@@ -130,8 +126,10 @@ def test_best_of_three_leases() -> None:
     scenario = page("kubernetes", "freeze.yaml")
     assert kubernetes(30).min() > 20
     for lease in ("30s", "45s"):
-        found = failovers(scenario, overrides=[f"protocol.lease_duration={lease}"])
-        assert all(each["new_leader"] == each["old_leader"] for each in found), lease
+        for seed in range(RUNS):
+            metrics = leadersim.run(scenario, seed=seed, overrides={"protocol.lease_duration": lease}).metrics
+            assert (metrics["leader_changes"], metrics["split_brain_time"]) == (0, 0), lease
+            assert metrics["downtime"] == pytest.approx(20, abs=0.3), lease
 
 
 @pytest.mark.parametrize("protocol", ["raft", "zookeeper-election", "kubernetes"])
@@ -161,6 +159,6 @@ def test_overlapping_leaders_are_reported_without_writes() -> None:
     """Two put their names into etcd at the same time, and lead to the end of the run."""
     found = leadersim.run("etcd-naive-blind-put-start", seed=1)
     _, second, *_ = sorted(record.at_ns for record in found.records if type(record) is Led)
-    first, *_ = answer(Metrics(found))
 
-    assert first == f"Two nodes led at the same time for {(found.records[-1].at_ns - second) / 1e9:.1f} s."
+    assert found.metrics["split_brain_time"] == pytest.approx((found.records[-1].at_ns - second) / 1e9)
+    assert "split_brain" in [finding.kind for finding in found.summary.findings]

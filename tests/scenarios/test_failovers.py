@@ -13,7 +13,6 @@ import pytest
 
 import leadersim
 from analysis.confidence import quantile
-from analysis.measures.failovers import failovers
 from analysis.result import Result
 
 SEEDS = range(4)
@@ -51,10 +50,10 @@ def results(name: str) -> list[Result]:
     return [leadersim.run(name if made is None else made(seed), seed=seed) for seed in SEEDS]
 
 
-def lengths_s(name: str, planned: bool) -> list[list[float]]:
-    """Return the lengths of the losses of each run."""
-    found = [failovers(result.records) for result in results(name)]
-    return [[loss.duration_ns / 1e9 for loss in run if loss.planned is planned] for run in found]
+def lengths_s(name: str, kind: str) -> list[list[float]]:
+    """Return the durations of the failovers or the handovers of each run."""
+    found = [result.metrics.facts.failovers for result in results(name)]
+    return [[loss.duration_ns / 1e9 for loss in run if loss.kind == kind] for run in found]
 
 
 FAILOVERS = [
@@ -81,7 +80,7 @@ def test_a_fault_costs_what_the_protocol_waits_for(
     name: str, count: int, median: tuple[float, float], worst: float
 ) -> None:
     """And each fault on the leader is one loss."""
-    found = lengths_s(name, planned=False)
+    found = lengths_s(name, "failover")
 
     assert [len(run) for run in found] == [count] * len(SEEDS)
     assert median[0] <= quantile(found, 0.5).value <= median[1]
@@ -91,11 +90,11 @@ def test_a_fault_costs_what_the_protocol_waits_for(
 @pytest.mark.parametrize(("name", "count"), [("graceful-stop", 4), ("leadership-transfer", 5)])
 def test_a_planned_hand_over_costs_a_few_messages(name: str, count: int) -> None:
     """The next leader asks for votes at once, and commits: two round trips of 2 to 10 ms."""
-    found = lengths_s(name, planned=True)
+    found = lengths_s(name, "handover")
 
     assert [len(run) for run in found] == [count] * len(SEEDS)
     assert 0.002 <= quantile(found, 0.5).value <= 0.02
-    assert not any(lengths_s(name, planned=False))
+    assert not any(lengths_s(name, "failover"))
 
 
 def test_a_frozen_holder_is_a_second_leader_only_when_it_wakes_up() -> None:

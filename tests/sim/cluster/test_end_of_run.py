@@ -9,7 +9,7 @@ import pytest
 import leadersim
 from protocols import registry
 from protocols.api import SECOND
-from sim.cluster.end_of_run import PATIENCE, longest_timer
+from sim.cluster.end_of_run import RECOVERY_TIMERS, longest_timer
 from sim.trace.records import FaultStarted
 
 
@@ -29,7 +29,7 @@ def ended(*faults: dict[str, Any], **more: Any) -> tuple[str, float, leadersim.R
     return last.reason, last.at_ns / SECOND, result
 
 
-def test_with_a_working_leader_a_run_ends_when_it_should() -> None:
+def test_with_an_effective_leader_a_run_ends_when_it_should() -> None:
     assert ended()[:2] == ("duration", 5.0)
 
 
@@ -41,7 +41,7 @@ def test_a_run_goes_on_until_a_leader_works() -> None:
     (loss,) = result.metrics.facts.failovers
 
     assert (reason, at_s in (6.0, 7.0, 8.0)) == ("duration", True)
-    assert loss.new_leader is not None
+    assert loss.recovered
     assert 1.0 < loss.duration_ns / SECOND < at_s - 4.9
     assert [record.action for record in result.records if type(record) is FaultStarted] == ["crash"]
 
@@ -50,7 +50,7 @@ def test_a_run_waits_for_ten_of_the_longest_timers() -> None:
     """No majority is left, so nobody leads again."""
     reason, at_s, result = ended({"at": "4s", "crash": ["n1", "n2"]})
 
-    assert (reason, at_s) == ("no leader", 5.0 + PATIENCE * 2)
+    assert (reason, at_s) == ("no leader", 5.0 + RECOVERY_TIMERS * 2)
     assert result.metrics["failover_time"] is None
     assert result.metrics.at_least("failover_time") == 21.0
 

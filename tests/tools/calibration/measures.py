@@ -11,8 +11,6 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import accumulate, pairwise
 
-from analysis.measures.availability import outages
-from analysis.measures.split_brain import incidents
 from leadersim import Result
 from sim.trace.records import (
     Campaigned,
@@ -69,8 +67,7 @@ def _is_news(record: Record, term: int) -> bool:
 
 def leader_overlap_ms(result: Result) -> float:
     """Return the longest time for which two nodes thought at once that they lead."""
-    lengths = (each.to_ns - each.from_ns for each in incidents(result.records) if each.kind == "overlap")
-    return max(lengths, default=0) / MS
+    return (result.metrics["detail.stale_leaders.longest"] or 0) * 1000
 
 
 # While links are cut -------------------------------------------------------------------------------
@@ -79,8 +76,7 @@ def leader_overlap_ms(result: Result) -> float:
 def outage_share(result: Result) -> float:
     """Return the longest outage of the system within the partition, as a fraction of the partition."""
     begun_ns, ended_ns = _partition(result)
-    system = (each for each in outages(result.records, result.tally) if each.view == "system")
-    inside = (min(each.to_ns, ended_ns) - max(each.from_ns, begun_ns) for each in system)
+    inside = (min(to, ended_ns) - max(since, begun_ns) for since, to in result.metrics.facts.timeline.gaps)
     return max([0, *inside]) / (ended_ns - begun_ns)
 
 
