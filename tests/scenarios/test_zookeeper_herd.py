@@ -61,6 +61,7 @@ def split_brain(recipe: str, seed: int) -> Any:
             {"at": "20s", "isolate": "leader", "direction": "out"},
             {"at": "25s", "isolate": "leader"},
         ],
+        "expect": "safety",
     }
     result = run(scenario, seed=seed)
     assert result.verdict.status == "pass"

@@ -47,7 +47,7 @@ def test_the_timers_of_kubespray_give_a_failover_of_five_to_ten_seconds() -> Non
     protocol = {"name": "etcd-cluster", "heartbeat_interval": "250ms", "election_timeout": "5000ms"}
     faults = [{"at": "20s..25s", "crash": "leader"}]
     scenario = from_dict({"duration": "26s", "protocol": protocol, "faults": faults})
-    times = [run(scenario, seed=seed).metrics["downtime"] for seed in range(60)]
+    times = [run(scenario, seed=seed).metrics["failover_time"] for seed in range(60)]
 
     assert min(times) > 4.5
     assert median(times) == pytest.approx(5 + 5 * (1 - 0.5**0.5) - 0.25, abs=0.6)

@@ -59,7 +59,7 @@ def test_failover_without_pre_vote_takes_as_long_as_in_the_library() -> None:
     """The mean of hashicorp/raft 1.5.0 is 2.97 s. The tolerance is three standard errors."""
     crash = scenario("hashicorp-raft", {"at": "6s..8s", "crash": "leader"}, pre_vote=False)
 
-    assert mean(run(crash, seed=seed).metrics["downtime"] for seed in range(50)) == pytest.approx(
+    assert mean(run(crash, seed=seed).metrics["failover_time"] for seed in range(50)) == pytest.approx(
         2.97, abs=0.3
     )
 

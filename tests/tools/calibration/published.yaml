@@ -14,23 +14,23 @@ split-votes:
   quick: 150
   series:
     4 of 5 servers, latency 0.01:
-      {trials: 2000, set: {protocol.nodes: 5, network.latency: 10ms, faults.0.crash: [n5]}, expect: {share: 0.0006 +- 1 points}}
+      {trials: 2000, set: {protocol.nodes: 5, network.latency: 10ms, faults.0.power_off: [n5]}, expect: {share: 0.0006 +- 1 points}}
     4 of 5 servers, latency 0.1:
-      {trials: 3100, set: {protocol.nodes: 5, network.latency: 100ms, faults.0.crash: [n5]}, expect: {share: 0.0523 +- 1 points}}
+      {trials: 3100, set: {protocol.nodes: 5, network.latency: 100ms, faults.0.power_off: [n5]}, expect: {share: 0.0523 +- 1 points}}
     4 of 5 servers, latency 0.2:
-      {trials: 9300, set: {protocol.nodes: 5, network.latency: 200ms, faults.0.crash: [n5]}, expect: {share: 0.1808 +- 1 points}}
+      {trials: 9300, set: {protocol.nodes: 5, network.latency: 200ms, faults.0.power_off: [n5]}, expect: {share: 0.1808 +- 1 points}}
     3 of 5 servers, latency 0.2:
-      {trials: 16000, set: {protocol.nodes: 5, network.latency: 200ms, faults.0.crash: [n4, n5]}, expect: {share: 0.4880 +- 1 points}}
+      {trials: 16000, set: {protocol.nodes: 5, network.latency: 200ms, faults.0.power_off: [n4, n5]}, expect: {share: 0.4880 +- 1 points}}
     7 of 9 servers, latency 0.2:
-      {trials: 8000, set: {protocol.nodes: 9, network.latency: 200ms, faults.0.crash: [n8, n9]}, expect: {share: 0.1480 +- 1 points}}
+      {trials: 8000, set: {protocol.nodes: 9, network.latency: 200ms, faults.0.power_off: [n8, n9]}, expect: {share: 0.1480 +- 1 points}}
     5 of 9 servers, latency 0.2:
-      {trials: 14000, set: {protocol.nodes: 9, network.latency: 200ms, faults.0.crash: [n6, n7, n8, n9]}, expect: {share: 0.6723 +- 1 points}}
+      {trials: 14000, set: {protocol.nodes: 9, network.latency: 200ms, faults.0.power_off: [n6, n7, n8, n9]}, expect: {share: 0.6723 +- 1 points}}
     6 of 9 servers, latency 0.2:
-      {trials: 14200, set: {protocol.nodes: 9, network.latency: 200ms, faults.0.crash: [n7, n8, n9]}, expect: {share: 0.3446 +- 1 points}}
+      {trials: 14200, set: {protocol.nodes: 9, network.latency: 200ms, faults.0.power_off: [n7, n8, n9]}, expect: {share: 0.3446 +- 1 points}}
     6 of 7 servers, latency 0.2:
-      {trials: 5600, set: {protocol.nodes: 7, network.latency: 200ms, faults.0.crash: [n7]}, expect: {share: 0.0989 +- 1 points}}
+      {trials: 5600, set: {protocol.nodes: 7, network.latency: 200ms, faults.0.power_off: [n7]}, expect: {share: 0.0989 +- 1 points}}
     5 of 9 servers, latency 0.1:
-      {trials: 15200, set: {protocol.nodes: 9, network.latency: 100ms, faults.0.crash: [n6, n7, n8, n9]}, expect: {share: 0.4095 +- 1 points}}
+      {trials: 15200, set: {protocol.nodes: 9, network.latency: 100ms, faults.0.power_off: [n6, n7, n8, n9]}, expect: {share: 0.4095 +- 1 points}}
 
 availsim:
   about: time until a stable leader is elected across a wide area
