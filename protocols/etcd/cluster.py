@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from protocols.api import MS, SECOND, Preset, parameter
 from protocols.lease.base import seconds
 from protocols.raft import product_spec
-from protocols.raft.parameters import ETCD_3_5, ETCD_RELEASES, RaftParameters, check_members, inherited
+from protocols.raft.parameters import ETCD_3_5, ETCD_RELEASES, RaftParameters, check_features, inherited
 
 HEARTBEATS_MIN = 5
 """The fewest heartbeat intervals in an election timeout."""
@@ -52,7 +52,7 @@ class ClusterParameters:
         derived = {
             "nodes": self.nodes,
             "tick": self.heartbeat_interval,
-            "election_ticks": max(1, self.election_timeout // self.heartbeat_interval),
+            "election_ticks": election_ticks(self.heartbeat_interval, self.election_timeout),
             "pre_vote": self.pre_vote,
             "snapshot_entries": self.snapshot_count,
             "membership": self.membership,
@@ -67,6 +67,11 @@ class ClusterParameters:
         return 2 * self.election_timeout
 
 
+def election_ticks(heartbeat_ns: int, election_ns: int) -> int:
+    """Return the election timeout in whole heartbeats."""
+    return max(1, election_ns // heartbeat_ns)
+
+
 def check_timers(heartbeat_ns: int, election_ns: int) -> Iterator[str]:
     """Yield a message for each reason why etcd would not start with these timers."""
     if election_ns < HEARTBEATS_MIN * heartbeat_ns:
@@ -77,25 +82,24 @@ def check_timers(heartbeat_ns: int, election_ns: int) -> Iterator[str]:
     if election_ns > ELECTION_TIMEOUT_MAX:
         limit = seconds(ELECTION_TIMEOUT_MAX)
         yield f"etcd requires an election timeout of at most {limit}, but it is {seconds(election_ns)}"
+    for name, value_ns in (("heartbeat_interval", heartbeat_ns), ("election_timeout", election_ns)):
+        if value_ns % MS:
+            yield f"{name} is a whole number of milliseconds in etcd, not {value_ns / MS:g}"
 
 
-def check(parameters: ClusterParameters) -> Iterator[str]:
-    """Yield a message for each rule that the parameters break."""
-    yield from check_timers(parameters.heartbeat_interval, parameters.election_timeout)
-    for name in ("heartbeat_interval", "election_timeout"):
-        if getattr(parameters, name) % MS:
-            yield f"{name} is a whole number of milliseconds in etcd, not {getattr(parameters, name) / MS:g}"
-    yield from check_members(parameters.raft)
-
-
-def notices(parameters: ClusterParameters) -> Iterator[str]:
+def timer_notices(heartbeat_ns: int, election_ns: int) -> Iterator[str]:
     """Yield a line if etcd rounds the election timeout."""
-    raft = parameters.raft
-    if (rounded := raft.election_ticks * raft.tick) != parameters.election_timeout:
+    rounded_ns = election_ticks(heartbeat_ns, election_ns) * heartbeat_ns
+    if rounded_ns != election_ns:
         yield (
-            "etcd counts whole heartbeats, so the election_timeout of "
-            f"{seconds(parameters.election_timeout)} runs as {seconds(rounded)}"
+            f"etcd counts whole heartbeats, so the election_timeout of {seconds(election_ns)} runs as "
+            f"{seconds(rounded_ns)}"
         )
+
+
+def _check(parameters: ClusterParameters) -> Iterator[str]:
+    yield from check_timers(parameters.heartbeat_interval, parameters.election_timeout)
+    yield from check_features(parameters.raft)
 
 
 def _release(preset: Preset) -> Preset:
@@ -111,7 +115,7 @@ SPEC = product_spec(
     "etcd-cluster",
     "Leader election among the members of etcd 3.4 to 3.6, with etcd's own settings",
     ClusterParameters,
-    check,
-    notices,
+    _check,
+    lambda parameters: timer_notices(parameters.heartbeat_interval, parameters.election_timeout),
     tuple(map(_release, ETCD_RELEASES)),
 )

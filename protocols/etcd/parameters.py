@@ -3,24 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
+from typing import Any, ClassVar
 
-from protocols.api import MS, SECOND, Assumptions, Setting, parameter
-from protocols.etcd.cluster import check_timers
+from protocols.api import MS, SECOND, Assumptions, Preset, Setting, parameter
+from protocols.etcd.cluster import ClusterParameters, check_timers, election_ticks, timer_notices
 from protocols.lease.base import check_rate_bound, one_of, seconds, shortened
 from protocols.raft.parameters import (
     ETCD_3_4,
     ETCD_3_5,
     ETCD_3_6,
+    NO_RANGE,
     RaftParameters,
+    check_features,
     check_request_timeout,
-    extended,
-    heartbeat,
     inherited,
     service_conditions,
     timeouts,
 )
-from protocols.raft.parameters import check as check_raft
 
 RETRY_WAIT = 500 * MS
 """The shortest interval between keep-alives, and the delay before a session opens a new stream."""
@@ -39,7 +39,16 @@ class EtcdParameters(RaftParameters):
     nodes: int = parameter(3, "count", "Number of contenders, which are etcd clients.", minimum=1)
     servers: int = parameter(3, "count", "Number of members of the etcd cluster.", minimum=1)
     # Members, with the defaults of etcd 3.5. The preset of that name gives their sources.
-    tick: int = inherited("tick", 100 * MS)
+    heartbeat_interval: int = inherited("heartbeat_interval", of=ClusterParameters)
+    election_timeout: int = inherited("election_timeout", of=ClusterParameters)  # type: ignore[assignment]
+    # etcd derives Raft's other timers from these two. As class variables they are no longer settings.
+    tick: ClassVar[Any] = property(lambda self: self.heartbeat_interval)  # type: ignore[misc]
+    election_ticks: ClassVar[Any] = property(  # type: ignore[misc]
+        lambda self: election_ticks(self.heartbeat_interval, self.election_timeout)
+    )
+    heartbeat_ticks: ClassVar[int] = 1  # type: ignore[misc]
+    candidate_timeout: ClassVar[tuple[int, int]] = NO_RANGE  # type: ignore[misc]
+    polled_contact: ClassVar[bool] = False  # type: ignore[misc]
     check_quorum: bool = inherited("check_quorum", True)
     voter_stickiness: bool = inherited("voter_stickiness", True)
     announce_commits: bool = inherited("announce_commits", True)
@@ -207,7 +216,7 @@ def _batches_end_sessions(parameters: EtcdParameters) -> bool:
 
 def check(parameters: EtcdParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    yield from check_raft(replace(parameters, nodes=parameters.servers))
+    yield from check_features(replace(parameters, nodes=parameters.servers))
     yield from one_of("recipe", parameters.recipe, RECIPES)
     yield from one_of("deadline", parameters.deadline, DEADLINES)
     yield from check_rate_bound(parameters.rate_bound)
@@ -216,11 +225,12 @@ def check(parameters: EtcdParameters) -> Iterator[str]:
     if not parameters.obey_done:
         yield ("obey_done: a leader that ignores the end of its session causes split brain")
     yield from check_request_timeout(parameters, parameters.request_timeout)
-    yield from check_timers(heartbeat(parameters), parameters.election)
+    yield from check_timers(parameters.heartbeat_interval, parameters.election_timeout)
 
 
 def notices(parameters: EtcdParameters) -> Iterator[str]:
     """Yield the values that etcd or gRPC change, and the defaults of clientv3 that are a risk."""
+    yield from timer_notices(parameters.heartbeat_interval, parameters.election_timeout)
     if parameters.ttl < parameters.minimum_ttl:
         yield (
             f"etcd raises the ttl of {seconds(parameters.ttl)} to {seconds(parameters.minimum_ttl)}, "
@@ -250,8 +260,13 @@ _CLIENT = {
 }
 _UNSURE = Setting(False, "etcd 15247, fixed in 3.4.28, after the measured releases")
 _SURE = Setting(True, "etcd 15247, fixed in 3.5.10 (PR 16822)")
-PRESETS = (
-    extended(ETCD_3_4, {**_CLIENT, "ensure_leadership": _UNSURE}),
-    extended(ETCD_3_5, {**_CLIENT, "ensure_leadership": _SURE}),
-    extended(ETCD_3_6, {**_CLIENT, "ensure_leadership": _SURE}),
-)
+
+
+def _release(preset: Preset, ensure_leadership: Setting) -> Preset:
+    """Return a preset of Raft with the settings of the clients, and without the derived timers."""
+    names = {declared.name for declared in fields(EtcdParameters)}
+    members = {name: setting for name, setting in preset.settings.items() if name in names}
+    return Preset(preset.name, preset.summary, {**members, **_CLIENT, "ensure_leadership": ensure_leadership})
+
+
+PRESETS = (_release(ETCD_3_4, _UNSURE), _release(ETCD_3_5, _SURE), _release(ETCD_3_6, _SURE))

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import logging
+import operator
 import re
 from collections.abc import Callable
 from typing import Any
 
 from sim.renames import current_name
+from sim.schema.quantities import duration, written_duration
 from sim.schema.yaml_document import Document, Path
 
 VERSION = 2
 """The current version of the scenario format."""
 
 _POWER_OFF = {"crash": "power_off"}
+_ETCD_TIMERS = {"tick": "heartbeat_interval", "election_ticks": "election_timeout"}
 _log = logging.getLogger("leadersim.upgrade")
 
 
@@ -56,9 +59,28 @@ def upgrade(document: Document) -> bool:
         block[key] = convert("protocol", block[key])
     if isinstance(protocol, dict) and isinstance(protocol.get("preset"), str):
         protocol["preset"] = convert("preset", protocol["preset"])
+    if isinstance(protocol, dict) and str(protocol.get("name")).startswith("etcd-"):
+        changes |= _convert_etcd_ticks(document, protocol)
     renames = "".join(f", {old} -> {new}" for old, new in changes.items())
     _log.info("%s: read as schema 1; to update it: schema: %d%s", document.name, VERSION, renames)
     return True
+
+
+def _convert_etcd_ticks(document: Document, protocol: dict[str, Any]) -> dict[str, str]:
+    """Replace etcd's timers in ticks by the durations of its flags, and return the renamed keys."""
+    renamed = {old: new for old, new in _ETCD_TIMERS.items() if old in protocol}
+    if not renamed or any(new in protocol for new in _ETCD_TIMERS.values()):
+        return {}
+    ticks = protocol.get("election_ticks", 10)
+    try:
+        timeout = written_duration(duration(protocol.get("tick", "100ms")) * operator.index(ticks))
+    except (ValueError, TypeError):
+        return {}  # validation reports the old keys
+    _rename_keys(document, ("protocol",), protocol, lambda key: renamed.get(key, key))
+    protocol["election_timeout"] = timeout
+    if protocol.get("heartbeat_ticks") == 1:
+        del protocol["heartbeat_ticks"]
+    return renamed
 
 
 def upgrade_machine_crashes(document: Document) -> None:

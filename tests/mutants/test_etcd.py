@@ -308,7 +308,7 @@ def test_e11_a_member_that_lags_must_not_say_that_a_lease_is_gone(mutated: bool)
 @mutant(EtcdParameters, minimum_ttl=0)
 def test_e19_a_lease_outlives_an_election(mutated: bool) -> None:
     """With a TTL of 1 s and elections of 2 s a client would lose its session at each of them."""
-    bench = EtcdBench(ttl=S, election_ticks=20)
+    bench = EtcdBench(ttl=S, election_timeout=2 * S)
     bench.pass_time(6 * S)
     before = bench.events()
     for _ in range(4):

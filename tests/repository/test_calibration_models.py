@@ -204,15 +204,15 @@ def test_settings_that_nobody_knows_or_that_are_no_numbers_are_refused(
         settings_of(model, replace(trials, settings={**trials.settings, name: "many"}))
 
 
-def test_etcd_counts_timeouts_in_heartbeats() -> None:
-    """etcd's tick is its heartbeat interval; delays come on top of loopback; the rest is the product's."""
+def test_etcd_takes_its_timers_as_they_were_measured() -> None:
+    """Delays come on top of loopback; the rest is the product's."""
     trials = group(
         "kill -9 leader", 5, heartbeat_ms="50", election_ms="2000", one_way_delay_ms="5", pre_vote="on"
     )
 
     assert {
-        "protocol.nodes": 5, "protocol.preset": "etcd-3.4", "protocol.tick": "50000us",
-        "protocol.election_ticks": 40, "protocol.pre_vote": True,
+        "protocol.nodes": 5, "protocol.preset": "etcd-3.4", "protocol.heartbeat_interval": "50000us",
+        "protocol.election_timeout": "2000000us", "protocol.pre_vote": True,
         "network.latency": {"uniform": ["5050us", "5250us"]}, "faults.0.restart_after": "10000000us",
     }.items() <= dict(settings_of(models.etcd_members, trials)).items()  # fmt: skip
 

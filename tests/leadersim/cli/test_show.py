@@ -248,14 +248,3 @@ def test_main_settings_start_with_the_lease_and_omit_what_has_no_effect(capsys: 
 
     assert etcd.index("ttl") < etcd.index("election_timeout")
     assert ("election_ticks:" in main, "election_ticks:" in others) == (False, True)
-
-
-def test_main_settings_are_those_that_have_an_effect(capsys: pytest.CaptureFixture[str]) -> None:
-    """etcd counts ticks, so its `election_timeout` does nothing; in plain Raft it is the other way round."""
-    main = {}
-    for name in ("raft", "etcd-election"):
-        status(["show", name])
-        text = capsys.readouterr().out.partition("Other settings")[0]
-        main[name] = ("\n  election_timeout:" in text, "\n  election_ticks:" in text)
-
-    assert main == {"raft": (True, False), "etcd-election": (False, True)}

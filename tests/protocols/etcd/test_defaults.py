@@ -8,6 +8,7 @@ import pytest
 
 from leadersim import run
 from leadersim.loading import from_dict
+from protocols.api import SECOND
 from protocols.etcd.parameters import EtcdParameters
 from protocols.raft.parameters import ETCD_3_5
 from sim.scenario import Scenario
@@ -22,7 +23,16 @@ def scenario(*faults: dict[str, Any], duration: str = "20s", **settings: Any) ->
 
 def test_the_members_have_the_defaults_of_etcd() -> None:
     """A scenario need not name a preset to get pre-vote, for example."""
-    assert EtcdParameters(**ETCD_3_5.values()) == EtcdParameters()
+    assert {name: getattr(EtcdParameters(), name) for name in ETCD_3_5.settings} == ETCD_3_5.values()
+
+
+def test_the_members_take_the_timers_of_etcd() -> None:
+    """A schema 1 file gave them in ticks."""
+    new = scenario(heartbeat_interval="250ms", election_timeout="5100ms")
+    old = from_dict({"schema": 1, "duration": "1s", "protocol": {"name": "etcd", "tick": "500ms"}})
+
+    assert (new.protocol.parameters.election, old.protocol.parameters.election) == (5 * SECOND, 5 * SECOND)
+    assert "5.1 s runs as 5 s" in new.notices[0]
 
 
 @pytest.mark.parametrize(("settings", "is_down"), [({}, True), ({"keep_alive_time": "10s"}, False)])

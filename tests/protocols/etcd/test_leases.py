@@ -93,7 +93,7 @@ def test_minimum_ttl_is_one_and_a_half_election_timeouts(
     tick: int, election_ticks: int, seconds: int
 ) -> None:
     """In whole seconds, rounded up (server.go, minTTL); 2 s with etcd's defaults."""
-    parameters = EtcdParameters(tick=tick * MS, election_ticks=election_ticks)
+    parameters = EtcdParameters(heartbeat_interval=tick * MS, election_timeout=election_ticks * tick * MS)
 
     assert parameters.minimum_ttl == seconds * S
 

@@ -162,7 +162,7 @@ AWAY = 5
 
 
 def _raft(group: Group, known: Mapping[str, float]) -> Settings:
-    """Return how Raft is set; etcd counts its timeouts in heartbeats (bootstrap.go: ElectionTicks)."""
+    """Return how etcd's members are set."""
     heartbeat, election = known["heartbeat_ms"], known["election_ms"]
     if election < 5 * heartbeat:  # embed.Config, Validate
         raise ValueError(
@@ -171,8 +171,8 @@ def _raft(group: Group, known: Mapping[str, float]) -> Settings:
     minor = re.search(r"3\.(\d+)", group.version)
     return {
         "protocol.preset": "etcd-3.5" if minor and int(minor[1]) >= 5 else "etcd-3.4",
-        "protocol.tick": us(heartbeat),
-        "protocol.election_ticks": int(election / heartbeat),
+        "protocol.heartbeat_interval": us(heartbeat),
+        "protocol.election_timeout": us(election),
         **({"protocol.pre_vote": bool(known[PRE_VOTE])} if known[PRE_VOTE] >= 0 else {}),
         **network(known[DELAY]),
     }

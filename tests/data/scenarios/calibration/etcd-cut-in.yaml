@@ -3,7 +3,7 @@ schema: 2
 name: etcd-cut-in
 description: The etcd leader stops receiving. Its heartbeats still arrive until TCP stalls for lack of acknowledgements.
 duration: 40s
-protocol: {name: raft, preset: etcd-3.4, nodes: 3}
+protocol: {name: etcd-cluster, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
 faults:

@@ -3,7 +3,7 @@ schema: 2
 name: etcd-cut-out
 description: The etcd leader can receive but not send. It learns of its successor at once.
 duration: 40s
-protocol: {name: raft, preset: etcd-3.4, nodes: 3}
+protocol: {name: etcd-cluster, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
 faults:

@@ -3,7 +3,7 @@ schema: 2
 name: etcd-cut
 description: The etcd leader is partitioned from both followers, with a client on each side. It leads until CheckQuorum makes it step down.
 duration: 20s
-protocol: {name: raft, preset: etcd-3.4, nodes: 3}
+protocol: {name: etcd-cluster, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
 workload: {name: database-primary, clients: 2, rate: 4/s}

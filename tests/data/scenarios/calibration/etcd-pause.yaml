@@ -3,7 +3,7 @@ schema: 2
 name: etcd-pause
 description: The etcd leader is stopped (SIGSTOP); three members on one machine, as they were measured.
 duration: 30s
-protocol: {name: raft, preset: etcd-3.4, nodes: 3}
+protocol: {name: etcd-cluster, preset: etcd-3.4, nodes: 3}
 # Loopback and a local disk, which are negligible in an election that takes a second.
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}

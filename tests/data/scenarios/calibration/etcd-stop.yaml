@@ -3,7 +3,7 @@ schema: 2
 name: etcd-stop
 description: The etcd leader receives SIGTERM and transfers leadership before it exits.
 duration: 40s
-protocol: {name: raft, preset: etcd-3.4, nodes: 3}
+protocol: {name: etcd-cluster, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
 # The service time per message is fitted to two thirds of the measured handovers (tests/tools/calibration). It is
