@@ -113,6 +113,10 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
         runtime.execute("setmetatable(_G, {__newindex = function() error('no new globals in a script') end})")
         return runtime
 
+    def hello(self, *arguments: bytes) -> Any:
+        """Implement HELLO, from which clients learn the version. fakeredis would give its own."""
+        return super().hello(*arguments) | {"server": "redis", "version": f"{VERSION[0]}.{VERSION[1]}.0"}
+
     def _name_to_func(self, name: str) -> Any:
         """Return the implementation of a command, or refuse it."""
         for topic, names in _NOT_SIMULATED.items():

@@ -34,8 +34,8 @@ def _replies(host: str, port: int, protocol: int) -> Iterator[Any]:
         for command in [f"HELLO {protocol}", *COMMANDS.strip().replace("\n", "; ").split("; ")]:
             connection.sendall(_packed(command))
             reply = connection.recv(4096).decode()
-            # Clients choose the exception by the first word of an error.
-            yield protocol, command, reply.split()[0] if reply[0] == "-" or "HELLO" in command else reply
+            # Clients choose the exception by the first word of an error. HELLO is compared up to the version.
+            yield protocol, command, reply.split()[0] if reply[0] == "-" else reply.partition(".4.")[0]
 
 
 def _outcome(call: Any, *arguments: Any) -> Any:
