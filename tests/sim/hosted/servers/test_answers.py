@@ -8,7 +8,7 @@ import traceback
 import pytest
 
 from leadersim import leading, servers, service
-from sim.trace.records import Led
+from sim.trace.records import Led, ProcessRaised
 from tests.sim.hosted.servers.support import run
 from tests.tools.servers.dialogues import differences
 
@@ -40,3 +40,4 @@ def test_server_answers_like_the_real_one(server: str) -> None:
     result = run(f"{__name__}:SPEC", nodes=1, server=server)
 
     assert any(type(record) is Led for record in result.records)
+    assert not [record for record in result.records if type(record) is ProcessRaised]
