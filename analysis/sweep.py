@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, get_args
 from analysis import sweep_files
 from analysis.measures.columns import KEY, TABLES, rows_of, series, with_columns
 from analysis.measures.metrics import METRICS
+from analysis.measures.verdict import judge
 from analysis.result import Result, read_run, run_folders
 from analysis.summary.comparison import Comparison, Purpose
 from analysis.summary.summary import Summary
@@ -218,7 +219,10 @@ def gather(results: Sequence[Result]) -> Sweep:
         replay = partial(_with_seed, first.replay)
         summary = Summary(first.name, first.protocol, varied, first.expect or (), replay)
         for run in runs:
-            summary.add(rows_of(run.metrics, run.verdict, METRICS, STORED[:-1]))
+            # As in a sweep, expectations on percentiles apply to all runs together.
+            each = run.expect and [condition for condition in run.expect if not condition.percentile]
+            verdict = judge(run, run.preconditions, each, run.metrics)
+            summary.add(rows_of(run.metrics, verdict, METRICS, STORED[:-1]))
         by_summary[summary] = runs
     scenarios = {summary: run.scenario.as_dict() for summary, (run, *_) in by_summary.items() if run.scenario}
     return Sweep(list(by_summary), scenarios=scenarios, results=by_summary)
@@ -241,7 +245,7 @@ def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
     """Load these tables of a sweep directory. Raise TraceError if it is damaged or from another version."""
     description, parts = sweep_files.describe(folder), sweep_files.parts(folder)
     if len(sweep_files.disjoint(parts)) < len(parts):
-        raise TraceError(f"{folder}: parts have runs in common; the same command with --resume repairs that")
+        raise TraceError(f"{folder}: parts have runs in common; running it with --resume puts that right")
     try:
         scenarios = {_summary(each): dict(each["values"]) for each in description["configurations"]}
         summaries, purpose, goal = list(scenarios), description["purpose"], description["goal"]

@@ -1,8 +1,8 @@
 """Plots of results, drawn with matplotlib.
 
-Each function draws on the axes that it is given, or on new ones, and returns the axes. They take the same sources
-as the table functions: a `Result`, a `Sweep`, the path of a saved run or sweep, or a list of these.
-A notebook displays a plot by itself; elsewhere, write it to a file with `save`.
+Each function draws on the axes that it is given, or on new ones, and returns the axes. They take the same
+sources as the table functions: a `Result`, a `Sweep`, the path of a saved run or sweep, or a list of these. A
+notebook displays a plot by itself; elsewhere, write it to a file with `save`.
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ from analysis import tables
 from analysis.formatting import format_duration
 from analysis.measures.columns import AT_LEAST
 from analysis.measures.metrics import METRICS
-from analysis.measures.state_history import bands, nodes_of
+from analysis.measures.state_history import nodes_of
 from analysis.plots.style import (
     ANOMALY,
     FAINT,
@@ -47,7 +47,7 @@ from analysis.plots.style import (
 from analysis.plots.style import save as save
 from analysis.result import Result
 from analysis.summary.distribution import Distribution, Observed
-from analysis.summary.lanes import VISIBLE_IN_LANES, outages, parts, roles
+from analysis.summary.lanes import VISIBLE_IN_LANES, outages, parts, roles, strikes
 from analysis.tables.across_runs import By, configuration_columns, group_columns, grouped
 from analysis.tables.per_run import Source, require, run_columns, sweeps
 from analysis.tables.phase_breakdown import PHASES
@@ -96,7 +96,7 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     run = found[0].result()
     rows, facts = ["cluster", *nodes_of(run.records)], run.metrics.facts
     ax = axes_or_new(ax, 1.9 + 0.3 * len(rows))
-    legend: dict[str, Any] = {}
+    legend: dict[str, Any] = dict.fromkeys(("leader", "follower", "candidate"))
 
     def span(row: float, interval: Any, height: float, fill: str, hatch: str = "") -> None:
         # A short outage must stay visible in a long run.
@@ -104,33 +104,26 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
         style: Any = {"color": fill, "hatch": hatch, "edgecolor": "white", "linewidth": 0, "zorder": 2}
         ax.barh(row, width_ns / 1e9, height, left=interval.from_ns / 1e9, **style)
 
-    for part in parts(run.records):
-        if part.condition != "not started":
-            name, height = _ROLES[part.role]
-            color = (
-                INK if part.role == "campaigns" else QUIET if part.reign < 0 else HUES[part.reign % len(HUES)]
-            )
-            span(rows.index(part.node), part, height, color, CONDITIONS.get(part.condition, ""))
-            name = "no known leader" if part.role == "follows" and part.reign < 0 else name
-            legend.setdefault(name, Line2D([], [], color=color, linewidth=12 * height, solid_capstyle="butt"))
-            legend[part.condition] = swatch("", QUIET, CONDITIONS.get(part.condition, ""))
+    for part in (part for part in parts(run.records) if part.condition != "not started"):
+        (name, height), hatch = _ROLES[part.role], CONDITIONS.get(part.condition, "")
+        color = INK if part.role == "campaigns" else QUIET if part.reign < 0 else HUES[part.reign % len(HUES)]
+        span(rows.index(part.node), part, height, color, hatch)
+        name = "no known leader" if part.role == "follows" and part.reign < 0 else name
+        legend[name] = Line2D([], [], color=color, linewidth=12 * height, solid_capstyle="butt")
+        legend[part.condition] = swatch("", QUIET, hatch)
     for outage in outages(facts):
         hatch = "" if outage.length else "\\\\\\"
         span(-0.17, outage, 0.3, SOFT, hatch)
         legend["outage" if outage.length else outage.what] = swatch("", SOFT, hatch)
     for incident in facts.split_brain:
-        span(0.17, incident, 0.3, ANOMALY)
-        legend["split brain"] = swatch("", ANOMALY)
-    violations = [record for record in facts.of(Violated) if record.property not in VISIBLE_IN_LANES]
-    for name, marker, records in (
-        ("stale write", "|", facts.stale_writes),
-        ("violated invariant", "x", violations),
-    ):
+        span(0.17, incident, 0.3, INK)
+        legend["split brain"] = swatch("", INK)
+    violated = [record for record in facts.of(Violated) if record.property not in VISIBLE_IN_LANES]
+    for name, marker, records in (("stale write", "|", facts.stale_writes), ("violation", "x", violated)):
         if times_s := [record.at_ns / 1e9 for record in records]:
-            (legend[name],) = ax.plot(times_s, [0.17] * len(times_s), marker, color=INK, zorder=3)
-    if bands(run.records):
-        legend["fault"] = swatch("", FAINT)
-    legend.pop("", None)
+            (legend[name],) = ax.plot(times_s, [0.17] * len(times_s), marker, color=ANOMALY, markersize=4)
+    legend["fault"] = swatch("", FAINT) if strikes(run.records) else None
+    legend = {name: handle for name, handle in legend.items() if name and handle}
     for name, handle in legend.items():
         handle.set_label(name)
     label_rows(ax, [truncated(row) for row in rows])
@@ -209,12 +202,9 @@ def split_brain(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     changes = pd.concat([rows.assign(at_s=rows["from_s"], step=1), rows.assign(at_s=rows["to_s"], step=-1)])
 
     def remark(rows: pd.DataFrame) -> str:
-        stale = (
-            f"in {(rows['stale_writes'] > 0).sum():,}"
-            if rows["stale_writes"].notna().any()
-            else "not measured"
-        )
-        return f"split brain in {(rows['split_brain_time'] > 0).sum():,} of {len(rows):,} runs, stale writes {stale}"
+        split, stale = ((rows[name] > 0).sum() for name in ("split_brain_time", "stale_writes"))
+        writes = f"in {stale:,}" if rows["stale_writes"].notna().any() else "not measured"
+        return f"split brain in {split:,} of {len(rows):,} runs, stale writes {writes}"
 
     return _over_time(source, runs, changes, by, remark, runs["duration_s"].max(), "runs in split brain", ax)
 
@@ -388,13 +378,13 @@ MAX_FAILOVERS = 30
 def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the phases of failovers as stacked bars, in seconds since the fault.
 
-    The phases are the columns of the `failover_phases` table, and the initial election is left out. A
-    failover that had not recovered by the end of its run is counted beside the bar, and is not drawn.
+    The phases are the columns of the `failover_phases` table, and the initial election is left out. Only
+    finished phases are drawn. The text beside a bar counts the failovers that had not ended with their run.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
         by: The column or columns that group the failovers. Each group gets a bar with the mean of each phase.
-            By default each configuration is a group, and so is each of the first 30 failovers of a single run.
+            By default each configuration is a group, or each of the first 30 failovers of a single run.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:
@@ -426,7 +416,9 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
             bar(ax, y, left, row["mean_s"], _PHASES[row["phase"]])
             left += row["mean_s"]
             drawn.add(row["phase"])
-        remarks = [f"{format_duration(left * 1e9)} (n = {count:,})"] * bool(count)
+        remarks = [f"{'finished phases ' * bool(lost)}{format_duration(left * 1e9)} (n = {count:,})"] * bool(
+            count
+        )
         annotate_row(ax, y, ", ".join(remarks + [f"{lost:,} not recovered"] * bool(lost)))
     label_rows(ax, [label(keys, key) for key, _ in groups])
     ax.set(xlim=(0, None), xlabel="time since the fault (s)")
@@ -448,10 +440,11 @@ def comparison_forest(source: Source, by: str | None = None, ax: Axes | None = N
     A marker shows the mean difference as a percentage of the baseline's mean, and a line shows its 95%
     confidence interval, if `differences` gives one. The axis is linear within 10% and logarithmic beyond. The
     text on the right is the difference in the metric's own unit, and the number of pairs. If the baseline's
-    mean is 0, or a run did not recover, there is no percentage and the row has only its text.
+    mean is 0 and the other is not, or a run did not recover, the row has only this text.
 
     Args:
-        source: A `Result`, a `Sweep`, a path for `read`, or a list of these. It may also be a table from `runs` or from `differences`.
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these. It may also be a table from
+            `runs` or from `differences`.
         by: The column whose values are compared. The first value is the baseline. See `differences`.
         ax: The axes to draw on. By default a new figure is created.
 
@@ -482,10 +475,11 @@ def comparison_forest(source: Source, by: str | None = None, ax: Axes | None = N
     rows = sorted(rows_of(table), key=lambda row: order.index(row["metric"]))
     for y, row in enumerate(rows):
         text = f"{'+' * (row['difference'] > 0)}{_format_difference(row['difference'], row['unit'])}"
-        text += f"{'' if row['baseline_mean'] else ' from 0'} (n = {row['pairs']:,})"
+        is_from_zero = row["baseline_mean"] == 0 != row["difference"]
+        text += f"{' from 0' * is_from_zero} (n = {row['pairs']:,})"
         annotate_row(ax, y, f"not recovered in {row['censored']:,} pairs" if row["censored"] else text)
-        if row["baseline_mean"] > 0:
-            number, percent = others.index(row["other"]), 100 / row["baseline_mean"]
+        if not is_from_zero:
+            number, percent = others.index(row["other"]), row["baseline_mean"] and 100 / row["baseline_mean"]
             color = line_style(number)["color"]
             ax.plot([percent * row["low"], percent * row["high"]], [y, y], color=color, linewidth=2)
             ax.plot(percent * row["difference"], y, marker="osD^v"[number % 5], color=color)
@@ -520,7 +514,8 @@ def heat_map(
     before the measured duration did.
 
     Args:
-        source: A `Result`, a `Sweep`, a path for `read`, or a list of these. It may also be a table from `runs`.
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these. It may also be a table from
+            `runs`.
         metric: The name of a metric, as listed by `leadersim show metrics`.
         x: The column of the `runs` table for the x axis. The default is the first of `vary.*`, `protocol` and
             `scenario` that has several values.

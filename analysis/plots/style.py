@@ -22,7 +22,8 @@ from matplotlib.patches import Patch
 from matplotlib.transforms import ScaledTranslation
 
 from analysis.formatting import format_value
-from analysis.measures.state_history import bands, started
+from analysis.measures.state_history import started
+from analysis.summary.lanes import strikes
 from analysis.summary.lanes.element import asset
 from sim.errors import UserError
 from sim.trace.records import Record
@@ -199,7 +200,7 @@ def annotate_row(ax: Axes, y: float, text: str) -> None:
 
 
 def swatch(name: str, fill: str, hatch: str = "") -> Patch:
-    """Return an entry of a legend. It has the edge colour of `bar`, since an SVG stores a pattern for each."""
+    """Return an entry of a legend. Its edge is as in `bar`, since an SVG stores a pattern per colour."""
     return Patch(facecolor=fill, hatch=hatch, edgecolor="white", linewidth=0.4, label=name)
 
 
@@ -210,8 +211,8 @@ def legend_below(ax: Axes, handles: Sequence[Any], columns: int = 1, title: str 
     figure = figure_of(ax)
     below = ax.transAxes + ScaledTranslation(0, -0.45, figure.dpi_scale_trans)
     ax.legend(
-        handles=handles, ncols=columns, title=title or None, title_fontsize=8, alignment="left", borderaxespad=0,
-        loc="upper left", bbox_to_anchor=(0, 0), bbox_transform=below,
+        handles=handles, ncols=columns, title=title or None, title_fontsize=8, alignment="left",
+        borderaxespad=0, loc="upper left", bbox_to_anchor=(0, 0), bbox_transform=below,
     )  # fmt: skip
 
 
@@ -219,12 +220,12 @@ def draw_faults(ax: Axes, records: Sequence[Record]) -> None:
     """Shade the interval of each fault, and label it above the axes if there is room."""
     free_at = -1.0
     width = max(1, records[-1].at_ns - records[0].at_ns) / 1e9
-    for band in bands(records):
+    for band in strikes(records):
         since, to = band.from_ns / 1e9, band.to_ns / 1e9
         ax.axvspan(since, to, color=FAINT, alpha=0.6, linewidth=0, zorder=0)
         ax.axvline(since, color=QUIET, linewidth=0.8, linestyle=":", zorder=0)
         if since >= free_at:
-            text, above = truncated(band.description), ax.get_xaxis_transform()
+            text, above = truncated(f"{' '.join(band.nodes)} {band.what}".strip()), ax.get_xaxis_transform()
             ax.text(since, 1.01, text, transform=above, fontsize=7, color=SOFT, va="bottom")
             free_at = since + width * (len(text) + 2) / 110
 

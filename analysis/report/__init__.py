@@ -40,7 +40,6 @@ def report(source: Source, appendix: Mapping[str, Result] | None = None) -> str:
         appendix={heading: _run(run) for heading, run in (appendix or {}).items()},
         style=asset("lanes.css") + Path(__file__).with_name("report.css").read_text("utf-8"),
         lanes=asset("lanes.js"),
-        duration=format_duration,
     )
 
 
@@ -49,14 +48,15 @@ def _section(sweep: Sweep) -> dict[str, Any]:
     whole = sweep.summary
     names = {s: whole.name(s) if isinstance(whole, Comparison) else "" for s in sweep.summaries}
     worst = sorted(names, key=lambda summary: list(LABELS).index(summary.status))[:MAX_CONFIGURATIONS]
-    parts = [
+    parts: list[dict[str, Any]] = [
         _configuration(sweep, summary) | {"name": names[summary]} for summary in names if summary in worst
     ]
+    by_faults = sorted(parts, key=lambda part: len(part["faults"]))  # a run that crashed lists none
     return {
         "summary": whole,
         "is_comparison": isinstance(whole, Comparison),
         "unfinished": sweep.unfinished,
-        "scenarios": list({part["summary"].scenario: part for part in parts}.values()),
+        "scenarios": list({part["summary"].scenario: part for part in by_faults}.values()),
         "figures": list(_distributions(names)) if whole.runs > 1 else [],
         "configurations": parts,
         "left_out": len(names) - len(parts),
@@ -85,7 +85,8 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[dict[str, str]]:
     figures: dict[str, dict[str, Any]] = {}
     for summary, name in names.items():
         for row in (row for row in summary.by_fault if row.runs):
-            title = f"Time without an effective leader {row.label.partition(' ')[2] if name else 'in each outage'}"
+            cause = row.label.partition(" ")[2] if name else "in each outage"
+            title = f"Time without an effective leader {cause}"
             curves = figures.setdefault(title, {})
             key = name or row.label
             curves[f"{key} (fault {row.fault})" if key in curves else key] = row

@@ -265,9 +265,9 @@ COMPARED = (
 )
 _DIFFERENCES = {
     "metric": "string", "unit": "string", "other": "string", "baseline": "string", "pairs": "int64",
-    "unpaired": "int64", "censored": "int64", "baseline_mean": "float64", "other_mean": "float64", "difference": "float64",
-    "low": "float64", "high": "float64", "ratio": "float64", "lower_fraction": "float64",
-}  # fmt: skip
+    "unpaired": "int64", "censored": "int64", "baseline_mean": "float64", "other_mean": "float64",
+    "difference": "float64", "low": "float64", "high": "float64", "ratio": "float64", "lower_fraction":
+    "float64", }  # fmt: skip
 
 
 def differences(

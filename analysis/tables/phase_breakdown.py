@@ -18,7 +18,8 @@ from analysis.tables.per_run import Source, collect, require, run_columns
 from sim.trace.records import Crashed, Message, Record, Saved, Synced
 
 PHASES = (
-    "until_outage", "detection", "failed_rounds", "candidacy", "votes", "disk", "first_service", "client_discovery"
+    "until_outage", "detection", "failed_rounds", "candidacy", "votes", "disk", "first_service",
+    "client_discovery",
 )  # fmt: skip
 """The phases in time order. Disk waits occur during votes and first service, and are subtracted from them."""
 
@@ -40,8 +41,8 @@ def failover_phases(source: Source) -> pd.DataFrame:
 
         {columns of key}
         - `fault_at_s` (seconds), `cause`, `new_leader` (string): as in `elections`.
-        - `until_outage_s` (seconds): from the fault until the old leader stopped working, which can take long for
-          the holder of a lease.
+        - `until_outage_s` (seconds): from the fault until the old leader stopped being effective, which can
+          take long for the holder of a lease.
         - `detection_s` (seconds): until the first candidacy or, in a protocol without candidates, until the
           next leader.
         - `failed_rounds_s` (seconds): until the first candidacy in the winning term (split votes).
@@ -67,7 +68,7 @@ def failover_phases(source: Source) -> pd.DataFrame:
         2  crash          NaN      NaN      NaN
     """
     if isinstance(source, pd.DataFrame) and "client_discovery_s" in source.columns:
-        require(source, ["cause", "not_recovered", *(f"{phase}_s" for phase in PHASES)])
+        require(source, ["cause", "new_leader", "not_recovered", *(f"{phase}_s" for phase in PHASES)])
         return source
     return collect(source, "elections", _of_run, _phases)
 
@@ -83,7 +84,7 @@ def phases(source: Source, by: By = None) -> pd.DataFrame:
         A DataFrame with one row per group and phase. It has the columns of `by`, followed by:
 
         - `phase` (string): a phase of `failover_phases`, without the suffix `_s`.
-        - `mean_s` (seconds): mean over the failovers that recovered; NaN if none had this phase.
+        - `mean_s` (seconds): mean over the failovers that elected a leader and finished the phase.
         - `failovers` (integer): the number of failovers in that mean.
         - `not_recovered` (integer): failovers in which no new leader had served by the end of the run.
 
@@ -106,7 +107,7 @@ def phases(source: Source, by: By = None) -> pd.DataFrame:
     """
 
     def rows_of(rows: pd.DataFrame) -> list[dict[str, Any]]:
-        durations = {phase: rows.loc[~rows["not_recovered"], f"{phase}_s"].dropna() for phase in PHASES}
+        durations = {phase: rows.loc[rows["new_leader"].notna(), f"{phase}_s"].dropna() for phase in PHASES}
         not_recovered = int(rows["not_recovered"].sum())
         return [
             {

@@ -80,7 +80,7 @@ function SpaceTimeDiagram({ drawing, excerpt, messages, width, focus, chain, sho
       ))}
       {reign < 0 && <path class="violation" d={`M${x(at)} 18V${height}`} />}
       {participants.map((name) => <g class="lane" key={name}>
-        <text class="name" x={left - 8} y={y(name) + 4} text-anchor="end">{drawing.resources.includes(name) ? (narrow ? 'db' : 'store') : name}</text>
+        <text class="name" x={left - 8} y={y(name) + 4} text-anchor="end">{name}</text>
         <g clip-path="url(#within)">
           {drawing.parts.filter((part) => drawing.nodes[part[0]] === name && part[5] > from && part[4] < to).map((part) =>
             <Segment key={part[4]} part={part} x={x(Math.max(part[4], from))} to={x(Math.min(part[5], to))} y={y(name)} thick={11} />)}

@@ -32,7 +32,8 @@ export interface Frame { x: number; w: number; y: number; h: number; label: stri
 /** Return the frames of a span, other with the longest label that fits. */
 export function frames(g: Layout, all: FaultSpan[], span: FaultSpan, taken = 0): Frame[] {
   const { depth, room } = nesting(all, span, g), x = g.x(span.from), w = Math.max(3, g.x(span.to) - x);
-  const texts = [`${span.what} ${formatDuration(span.to - span.from)}`, span.what];
+  // The end of the run is not the end of a fault, so one that lasts until then shows no duration.
+  const texts = [...(span.to < g.end ? [`${span.what} ${formatDuration(span.to - span.from)}`] : []), span.what];
   return groups(span.lanes).map(([first, last]) => {
     const top = g.rows[first], low = g.rows[last], tall = top.height > 30;
     return {

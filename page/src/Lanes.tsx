@@ -50,7 +50,8 @@ export function Lanes({ drawing, fenced, open, onOpen, overlay, onBackground }: 
 /** What the nodes are, and the meaning of each symbol that is drawn. */
 function Legend({ drawing, fenced }: { drawing: Drawing; fenced?: boolean }) {
   const keys = new Map<string, ComponentChildren>();
-  for (const part of drawing.parts) {
+  const order = ['leads', 'follows', 'campaigns', 'serves'], rank = ([, role, condition]: Part) => (condition ? order.length : order.indexOf(role));
+  for (const part of [...drawing.parts].sort((a, b) => rank(a) - rank(b) || a[4] - b[4])) {
     const [, role, condition, reign] = part;
     const name = condition || { leads: 'leader', follows: reign < 0 ? 'no known leader' : 'follower', campaigns: 'candidate', serves: 'leader of the servers', none: '' }[role];
     if (name !== 'not started' && !keys.has(name)) keys.set(name, <Segment x={0} to={22} y={7} part={part} thick={12} />);

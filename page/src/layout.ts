@@ -4,7 +4,7 @@ import type { Drawing } from './drawing';
 
 export interface Row { name: string; kind: 'node' | 'server' | 'store'; y: number; height: number; mid: number }
 export interface Layout {
-  width: number; height: number; left: number; top: number; bottom: number; rows: Row[]; narrow: boolean;
+  end: number; width: number; height: number; left: number; top: number; bottom: number; rows: Row[]; narrow: boolean;
   x(us: number): number;
   at(x: number): number;
   /** Return the lane of the contender at a y coordinate, or -1. */
@@ -28,7 +28,7 @@ export function layout(drawing: Drawing, width: number): Layout {
   });
   const scale = (width - left - right) / drawing.end;
   return {
-    width, left, top, rows, narrow, bottom: y, height: y + 24,
+    end: drawing.end, width, left, top, rows, narrow, bottom: y, height: y + 24,
     x: (us) => left + us * scale,
     at: (x) => (x - left) / scale,
     lane: (py) => rows.findIndex((row) => row.kind === 'node' && py >= row.y && py < row.y + row.height),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import doctest
 import re
+from functools import cached_property
 from importlib import import_module
 from inspect import isfunction
 
@@ -44,12 +45,16 @@ def test_every_public_function_has_an_example(name: str) -> None:
 def test_table_function_documents_every_column(name: str) -> None:
     """The columns are those of a real table, so a new one cannot stay undocumented."""
     function = getattr(tables, name)
-    options: dict[str, list[str]] = {"by": []} if name in ("availability", "failover_times", "phases") else {}
+    options: dict[str, list[str]] = {"by": []} if name in ("availability", "phases") else {}
     source = [three_elections()] if name != "messages" else [split_brain()]
-    assert set(function(source, **options).columns) - documented(function) == set()
+    columns = {column.removesuffix(".at_least") for column in function(source, **options).columns}
+
+    assert columns - documented(function) == set()
 
 
-@pytest.mark.parametrize("name", [name for name in COLUMNS if name != "runs"])
+@pytest.mark.parametrize(
+    "name", [name for name in COLUMNS if isinstance(getattr(Result, name, None), cached_property)]
+)
 def test_result_table_documents_exactly_its_columns(name: str) -> None:
     """A table of one run has no columns for scenario, protocol and seed."""
     assert set(getattr(split_brain(), name).columns) == documented(getattr(Result, name))

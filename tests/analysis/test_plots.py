@@ -50,11 +50,13 @@ def test_lanes_have_the_colour_of_whose_leadership_it_is() -> None:
     """n1 leads in the first colour, n2 in the second, and n2 followed n1 before. A cut is hatched."""
     ax = plots.lanes(split_brain())
     patches: list[Any] = list(ax.patches)
-    lanes = [bar for bar in patches if bar.get_height() < 1]  # the others are faults
-    bars = {(round(bar.get_y() + bar.get_height() / 2), round(bar.get_x(), 2)): bar for bar in lanes}
+    lanes = [bar for bar in patches if bar.get_height() < 1 and bar.get_y() > 0.5]  # only the nodes
+    bars = {(round(bar.get_y() + bar.get_height() / 2) - 1, round(bar.get_x(), 2)): bar for bar in lanes}
 
-    assert [label.get_text() for label in ax.get_yticklabels()] == ["n1", "n2", "n3"]
-    assert {"partitioned", "example, raft, seed 1", "n1 | n2, n3"} <= set(texts(ax))
+    assert [label.get_text() for label in ax.get_yticklabels()] == ["cluster", "n1", "n2", "n3"]
+    assert {"partitioned", "example, raft, seed 1", "n1 partitioned", "split brain", "stale write"} <= set(
+        texts(ax)
+    )
     assert to_hex(bars[0, 0.15].get_facecolor()) == to_hex(bars[1, 0.16].get_facecolor()) == HUES[0]
     assert to_hex(bars[1, 5.25].get_facecolor()) == HUES[1]
     assert bars[0, 5.0].get_hatch()
@@ -62,18 +64,27 @@ def test_lanes_have_the_colour_of_whose_leadership_it_is() -> None:
     assert ax.get_xlim() == (0, 10)
 
 
-def test_cdf_ends_at_one_and_names_the_median() -> None:
-    """The failovers take 0.28 s and 5 s, so half are complete after 0.28 s."""
-    ax = plots.failover_cdf(three_elections())
+@pytest.mark.parametrize(
+    ("run", "entry"), [(three_elections, "not recovered"), (nothing_happened, "never had a leader")]
+)
+def test_lanes_mark_an_outage_that_did_not_end(run: Callable[[], Any], entry: str) -> None:
+    """Its legend entry differs from that of an outage that ended."""
+    assert entry in texts(plots.lanes(run()))
+
+
+def test_cdf_does_not_complete_a_failover_that_did_not_end() -> None:
+    """One failover takes 0.28 s, and the other has lasted for 5 s when the run ends."""
+    ax = plots.failover_cdf(three_elections(), by="protocol")
     x, y = line(ax)
 
-    assert (x, y) == ([0, pytest.approx(0.28), 5], [0, 0.5, 1])
-    assert any("raft: median 280ms" in text and "(n = 2)" in text for text in texts(ax))
+    assert (x[:2], y) == ([0, pytest.approx(0.28)], [0, 0.5, 0.5])
+    assert "raft: median 0.28 s, max > 5.0 s, 1 of 2 not recovered" in texts(ax)
+    assert len(plots.failover_cdf(three_elections()).get_lines()) == 2  # faults are not pooled by default
 
 
 def test_tail_is_logarithmic() -> None:
-    """It ends with the last but one, since a log scale has no 0."""
-    ax = plots.failover_tail(three_elections())
+    """Half of the failovers take longer than the first."""
+    ax = plots.failover_tail(three_elections(), by="protocol")
 
     assert ax.get_yscale() == "log"
     assert line(ax)[1][:2] == [1, 0.5]
@@ -81,47 +92,34 @@ def test_tail_is_logarithmic() -> None:
 
 def test_failover_phases_has_a_bar_per_phase_and_counts_those_not_recovered() -> None:
     """200 ms detection, 50 ms votes, 30 ms first service, 20 ms client discovery; one has not recovered."""
-    ax = plots.failover_phases(three_elections())
+    ax = plots.failover_phases(three_elections(), by="protocol")
 
     assert [round(patch.get_width(), 3) for patch in ax.patches] == [0.2, 0.05, 0.03, 0.02]  # type: ignore[attr-defined]
-    assert any("300ms" in text and "1 not recovered" in text for text in texts(ax))
-    assert len(plots.failover_phases(three_elections(), by=None).get_yticklabels()) == 2
+    assert any("0.30 s" in text and "1 not recovered" in text for text in texts(ax))
+    assert len(plots.failover_phases(three_elections()).get_yticklabels()) == 2
 
 
-def test_availability_of_one_run_shows_faults_and_no_client() -> None:
-    """Nobody sent a command, so nothing is claimed of clients."""
-    ax = plots.availability_over_time(split_brain())
-
-    assert {"system", "leadership", "no client commands", "n1 | n2, n3"} <= set(texts(ax))
+def reseeded(run: Any) -> Any:
+    """Return the run with the seed 2."""
+    run.records[0] = replace(run.records[0], seed=2)
+    return run
 
 
 def test_availability_of_several_runs_is_a_fraction() -> None:
-    """Until 0.18 s neither of two runs has service, afterwards both; at 10 s both are without."""
-    ax = plots.availability_over_time([three_elections(), three_elections()])
-    x, y = line(ax)
+    """One of two runs never has a leader. The other has one from 0.18 s, except in its two outages."""
+    x, y = line(plots.availability_over_time([three_elections(), reseeded(nothing_happened())]))
 
-    assert y[0] == 0
-    assert y[next(i for i, at in enumerate(x) if at > 1)] == 1
-    assert y[next(i for i, at in enumerate(x) if at > 10.05)] == 0
+    assert x == pytest.approx([0, 0.18, 10, 10.28, 25, 30])
+    assert y == [0, 0.5, 0, 0.5, 0, 0]
 
 
-def test_incidents_are_counted_by_level() -> None:
-    """One interval of 2.76 s, one instant."""
-    found = texts(plots.split_brain(split_brain()))
+def test_split_brain_of_several_runs_is_a_fraction() -> None:
+    """One of two runs has two leaders from 5.25 s to 8.01 s. Stale writes need a store to be measured."""
+    x, y = line(plots.split_brain([split_brain(), reseeded(nothing_happened())]))
 
-    assert {"1 (2.76s)", "1", "0"} <= set(found)
-
-
-def test_incidents_of_many_runs_are_counted_for_each_time() -> None:
-    """Two runs have two leaders from 5.25 s to 8.01 s, and no other incident is more frequent."""
-    other = split_brain()
-    other.records[0] = replace(other.records[0], seed=2)
-    ax = plots.split_brain([split_brain(), other, nothing_happened()])
-    bars: list[Any] = list(ax.patches)
-    at_6s = [bar for bar in bars if bar.get_x() <= 6 < bar.get_x() + bar.get_width()]
-
-    assert {"2 in 2 runs", "0"} <= set(texts(ax))
-    assert [round(bar.get_height(), 2) for bar in at_6s] == [-0.8, 0, 0, 0]
+    assert x == pytest.approx([0, 5.25, 8.01, 10])
+    assert y == [0, 0.5, 0, 0]
+    assert "stale writes not measured" in texts(plots.split_brain(three_elections()))[-1]
 
 
 def test_messages_by_type_or_at_least_in_total() -> None:
@@ -130,7 +128,7 @@ def test_messages_by_type_or_at_least_in_total() -> None:
     full.costs.messages = 20
 
     assert {"2/s (n = 1)", "AppendEntries"} <= {text.strip() for text in texts(plots.message_cost(full))}
-    without = texts(plots.message_cost(table(**{"messages_per_second": 3.0})))
+    without = texts(plots.message_cost(table(messages_per_second=3.0), by="protocol"))
     assert [text.strip() for text in without if "/s" in text] == ["3/s (n = 4)"] * 2
 
 
@@ -144,19 +142,34 @@ def test_heat_map_finds_what_was_varied() -> None:
     ax = plots.heat_map(table(**{"availability": [0.5, 1.0, 0.2, 0.4, 1, 1, 0, 0]}), "availability")
 
     assert (ax.get_xlabel(), ax.get_ylabel()) == ("network.loss", "protocol")
-    assert {"75.00%", "30.00%", "100.00%", "0.00%"} <= set(texts(ax))
+    assert {"75%", "30%", "100%", "0%"} <= set(texts(ax))
     with pytest.raises(UserError, match="no column 'nothing'"):
-        plots.heat_map(table(), "nothing")
+        plots.heat_map(table(downtime=1.0), "nothing")
 
 
-def test_forest_shows_differences_in_percent_with_intervals() -> None:
-    """zab is 10 and 20 lower than raft's 100: -15 % between -20 and -10."""
-    runs = table(**{"detail.gaps.with_majority": [100, 100, 100, 100, 90, 80, 90, 80.0]})
-    found = tables.compare(runs, metrics=["detail.gaps.with_majority"])
-    ax = plots.comparison_forest(found)
+def test_heat_map_does_not_average_around_a_censored_run() -> None:
+    """One of the first cell's two runs did not recover, so the other's 7 s are not its mean."""
+    runs = table(failover_time=[None, 7, *[1] * 6], **{"failover_time.at_least": [5, *[None] * 7]})
 
-    assert line(ax)[0][0] == pytest.approx(-15)
-    assert "-15s (n = 4)" in texts(ax)
+    assert [text.get_text() for text in plots.heat_map(runs).texts] == ["not recovered", "1s", "1s", "1s"]
+
+
+def test_forest_has_no_percentage_of_zero() -> None:
+    """zab's downtime is 10 s and 20 s below raft's 100 s, or -15 %. Only zab has stale writes."""
+    runs = table(downtime=[100, 100, 100, 100, 90, 80, 90, 80.0], stale_writes=[0] * 4 + [3] * 4)
+    ax = plots.comparison_forest(tables.differences(runs, "protocol", metrics=["downtime", "stale_writes"]))
+
+    markers: list[Any] = [each for each in ax.get_lines() if each.get_marker() == "o"]
+    assert [marker.get_xydata().tolist() for marker in markers] == [[[-15, 0]]]
+    assert {"-15.0 s (n = 4)", "+3 from 0 (n = 4)"} <= set(texts(ax))
+
+
+@pytest.mark.parametrize("kind", plots.KINDS)
+@pytest.mark.parametrize("source", [tables.leaderships, lambda run: run.summary, lambda run: {"a": run}])
+def test_a_wrong_source_raises_our_error(kind: str, source: Callable[[Any], Any]) -> None:
+    """No plot accepts the table of leaderships, a summary or a mapping."""
+    with pytest.raises(UserError):
+        plots.draw(kind, source(three_elections()))
 
 
 def test_faults_without_an_end_last_to_the_end() -> None:
@@ -169,14 +182,14 @@ def test_faults_without_an_end_last_to_the_end() -> None:
 
 
 EMPTY: dict[str, tuple[Callable[[], Any], str]] = {
-    "cdf": (lambda: [], "no failovers"),
-    "tail": (lambda: nothing_happened(), "no failovers"),
+    "cdf": (lambda: [], "no failover time was measured"),
+    "tail": (lambda: nothing_happened(), "no failover time was measured"),
     "phases": (lambda: nothing_happened(), "no failovers"),
     "availability": (lambda: [], "no runs"),
-    "incidents": (lambda: nothing_happened(), "no split brain incidents"),
+    "split-brain": (lambda: [], "no runs"),
     "messages": (lambda: [], "no runs"),
     "heatmap": (lambda: [], "no runs"),
-    "forest": (lambda: nothing_happened(), "nothing to compare: one protocol, or no common seeds"),
+    "forest": (lambda: nothing_happened(), "nothing to compare: one configuration, or no common seeds"),
     "latency": (lambda: [], "no messages were delivered"),
 }
 
@@ -196,17 +209,17 @@ def test_kinds_are_those_of_the_command() -> None:
 
 
 def test_options_of_another_kind_are_refused() -> None:
-    """So is a list of runs for a plot of one run."""
+    """So are several configurations for a plot of one run."""
     with pytest.raises(UserError, match="latency takes no options, not --by"):
         plots.draw("latency", split_brain(), by="seed")
     with pytest.raises(UserError, match="cdf takes --metric, --by, not --x"):
         plots.draw("cdf", [], x="y")
     with pytest.raises(UserError, match="lanes shows one run"):
-        plots.draw("lanes", [split_brain()])
+        plots.draw("lanes", [split_brain(), split_brain()])
 
 
 def test_axes_that_are_given_are_used() -> None:
-    """So that plots can be put side by side, with a legend within."""
+    """So that plots can be put side by side, each with its legend."""
     left, right = Figure().subplots(1, 2)
 
     assert plots.lanes(split_brain(), ax=left) is left

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import subprocess
 import sys
 from pathlib import Path
@@ -13,6 +12,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
+from leadersim.sweeps import plan
 from leadersim.sweeps.store import schema
 from tests.support.paths import ROOT
 
@@ -20,21 +20,20 @@ RUNS, PARTS = 10_000, 20
 SIZES = {
     "runs": 10_000,
     "elections": 400_000,
-    "incidents": 90_000,
+    "split_brain": 90_000,
     "leaderships": 280_000,
-    "failovers": 20_000,
-    "outages": 200_000,
+    "outages": 220_000,
 }
 WHOLE = """
 import resource, sys, time
 begun = time.process_time()
 from analysis import tables as frames
-names = ("runs", "elections", "incidents", "failovers", "leaderships", "outages")
+names = ("runs", "elections", "split_brain", "outages", "leaderships")
 tables = [getattr(frames, name)(sys.argv[1]) for name in names]
-runs, elections, incidents, losses = tables[:4]
-frames.failover_times(losses, by="protocol")
-frames.phases(frames.failover_phases(elections)), frames.split_brain_writes(incidents)
-frames.availability(runs), frames.compare(runs)
+runs, elections, _, outages = tables[:4]
+frames.durations(outages)
+frames.phases(frames.failover_phases(elections))
+frames.availability(runs), frames.differences(runs)
 used = resource.getrusage(resource.RUSAGE_SELF)
 print(sum(map(len, tables)), time.process_time() - begun, used.ru_maxrss / 1e6)
 """
@@ -48,7 +47,7 @@ def values(name: str, kind: pa.DataType, seeds: Any, part: int, rng: Any) -> Any
             name
         ]
     if name == "kind":
-        return rng.choice(["overlap", "stale_write"], rows)
+        return rng.choice(["failover", "handover"], rows)
     if pa.types.is_list(kind):
         return [["n1", "n2"] if name == "nodes" else [1, 2]] * rows
     if pa.types.is_string(kind):
@@ -64,7 +63,8 @@ def values(name: str, kind: pa.DataType, seeds: Any, part: int, rng: Any) -> Any
 def write(folder: Path) -> None:
     """Write a sweep of the size."""
     rng = np.random.default_rng(1)
-    (folder / "sweep.json").write_text(json.dumps({"format": "leadersim-sweep", "version": 2}))
+    planned = plan("leader-crash-stop", seeds=RUNS // 2, protocols=["raft", "bully"])
+    planned.store(folder, resume=False).close()
     for table, rows in SIZES.items():
         (folder / table).mkdir()
         for part in range(PARTS):

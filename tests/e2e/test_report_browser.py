@@ -24,7 +24,7 @@ def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a report of two runs: a short one with all messages, and a hand-made one with incidents."""
     path = tmp_path_factory.mktemp("report") / "report.html"
     short = ["duration=4s", "faults.0.at=1s", "faults.1.at=3s", "faults.1.for=500ms", "workload.rate=20/s"]
-    path.write_text(report([run("leader-crash", trace="full", overrides=short), split_brain()]))
+    path.write_text(report(run("leader-crash", trace="full", overrides=short), {"Appendix": split_brain()}))
     return path
 
 
@@ -34,7 +34,7 @@ class Report(Page):
     def __init__(self, browser: Any, url: str, **options: Any) -> None:
         super().__init__(browser, url, offline=True, **options)
         self.page.locator(".lanes svg").first.wait_for()
-        for details in self.page.locator("section > details").all():
+        for details in self.page.locator("details").all():
             details.evaluate("element => { element.open = true; }")
 
 
@@ -91,7 +91,7 @@ def test_names_of_a_scenario_stay_text(browser: Any, tmp_path: Path) -> None:
     opened = Report(browser, path.as_uri())
 
     assert opened.page.evaluate("window.pwned") is None
-    assert EVIL in opened.page.locator(".description").inner_text()
+    assert EVIL in opened.page.locator(".description").first.inner_text()
     assert EVIL in opened.page.locator(".lanes svg text").all_text_contents()
     assert opened.complaints == []
 

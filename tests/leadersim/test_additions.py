@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from leadersim import read, run
+from leadersim import Result, read, run
 from leadersim.cli import status
 from leadersim.diagnosis.fault_classes import FAULT_CLASSES
 from leadersim.faults import ActiveFault, Fault, Targets
@@ -84,7 +84,7 @@ def test_a_saved_run_keeps_the_wording_without_the_class(
         run(scenario_file(tmp_path, MIGRATION)).write(tmp_path / "saved")
 
     saved = read(tmp_path / "saved")
-    assert not isinstance(saved, list)
+    assert isinstance(saved, Result)
     (start,) = (record for record in saved.records if type(record) is FaultStarted)
     assert (start.noun, start.past, start.category) == ("migration", "was migrated", "pause")
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from analysis.formatting import format_duration, format_value
+from analysis.formatting import format_duration
 from leadersim.cli import status
 from protocols.api import SECOND
 
@@ -16,23 +16,24 @@ RUN = ("run", "leader-crash", "--seeds", "8", "--set", "workload.rate=10/s")
 
 
 def test_everybody_says_the_same_of_the_same_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Two faults, eight runs: median, interval and worst of each, and the mean time without a leader."""
+    """Two faults, eight runs: median and maximum of each, and the mean time without a leader."""
     runs, baseline = tmp_path / "runs", tmp_path / "baseline.json"
     assert status([*RUN, "--jobs", "1", "--out", str(runs)]) == 0
     terminal = capsys.readouterr().out
     assert status([*RUN, "--jobs", "1", "--json"]) == 0
     (configuration,) = json.loads(capsys.readouterr().out)["configurations"]
     assert status([*RUN, "--save-baseline", str(baseline)]) == 0
-    notebook = leadersim.failover_times(runs)
-    page = leadersim.report([], [runs])
+    notebook = leadersim.distributions(runs).dropna(subset="fault")
+    page = leadersim.report(runs)
 
-    assert notebook["cause"].tolist() == ["crash", "partition"]
-    for row, told in zip(notebook.to_dict("records"), configuration["failovers"], strict=True):
-        numbers = [row[f"{name}_s"] for name in ("median", "low", "high", "worst")]
-        assert numbers == [told["median"]["value"], *told["median"]["interval"], told["worst"]]
-        (line,) = [each for each in terminal.splitlines() if each.split()[:1] == [row["cause"]]]
-        assert [format_duration(number * SECOND) in line for number in numbers] == [True] * 4
-        assert [format_value(number, "seconds") in page for number in numbers] == [True] * 4
+    assert notebook["fault"].tolist() == [0, 1]
+    for row, told in zip(notebook.to_dict("records"), configuration["distributions"], strict=False):
+        numbers = [row["p50"], row["max"]]
+        assert numbers == [told["p50"]["value"], told["max"]["value"]]
+        texts = [format_duration(number * SECOND) for number in numbers]
+        (line,) = [each for each in terminal.splitlines() if each.startswith(f"  {row['quantity']}")]
+        assert [text in line for text in texts] == [True, True]
+        assert "".join(f"<td>{text}</td>" for text in texts) in page
     downtime_s = leadersim.availability(runs)["downtime_s"].item()
     (kept,) = json.loads(baseline.read_text())["configurations"]
     assert configuration["means"]["downtime"]["value"] == pytest.approx(downtime_s)

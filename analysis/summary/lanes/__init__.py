@@ -173,7 +173,7 @@ def strikes(records: Sequence[Record]) -> list[Strike]:
         if type(record) is LinksCut:
             lost.setdefault(record.at_ns, Counter()).update(node for link in record.links for node in link)
     occurrences = []
-    for band in bands(records):
+    for band in (band for band in bands(records) if not band.start.missed):
         nodes = band.start.targets
         what = band.start.past.removeprefix("was ").removeprefix("had a ")
         if band.start.category == "partition" and band.from_ns in lost:

@@ -81,8 +81,6 @@ def report(
     for name, value in given.items():
         if value is not None and name not in accepted[suffix]:
             raise UserError(f"{name} has no effect on a {suffix} file")
-    if trust:
-        find_modules_here(None)
     try:
         sources = _read(results, ("noted",) if suffix == ".html" else (), trust)
         if suffix == ".html":
@@ -158,6 +156,8 @@ def _read(paths: Sequence[Path], leave_out: Collection[str], trusted: bool) -> l
     from leadersim.reporting import read
     from sim.trace.files import without_collector
 
+    if trusted:
+        find_modules_here()
     with without_collector():
         sources = [read(path, leave_out, trusted=trusted) for path in paths]
     gc.freeze()  # the records live until exit, and scanning them for garbage takes a second

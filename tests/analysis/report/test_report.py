@@ -9,11 +9,11 @@ from typing import Any
 
 import pytest
 
-from analysis.examples import nothing_happened, split_brain
+from analysis.examples import nothing_happened, split_brain, three_elections
 from analysis.measures.metrics import format_metric
 from analysis.report import report
-from analysis.result import Result, read
-from leadersim import run
+from analysis.result import Result
+from leadersim import read, run
 from leadersim.cli import status
 from protocols.api import MS, SECOND
 from sim.trace.records import Message, Violated
@@ -38,7 +38,7 @@ def test_report_has_verdict_evidence_and_the_way_back(result: Result) -> None:
     page = report([result])
 
     assert report([result]) == page  # no time of day, no numbers that change
-    assert f'<span class="verdict {result.verdict.status}">{result.verdict.status}</span>' in page
+    assert result.summary.verdict_line in page
     assert "detail.election.elected.longest" in page
     assert result.replay.startswith("leadersim run leader-crash --seed 1 --set ")
     assert result.replay in page
@@ -46,12 +46,12 @@ def test_report_has_verdict_evidence_and_the_way_back(result: Result) -> None:
 
 
 def test_report_is_whole_in_itself() -> None:
-    """No address of anything outside, and a policy that would forbid it; pictures are SVG within."""
+    """No address of anything outside, and a policy that would forbid it; the plot of messages is inline."""
     page = report([split_brain()])
 
     assert "default-src 'none'" in page
     assert not re.search(r"""(src|href)=["'](?!data:|#)""", page)
-    assert page.count('src="data:image/svg+xml;base64,') >= 3
+    assert page.count('src="data:image/svg+xml;base64,') == 1
 
 
 def test_full_trace_gives_the_messages_of_every_election(result: Result) -> None:
@@ -96,7 +96,7 @@ def test_report_opens_on_the_story() -> None:
     ((index, messages),) = data["messages"]
 
     assert (
-        page.index("The cluster lost its leader twice") < page.index("<leader-lanes>") < page.index("<table>")
+        page.index(f">{found.summary.headline}</h1>") < page.index("<leader-lanes>") < page.index("<table>")
     )
     assert index == 1
     assert {"vote for me?", "yes", "I lead"} <= {message[3] for message in messages}
@@ -129,18 +129,18 @@ def test_results_in_files_have_the_same_story(tmp_path: Path) -> None:
 
 
 def test_run_in_which_nothing_happened_has_a_report() -> None:
-    """It says so in a sentence."""
-    assert "The cluster never had a working leader." in report([nothing_happened()])
+    """The headline and the lanes say that it never had a leader."""
+    page = report(nothing_happened())
+
+    assert f">{nothing_happened().summary.headline}</h1>" in page
+    assert viewer_data(page)[0]["outages"] == [[0, 1_000_000, "never had a leader", ""]]
 
 
-def test_several_runs_are_summed_up_first(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of too many some have no section; what is left out is messages."""
-    monkeypatch.setattr("analysis.report.MAX_RUNS", 1)
-    page = report([nothing_happened()] * 3)
+def test_an_outage_that_did_not_end_has_no_duration_in_the_lanes() -> None:
+    """The leaders crash at 10 s and at 25 s of 30 s."""
+    (data,) = viewer_data(report(three_elections()))
 
-    assert "Summary of 3 runs" in page
-    assert page.count("<leader-lanes>") == 1
-    assert "2 more runs are included only in the summary" in page
+    assert [outage[2:] for outage in data["outages"]] == [["failover", "0.28 s"], ["not recovered", ""]]
 
 
 def test_metrics_are_shown_in_their_units() -> None:
@@ -162,8 +162,8 @@ def test_card_shows_what_happened_the_lanes_and_metrics(result: Result) -> None:
     assert "<script" not in html
     assert "&lt;leader-lanes&gt;" in frame
     assert "customElements.define" in frame
-    assert "The cluster lost its leader once" in html
-    assert result.verdict.status in html
+    assert result.summary.headline in html
+    assert result.summary.verdict_line in html
     assert "leader_changes" in html
 
 
@@ -179,9 +179,9 @@ def test_command_writes_a_report_of_files_and_sweeps(result: Result, tmp_path: P
 
     assert status(["report", str(tmp_path / "run"), str(tmp_path / "sweep"), "-o", str(out)]) == 0
     page = out.read_text()
-    assert "Summary of 2 runs" in page
+    assert "2 of 2 runs" in page
     # The saved trace is full, so every election has its messages, with the timer that caused the first.
-    (data,) = viewer_data(page)
+    data, _ = viewer_data(page)
     assert [index for index, _ in data["messages"]] == list(range(len(data["reigns"])))
     assert all("election" in {message[8] for message in messages} for _, messages in data["messages"])
     assert "The leader is killed" in page

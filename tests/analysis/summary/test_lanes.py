@@ -52,7 +52,7 @@ def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:
         [0, "none", "crashed", -1, 10_000_000, 30_000_000],
         [1, "none", "crashed", -1, 25_000_000, 30_000_000],
     ]
-    assert len(crashes["failovers"]) == 2
+    assert len(crashes["outages"]) == 2
 
 
 def test_a_message_has_the_cause_that_its_sender_had() -> None:

@@ -8,6 +8,7 @@ import sys
 import pandas as pd
 import pytest
 
+from analysis.examples import split_brain
 from analysis.result import Result
 from protocols.api import SECOND
 from sim.trace.client_stats import OperationTally
@@ -30,27 +31,24 @@ COLUMNS = {
         "fault_at_s": "float64", "cause": "string", "old_leader": "string", "old_term": "Int64",
         "new_leader": "string", "new_term": "Int64", "serving_leader": "string", "serving_term": "Int64",
         "elected_s": "float64", "announced_s": "float64", "served_s": "float64", "answered_s": "float64",
-        "end_s": "float64", "not_recovered": "bool", "led_on_s": "float64", "detection_s": "float64",
-        "candidacy_s": "float64",
+        "end_s": "float64", "not_recovered": "bool", "until_outage_s": "float64",
+        "detection_s": "float64", "candidacy_s": "float64",
         "failed_rounds_s": "float64", "last_round_s": "float64",
         "votes_s": "float64", "first_service_s": "float64", "split_rounds": "Int64",
-    },
-    "failovers": {
-        "from_s": "float64", "to_s": "float64", "duration_s": "float64", "planned": "bool", "fault": "Int64",
-        "cause": "string", "old_leader": "string", "new_leader": "string", "led_on_s": "float64",
-        "election_s": "float64", "down_s": "float64", "recovery_s": "float64",
     },
     "leaderships": {
         "node": "string", "term": "Int64", "from_s": "float64", "to_s": "float64", "duration_s": "float64",
         "ended_by": "string",
     },
-    "incidents": {
-        "kind": "string", "from_s": "float64", "to_s": "float64", "duration_s": "float64", "nodes": "object",
-        "terms": "object", "cause": "string", "detail": "string",
+    "split_brain": {
+        "from_s": "float64", "to_s": "float64", "duration_s": "float64", "nodes": "object", "terms": "object",
+        "fault": "Int64", "cause": "string", "stale_writes": "Int64", "rejected_writes": "Int64",
     },
     "outages": {
-        "view": "string", "from_s": "float64", "to_s": "float64", "duration_s": "float64",
-        "no_majority_s": "float64", "with_majority_s": "float64", "cause": "string",
+        "from_s": "float64", "to_s": "float64", "duration_s": "float64", "kind": "string",
+        "recovered": "bool", "fault": "Int64", "cause": "string", "old_leader": "string",
+        "new_leader": "string", "until_outage_s": "float64", "election_s": "float64",
+        "recovery_s": "float64", "downtime_s": "float64",
     },
     "operations": {
         "invoked_at_s": "float64", "completed_at_s": "float64", "latency_s": "float64", "client": "string",
@@ -90,7 +88,7 @@ def busy() -> Result:
 def test_columns_and_types_are_the_same_with_and_without_rows(name: str) -> None:
     """So that what was written for one run works on a run in which nothing happened."""
     empty = run([*recorded(end=0)[:1]], tally=OperationTally(BOUND))
-    table = getattr(busy(), name)
+    table = getattr(split_brain() if name == "split_brain" else busy(), name)
     bare = getattr(empty, name)
 
     assert {column: str(dtype) for column, dtype in table.dtypes.items()} == COLUMNS[name]
@@ -112,20 +110,11 @@ def test_elections_in_seconds_with_missing_values() -> None:
 
 
 def test_intervals_in_seconds() -> None:
-    """Two believers from 20 to 25."""
+    """a leads from 6 s to 25 s, and b from 20 s to the end. A write stalls b from 28 s to 29 s."""
     found = busy()
-    (incident,) = found.incidents.to_dict("records")
 
-    assert incident == {
-        "kind": "overlap", "from_s": 20.0, "to_s": 25.0, "duration_s": 5.0, "nodes": ("a", "b"),
-        "terms": (1, 2), "cause": "b led", "detail": "",
-    }  # fmt: skip
     assert found.leaderships["duration_s"].tolist() == [19, 10]
-    assert found.outages[["view", "duration_s", "with_majority_s"]].values.tolist() == [
-        ["system", 10, 10],
-        ["system", 1, 1],
-        ["leadership", 6, 6],
-    ]
+    assert found.outages[["from_s", "duration_s", "recovered"]].values.tolist()[-1] == [28, 1, True]
 
 
 def test_operations_in_order_of_invocation() -> None:

@@ -9,14 +9,15 @@ import pandas as pd
 import pandas.testing
 import pytest
 
-from analysis import tables
-from analysis.examples import nothing_happened, split_brain
-from analysis.result import Result, read, read_run
-from leadersim import run
+from analysis import sweep_files, tables
+from analysis.examples import three_elections
+from analysis.result import Result, read_run
+from analysis.sweep import Sweep
+from leadersim import read, run
 from leadersim.sweeps import sweep
 from sim.errors import TraceError, UserError
 
-TABLES = ("elections", "incidents", "leaderships", "outages")
+TABLES = ("elections", "split_brain", "leaderships", "outages")
 SHORT = ("duration=4s", "workload.rate=10/s", "faults.0.at=1s", "faults.1.at=3s", "faults.1.for=500ms")
 
 
@@ -43,7 +44,7 @@ def swept(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return found
 
 
-@pytest.mark.parametrize("name", [*TABLES, "runs"])
+@pytest.mark.parametrize("name", [*TABLES, "runs", "distributions"])
 def test_tables_are_alike_whatever_they_come_from(
     name: str, results: list[Result], folder: Path, swept: Path
 ) -> None:
@@ -76,9 +77,9 @@ def test_run_from_files_is_the_one_that_was_written(
 ) -> None:
     """It judges itself as it did when it ran, and leaves the same files."""
     found = read(folder)
-    assert isinstance(found, list)
+    assert isinstance(found, Sweep)
 
-    for before, after in zip(results, found, strict=True):
+    for before, after in zip(results, *found.results.values(), strict=True):
         assert len(after.verdict.preconditions) == 1
         assert after.verdict == before.verdict
         assert after.as_dict() == before.as_dict()
@@ -100,23 +101,32 @@ def test_table_passes_through(results: list[Result]) -> None:
     """What was selected by hand can be analysed like the whole."""
     first = tables.failovers(results).head(1)
 
-    assert tables.failover_times(first)["runs"].tolist() == [1]
+    assert tables.durations(first)["value_s"].tolist() == first["duration_s"].tolist()
 
 
-def test_writes_of_a_sweep_counts_like_that_of_runs() -> None:
-    """Two runs, of which one has an accepted stale write; the incidents table alone finds it again."""
-    runs = [split_brain(), nothing_happened(), split_brain()]
-    runs[2].records = [*runs[2].records]
-    runs[2].records[0] = type(runs[2].records[0])(
-        0, "example", "raft", 2, 10**10, *[("n1", "n2", "n3")] * 2, (), (), 1
-    )
-    whole = tables.split_brain_writes(runs)
+@pytest.mark.parametrize("name", ["outages", "failovers", "elections", "split_brain", "durations", "phases"])
+def test_another_table_is_refused(name: str) -> None:
+    """`Sweep.runs` is easily passed for the sweep itself."""
+    with pytest.raises(UserError, match=r"expected the table of .*, or the result itself"):
+        getattr(tables, name)(tables.runs(three_elections()))
 
-    assert whole["stale_writes"].tolist() == [1, 1, 1, 1]
-    assert whole["writes"].tolist() == [3, 1, 3, 1]
-    pandas.testing.assert_series_equal(
-        whole["stale_writes"], tables.split_brain_writes(tables.incidents(runs))["stale_writes"]
-    )
+
+def test_availability_and_distributions_are_those_of_the_summary() -> None:
+    """The leader serves from 0.18 s, and is missing for 0.28 s and the last 5 s of 30 s."""
+    (row,) = tables.availability(three_elections()).to_dict("records")
+    outages = tables.distributions(three_elections()).dropna(subset="fault")
+
+    assert (row["period_s"], row["downtime_s"]) == pytest.approx((29.82, 5.28))
+    assert row["availability"] == pytest.approx(1 - 5.28 / 29.82)
+    assert outages[["max", "max.at_least"]].fillna(-1).values.tolist() == [[0.28, -1], [-1, 5]]
+
+
+@pytest.mark.parametrize("metric", ["failover_time", "election_time"])
+def test_a_failover_that_did_not_end_has_no_duration(metric: str) -> None:
+    """The second one began 5 s before the end of the run."""
+    last = tables.durations(three_elections(), metric).iloc[-1]
+
+    assert (pd.isna(last["value_s"]), last["at_least_s"]) == (True, 5)
 
 
 def test_what_was_not_recorded_is_refused_with_the_remedy(swept: Path) -> None:
@@ -125,7 +135,7 @@ def test_what_was_not_recorded_is_refused_with_the_remedy(swept: Path) -> None:
         tables.messages(swept)
     with pytest.raises(UserError, match="operations are kept at trace level summary or full, not digest"):
         tables.operations(run("leader-crash", overrides=SHORT))
-    with pytest.raises(UserError, match="expected a result, a path or several of them, found int"):
+    with pytest.raises(UserError, match="expected a Result, a Sweep, a path or a list of them, found int"):
         tables.elections(3)  # type: ignore[arg-type]
 
 
@@ -168,11 +178,14 @@ def test_damage_of_a_sweep_is_named_with_its_file(tmp_path: Path) -> None:
     assert _problem(out).startswith(f"{part}: damaged: ")
     part.unlink()
     part.parent.rmdir()
-    assert _problem(out) == f"{out}: a sweep without the table elections"
+    assert _problem(out).startswith(f"{part}: damaged: ")
     description = out / "sweep.json"
-    description.write_text(json.dumps(json.loads(description.read_text()) | {"version": 1}))
+    saved = json.loads(description.read_text())
+    description.write_text(json.dumps(saved | {"configurations": []}))
+    assert _problem(out).startswith(f"{description}: not the description of a sweep: ")
+    description.write_text(json.dumps(saved | {"version": 1}))
     assert _problem(out) == (
-        f"{description}: sweep version 1; this leadersim reads version 2. "
+        f"{description}: sweep version 1; this leadersim reads version {sweep_files.VERSION}. "
         "Run the sweep again with a new --out folder to renew it"
     )
     description.write_text("[]")
@@ -186,7 +199,7 @@ def _problem(path: Path) -> str:
 
 
 @pytest.mark.parametrize(
-    "name", [*TABLES, "operations", "messages", "runs", "split_brain_writes", "failover_phases"]
+    "name", [*TABLES, "operations", "messages", "runs", "distributions", "failover_phases"]
 )
 def test_nothing_gives_an_empty_table_with_the_right_columns(name: str, results: list[Result]) -> None:
     """So that what was written for some runs works for none."""
@@ -196,10 +209,10 @@ def test_nothing_gives_an_empty_table_with_the_right_columns(name: str, results:
     assert dict(nothing.dtypes.astype(str)) == dict(some.dtypes.astype(str))
 
 
-def test_sweep_in_memory_is_a_table_of_runs(results: list[Result]) -> None:
-    """`sweep()` returns what `availability` and `compare` take."""
+def test_equal_runs_do_not_differ(results: list[Result]) -> None:
+    """`differences` takes a table of runs, with missing values in the columns that it does not compare."""
     table = pd.concat([tables.runs(results), tables.runs(results).assign(protocol="other")])
-    found = tables.compare(table, metrics=["availability", "detail.election.served.longest"])
+    found = tables.differences(table, metrics=["availability", "detail.election.served.longest"])
 
     assert found["difference"].tolist() == [0, 0]
     assert found["lower_fraction"].tolist() == [0.5, 0.5]

@@ -57,7 +57,7 @@ def test_perfetto_trace_may_be_a_window(folder: Path, tmp_path: Path, capsys: Ca
         (["-o", "x.gif"], "-o x.gif: expected a name that ends in .csv, .html, .json, .pdf, .png, .svg"),
         (["-o", "x.png", "--kind", "lanse"], "--kind lanse: expected one of lanes, "),
         (["-o", "x.png", "--by", "seed"], "lanes takes no options, not --by"),
-        (["-o", "x.png", "--kind", "cdf", "--by", "nodes"], "no column 'nodes' to group by"),
+        (["-o", "x.png", "--kind", "cdf", "--by", "nodes"], "the table has no column 'nodes'; choose from"),
         (["-o", "x.png", "--kind", "latency"], "messages are kept at trace level full, not summary"),
         (["-o", "x.csv", "--kind", "lanes"], "--kind lanes: expected one of elections, "),
         (["-o", "x.html", "--by", "seed"], "--by has no effect on a .html file"),

@@ -73,18 +73,17 @@ def test_the_copied_file_has_the_digest_on_screen(ground: Playground, protocol: 
     assert run(loads(ground.copy(setup))).digest == ground.draw(setup)["digest"]
 
 
-def test_a_glance_has_the_numbers_of_the_picture(ground: Playground) -> None:
-    """What stands under the name of a protocol is what its lanes would show."""
+def test_the_page_has_the_numbers_of_run(ground: Playground) -> None:
+    """The headline, the band above the lanes and the label of the protocol show the same split brain."""
     setup = ground.start()["setup"] | {"faults": [NEW]}
-    found = ground.draw(setup)
-    two, down = (sum(to - since for since, to in found[name]) for name in ("split_brain", "failovers"))
+    found, result = ground.draw(setup), run(loads(ground.copy(setup)))
+    ((*_, band),) = found["split_brain"]
 
-    assert ground.glance(setup) == [
-        len(found["stale"]),
-        pytest.approx(two, abs=9),
-        pytest.approx(down, abs=9),
-    ]
-    assert found["stale"]
+    assert found["answer"] == result.summary.lines
+    assert ground.glance(setup) == found["outcome"]
+    assert found["outcome"]["topics"] == ["stale writes", "split brain"]
+    assert found["outcome"]["texts"][1] == band
+    assert f"Split brain for {band}." in found["answer"]
 
 
 @pytest.mark.parametrize(

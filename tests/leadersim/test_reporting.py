@@ -1,0 +1,133 @@
+"""Saved sweeps have the summary that was printed, and their reports show it with the worst run."""
+
+from __future__ import annotations
+
+import json
+from html import unescape
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim import plots
+from leadersim.cli import status
+from leadersim.errors import UserError
+
+SCENARIO: dict[str, Any] = {
+    "name": "one-crash",
+    "description": "The leader is killed once.",
+    "duration": "2s",
+    "protocol": {"name": "raft", "nodes": 3},
+    "faults": [{"at": "1s", "crash": "leader"}],
+    "expect": {"failover_time.max": "< 1ms"},
+}
+
+
+def read(path: Path) -> leadersim.Sweep:
+    """Load a directory of many runs."""
+    sweep = leadersim.read(path)
+    assert isinstance(sweep, leadersim.Sweep)
+    return sweep
+
+
+@pytest.fixture
+def saved(tmp_path: Path) -> Path:
+    """Return the directory of a sweep of three seeds."""
+    leadersim.sweep(SCENARIO, seeds=3, out=tmp_path / "sweep", jobs=1)
+    return tmp_path / "sweep"
+
+
+def edit(folder: Path, **values: Any) -> None:
+    """Change the scenario that a sweep has saved."""
+    description = json.loads((folder / "sweep.json").read_text())
+    description["configurations"][0]["values"] |= values
+    (folder / "sweep.json").write_text(json.dumps(description))
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        ["run"],
+        ["compare", "--protocol", "raft,bully"],
+        ["tune", "--vary", "protocol.nodes=3,5", "--minimise", "failover_time"],
+    ],
+)
+def test_a_directory_has_the_summary_that_was_printed(
+    command: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """That includes the expectation on a percentile, the ranking and its goal."""
+    (tmp_path / "a.yaml").write_text(leadersim.load(SCENARIO).to_yaml())
+    options = ["--seeds", "5", "--jobs", "1", "--json", "--out", str(tmp_path / "out")]
+    status([*command, str(tmp_path / "a.yaml"), *options])
+    printed, summary = json.loads(capsys.readouterr().out), read(tmp_path / "out").summary
+    expected = printed["configurations"][0] if command == ["run"] else printed
+
+    assert json.loads(json.dumps(summary.as_dict())).items() <= expected.items()
+
+
+def test_single_results_have_the_summary_of_their_sweep(saved: Path, tmp_path: Path) -> None:
+    """Every run passes, but the expectation on their maximum does not hold."""
+    for seed in range(3):
+        leadersim.run(SCENARIO, seed=seed).write(tmp_path / "runs" / str(seed))
+
+    assert str(read(tmp_path / "runs")) == str(read(saved))
+    assert read(tmp_path / "runs").summary.status == "fail"
+
+
+def test_results_with_other_settings_are_not_pooled() -> None:
+    """They have the same name and protocol, and differ in more than the seed."""
+    results = [leadersim.run(SCENARIO, seed=n, overrides={"protocol.nodes": n}) for n in (3, 5)]
+
+    assert leadersim.distributions(results)["runs"].max() == 1
+
+
+def test_report_of_many_runs_is_in_order_of_importance(saved: Path) -> None:
+    """The worst run is the one with the longest failover."""
+    sweep, page = read(saved), unescape(leadersim.report(saved))
+    worst = sweep.runs.sort_values("failover_time").iloc[-1]
+    label = sweep.summary.table[1][0]
+    parts = [f">{sweep.summary.headline}</h1>", "killed once", f">{label}</th>", "<img", worst["digest"]]
+
+    assert [page.index(part) for part in parts] == sorted(map(page.index, parts))
+    assert f"The worst run: seed {worst['seed']}" in page
+
+
+def test_a_saved_scenario_runs_no_code_unless_trusted(
+    saved: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The report still has the summary, and says why it lacks the run."""
+    (tmp_path / "planted.py").write_text(f"open({str(tmp_path / 'ran')!r}, 'w').close()")
+    monkeypatch.syspath_prepend(tmp_path)
+    edit(saved, protocol={"name": "planted:SPEC"})
+
+    assert "only if you trust it" in leadersim.report(saved)
+    assert not (tmp_path / "ran").exists()
+    leadersim.report(saved, trusted=True)
+    assert (tmp_path / "ran").exists()
+
+
+def test_a_run_that_comes_out_differently_is_not_shown(saved: Path) -> None:
+    """Its lanes would contradict the summary."""
+    edit(saved, protocol={"name": "raft", "nodes": 5})
+
+    with pytest.raises(UserError, match="now gives another run"):
+        read(saved).result()
+
+
+def test_an_interrupted_comparison_is_not_ranked(tmp_path: Path) -> None:
+    """Raft has no runs left, so Bully would win by default."""
+    leadersim.compare(SCENARIO, ["bully", "raft"], seeds=2, out=tmp_path, jobs=1)
+    for part in (tmp_path / "runs").glob("0001-*"):
+        part.unlink()
+
+    assert str(read(tmp_path)).startswith("NOT FINISHED  2 of 4 planned runs.")
+    assert isinstance(read(tmp_path).summary, leadersim.Summary)
+
+
+@pytest.mark.parametrize("name", sorted({*plots.__all__} - {"save", "latency_matrix"}))
+def test_every_plot_accepts_a_sweep(name: str) -> None:
+    """The exception needs messages, which a sweep does not keep."""
+    vary = {} if name == "lanes" else {"protocol.nodes": [3, 5]}
+
+    assert getattr(plots, name)(leadersim.sweep(SCENARIO, seeds=1, vary=vary, jobs=1)).has_data()
