@@ -22,14 +22,14 @@ def guarantees_a_leader(name: str, **settings: Any) -> bool:
 def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
     latency: str, leaders: int, lapsed: bool
 ) -> None:
-    """The last ping arrives at 28 s, so the session ends by 91 s. The client waits 40 s from the answer."""
+    """The last ping arrives at 20 to 22 s, so the session ends by 85 s. The client waits 40 s from the answer."""
     faults: list[dict[str, Any]] = [
         {"at": "0s", "crash": "n2", "restart_after": "10s"},
-        {"at": "22s", "degrade": {"from": "s1", "to": "n1", "latency": latency}, "for": "75s"},
+        {"at": "19s", "degrade": {"from": "s1", "to": "n1", "latency": latency}, "for": "75s"},
         {"at": "31s", "cut": {"from": "n1", "to": "s1"}},
     ]
     protocol = {"name": "zookeeper-election", "nodes": 2, "servers": 1, "session_timeout": "60s"}
-    cluster = at(world(faults, protocol=protocol, duration="100s"), 93_000)
+    cluster = at(world(faults, protocol=protocol, duration="100s"), 86_000)
 
     assert sum(cluster.leading_term(node) is not None for node in cluster.contenders) == leaders
     assert ("exclusive_leadership" in cluster.fault_model.lapsed) == lapsed

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from analysis.measures.election_phases import elections
+from analysis.measures.split_brain import leaderships
 from leadersim import run
 from leadersim.loading import from_dict
 from protocols.api import MS, Group, Handler, Host, ProtocolSpec, Role
@@ -164,7 +164,7 @@ def test_terms_without_order_are_counted() -> None:
     assert found(cluster, LeaderKnown) == [LeaderKnown(5 * MS, "n1", "n2", 2)]
     assert found(cluster, ServiceLed) == [ServiceLed(6 * MS, "s1", 4)]
     assert (cluster.nodes["n2"].leading_term, cluster.nodes["n2"].leads()) == (2, 17)
-    assert [row.new_term for row in elections(cluster.trace.events)] == [1, 2]
+    assert [row.term for row in leaderships(cluster.trace.events)] == [1, 2]
 
 
 def test_acquisition_order() -> None:

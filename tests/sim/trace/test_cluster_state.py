@@ -45,7 +45,7 @@ def test_quorum_counts_running_servers_only() -> None:
 
     assert [one_down.has_quorum(node) for node in "abc"] == [True, False, True]
     assert [two_down.has_quorum(node) for node in "abc"] == [False, False, False]
-    assert (one_down.any_quorum(), two_down.any_quorum()) == (True, False)
+    assert (one_down.can_elect(), two_down.can_elect()) == (True, False)
 
 
 def test_quorum_of_a_node_that_is_no_server_lies_beside_it() -> None:
@@ -71,7 +71,7 @@ def test_half_of_the_servers_is_no_quorum() -> None:
     """Of four servers, three are a majority."""
     world = world_after(LinksCut(1, isolation("a", "cd") + isolation("b", "cd")), servers="abcd")
 
-    assert not world.any_quorum()
+    assert not world.can_elect()
 
 
 def test_why_cannot_lead_names_what_keeps_a_node_from_leading() -> None:
@@ -97,12 +97,11 @@ def test_the_dead_are_not_resumed() -> None:
     assert world_after(Paused(1, "a"), *crash(2, "a"), Resumed(3, "a")).running == {"b", "c"}
 
 
-def test_newest_leader_runs() -> None:
-    """A paused believer believes, but is not there."""
+def test_a_paused_leader_keeps_its_term() -> None:
+    """It considers itself leader, but does not run."""
     world = world_after(Led(1, "a", 1), Led(2, "b", 2), Paused(3, "b"))
 
-    assert world.newest_leader() == (1, "a")
-    assert world.leader_terms == {"a": 1, "b": 2}
+    assert (world.leader_terms, world.running) == ({"a": 1, "b": 2}, {"a", "c"})
 
 
 def test_healed_links_carry_again() -> None:
@@ -123,13 +122,3 @@ def test_records_must_begin_with_the_start_of_the_run() -> None:
     """Without it nobody knows who takes part."""
     with pytest.raises(ValueError, match="begin with RunStarted"):
         started(recorded()[1:])
-
-
-def test_a_node_is_touched_by_cuts_from_servers_and_contenders() -> None:
-    """In either direction; links to clients do not count."""
-    world = State(("a", "b"), ("x",))
-    world.cut = {("x", "b"), ("a", "k")}
-
-    assert [world.has_cut_link(node) for node in "abx"] == [False, True, True]
-    world.cut = {("b", "x")}
-    assert [world.has_cut_link(node) for node in "abx"] == [False, True, True]
