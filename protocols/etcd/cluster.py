@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import Any
 
 from protocols.api import MS, SECOND, Preset, parameter
 from protocols.lease.base import seconds
@@ -49,7 +50,7 @@ class ClusterParameters:
     @property
     def raft(self) -> RaftParameters:
         """The settings of Raft that etcd derives from these."""
-        derived = {
+        derived: dict[str, Any] = {
             "nodes": self.nodes,
             "tick": self.heartbeat_interval,
             "election_ticks": election_ticks(self.heartbeat_interval, self.election_timeout),

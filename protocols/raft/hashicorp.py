@@ -59,7 +59,7 @@ class LibraryParameters:
     @property
     def raft(self) -> RaftParameters:
         """The settings of the model that behave like these."""
-        derived = {
+        derived: dict[str, Any] = {
             "nodes": self.nodes,
             "election_timeout": (self.heartbeat_timeout, 2 * self.heartbeat_timeout),
             "candidate_timeout": (self.election_timeout, 2 * self.election_timeout),

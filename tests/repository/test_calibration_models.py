@@ -385,3 +385,27 @@ def test_models_agree_with_what_was_measured() -> None:
     found = calibrate([experiment(group) for group in (*read(OWN), *read(UNSEEN))])
 
     assert [(part.series.name, row) for part in found for row in part.rows if row.verdict == "miss"] == []
+
+
+@pytest.mark.parametrize(
+    ("settings", "said"),
+    [
+        ("default raftMinTimeout_s 0.8", "the setting 0.8 is not modelled"),
+        ("journal", "the setting journal is not modelled"),
+        ("tick_s=0.3", "polling is not modelled"),
+        ("raftMinTimeout_s=0.2 raftMaxTimeout_s=0.5", "polling is not modelled"),
+    ],
+)
+def test_no_setting_of_a_table_is_passed_over(tmp_path: Path, settings: str, said: str) -> None:
+    """Neither a word without `=`, nor a value for which the model is known to be wrong."""
+    header = "system,version,experiment,members,fault,settings,leader_ms"
+    (trials,) = read(table(tmp_path, header, f"pysyncobj,0.3.17,mine,3,kill -9 leader,{settings},900"))
+
+    assert said in experiment(trials).reason
+
+
+def test_a_setting_may_not_be_given_twice(tmp_path: Path) -> None:
+    """One of the values would be ignored."""
+    header = "system,version,experiment,members,fault,settings"
+    with pytest.raises(UserError, match="a name twice"):
+        read(table(tmp_path, header, "etcd,3.4,mine,3,kill -9 leader,election_ms=500 election_ms=900"))

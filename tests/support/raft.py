@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+import leadersim
 from protocols.api import MS, Entry, Group, ProtocolSpec, Reply, Request
 from protocols.client_sessions import KeyValue
 from protocols.raft import SPEC
@@ -13,6 +14,7 @@ from protocols.raft.messages import AppendEntries, RequestVote, RequestVoteReply
 from protocols.raft.parameters import RaftParameters
 from protocols.raft.server import Raft
 from protocols.testing import Bench, Effect, LedNow, Noted, RecordingHost, Saved, Sent, TimerSet
+from sim.scenario import Scenario
 
 # The scripted draws are the lowest ones, so that an election timer is always set to this.
 TIMEOUT = 150 * MS
@@ -204,3 +206,10 @@ def figure_8_d(spec: ProtocolSpec = SPEC) -> RaftBench:
     bench.elect("n5")  # in term 4, in which n3 and n4 have voted for n1
     bench.elect("n5")
     return bench
+
+
+def measured(scenario: Scenario, metric: str, seed: int = 1) -> float:
+    """Run a scenario, and return a metric that must have a value."""
+    value = leadersim.run(scenario, seed=seed).metrics[metric]
+    assert value is not None, metric
+    return value

@@ -11,6 +11,7 @@ import pytest
 from leadersim import run
 from leadersim.loading import from_dict
 from sim.scenario import Scenario, ScenarioError
+from tests.support.raft import measured
 
 CRASH = {"duration": "8s", "faults": [{"at": "4s", "crash": "leader"}]}
 
@@ -47,7 +48,7 @@ def test_the_timers_of_kubespray_give_a_failover_of_five_to_ten_seconds() -> Non
     protocol = {"name": "etcd-cluster", "heartbeat_interval": "250ms", "election_timeout": "5000ms"}
     faults = [{"at": "20s..25s", "crash": "leader"}]
     scenario = from_dict({"duration": "26s", "protocol": protocol, "faults": faults})
-    times = [run(scenario, seed=seed).metrics["failover_time"] for seed in range(60)]
+    times = [measured(scenario, "failover_time", seed) for seed in range(60)]
 
     assert min(times) > 4.5
     assert median(times) == pytest.approx(5 + 5 * (1 - 0.5**0.5) - 0.25, abs=0.6)
@@ -79,4 +80,4 @@ def test_a_leader_that_stops_does_not_choose_a_dead_successor() -> None:
         {"duration": "8s", "protocol": {"name": "etcd-cluster", "nodes": 5}, "faults": faults}
     )
 
-    assert max(run(scenario, seed=seed).metrics["downtime"] for seed in range(12)) < 0.1
+    assert max(measured(scenario, "downtime", seed) for seed in range(12)) < 0.1

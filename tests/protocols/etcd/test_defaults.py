@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
-from leadersim import run
 from leadersim.loading import from_dict
 from protocols.api import SECOND
 from protocols.etcd.parameters import EtcdParameters
 from protocols.raft.parameters import ETCD_3_5
 from sim.scenario import Scenario
+from tests.support.raft import measured
 
 
 def scenario(*faults: dict[str, Any], duration: str = "20s", **settings: Any) -> Scenario:
@@ -43,7 +43,7 @@ def test_a_client_without_pings_stays_with_an_unreachable_member(
     faults = [{"at": "20s", "isolate": server, "for": "80s"} for server in ("s1", "s2", "s3")]
     cuts = [scenario(fault, duration="100s", nodes=2, **settings) for fault in faults]
 
-    assert any(run(cut, seed=seed).metrics["downtime"] for cut in cuts for seed in range(4)) == is_down
+    assert any(measured(cut, "downtime", seed) for cut in cuts for seed in range(4)) == is_down
     assert any("no pings" in line for line in cuts[0].notices) == is_down
 
 
@@ -53,9 +53,8 @@ def test_a_contender_leaves_the_queue_on_sigterm(recipe: str) -> None:
     stopped = scenario({"at": "8s", "stop": "a follower"}, {"at": "10s", "stop": "leader"}, recipe=recipe)
 
     for seed in range(4):
-        metrics = run(stopped, seed=seed).metrics
-        assert 0 < metrics["downtime"] < 0.1
-        assert metrics["split_brain_time"] == 0
+        assert 0 < measured(stopped, "downtime", seed) < 0.1
+        assert measured(stopped, "split_brain_time", seed) == 0
 
 
 def test_values_that_are_raised_have_a_notice() -> None:

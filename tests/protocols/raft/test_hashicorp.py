@@ -13,7 +13,7 @@ from protocols.api import MS, SECOND
 from protocols.raft.messages import PreVote, RequestVote
 from sim.scenario import Scenario, ScenarioError
 from sim.trace.records import Followed
-from tests.support.raft import append, server, tell
+from tests.support.raft import append, measured, server, tell
 
 HASHICORP: dict[str, Any] = {"polled_contact": True, "voter_stickiness": True}
 
@@ -59,9 +59,7 @@ def test_failover_without_pre_vote_takes_as_long_as_in_the_library() -> None:
     """The mean of hashicorp/raft 1.5.0 is 2.97 s. The tolerance is three standard errors."""
     crash = scenario("hashicorp-raft", {"at": "6s..8s", "crash": "leader"}, pre_vote=False)
 
-    assert mean(run(crash, seed=seed).metrics["failover_time"] for seed in range(50)) == pytest.approx(
-        2.97, abs=0.3
-    )
+    assert mean(measured(crash, "failover_time", seed) for seed in range(50)) == pytest.approx(2.97, abs=0.3)
 
 
 @pytest.mark.parametrize(("name", "changes"), [("hashicorp-raft", False), ("etcd-cluster", True)])
@@ -84,7 +82,7 @@ def test_a_stalled_disk_starts_no_election(name: str, changes: bool, whose: str)
         ("vault-cluster", {"performance_multiplier": 12}, 12),
     ],
 )
-def test_the_multiplier_scales_three_timeouts(name: str, settings: dict[str, int], multiplier: int) -> None:
+def test_the_multiplier_scales_three_timeouts(name: str, settings: dict[str, Any], multiplier: int) -> None:
     """The run says what it derived."""
     loaded = scenario(name, **settings)
     raft, timeout = loaded.protocol.parameters.raft, multiplier * SECOND
@@ -114,6 +112,6 @@ def test_settings_are_refused_where_the_product_would_not_start(name: str, setti
 )
 def test_only_vault_hands_over_on_sigterm(name: str, hands_over: bool) -> None:
     """Servers of Consul and Nomad have `leave_on_terminate = false`."""
-    stopped = run(scenario(name, {"at": "25s", "stop": "leader"}, "26s"))
+    stopped = scenario(name, {"at": "25s", "stop": "leader"}, "26s")
 
-    assert (stopped.metrics["downtime"] < 0.1) == hands_over
+    assert (measured(stopped, "downtime") < 0.1) == hands_over

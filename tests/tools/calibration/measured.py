@@ -83,6 +83,9 @@ def _check(path: Path, line: int, row: Mapping[str | None, object]) -> None:
     members = str(row["members"])
     if not members.isdecimal() or not 1 <= int(members) <= 1000:
         raise UserError(f"{path}:{line}: members: found '{members}', expected a number of servers")
+    names = [name for name, _ in _settings(str(row["settings"]))]
+    if len(set(names)) < len(names):
+        raise UserError(f"{path}:{line}: settings: found a name twice, expected each once")
     for name, value in row.items():
         if str(name).endswith("_ms") and not re.fullmatch(r"(\d+(\.\d*)?)?", str(value)):
             raise UserError(f"{path}:{line}: {name}: found '{value}', expected milliseconds")
@@ -90,9 +93,13 @@ def _check(path: Path, line: int, row: Mapping[str | None, object]) -> None:
 
 def _group(key: tuple[str, ...], trials: tuple[Trial, ...]) -> Group:
     system, version, experiment, members, fault, settings = key
-    # A word without `=` is a remark, such as "default".
-    pairs = dict(pair.split("=", 1) for pair in settings.split() if "=" in pair)
-    return Group(system, version, experiment, int(members), fault, pairs, trials)
+    return Group(system, version, experiment, int(members), fault, dict(_settings(settings)), trials)
+
+
+def _settings(text: str) -> list[tuple[str, str]]:
+    """Return names and values. Any word but "default" is a setting, so that no model overlooks it."""
+    words = (word.partition("=") for word in text.split() if word != "default")
+    return [(name, value) for name, _, value in words]
 
 
 def column(name: str, trial: Trial) -> float | None:

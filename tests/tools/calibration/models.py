@@ -223,11 +223,20 @@ _PYSYNCOBJ = {
     "raftMinTimeout_s": 0.4, "raftMaxTimeout_s": 1.4, "appendEntriesPeriod_s": 0.1, "tick_s": 0.05,
     "connectionTimeout_s": 3.5, DELAY: 0,
 }  # fmt: skip
+TICKS_MIN = 15
+"""The fewest ticks in the range of election timeouts. The defaults have 20."""
 
 
 def pysyncobj(group: Group, hit: Hit) -> Settings:
     """Return how members are set; it looks at its timers once a tick, on average half of one late."""
     known = configured(group, _PYSYNCOBJ)
+    # Followers poll in step, so coarse ticks make them campaign together. Real failovers took 30 % longer
+    # than simulated ones with 6 ticks in the range, and 44 % less with 3.
+    if known["raftMaxTimeout_s"] - known["raftMinTimeout_s"] < TICKS_MIN * known["tick_s"]:
+        raise ValueError(
+            f"pysyncobj: polling is not modelled, so tick_s={known['tick_s']:g} needs raftMinTimeout_s and "
+            f"raftMaxTimeout_s to be at least {TICKS_MIN} ticks apart"
+        )
     late = known["tick_s"] / 2
     ends = [us(1000 * (known[name] + late)) for name in ("raftMinTimeout_s", "raftMaxTimeout_s")]
     return {
