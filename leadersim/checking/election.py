@@ -101,7 +101,7 @@ class Election:
         location: Where its configuration begins.
         program: The program, such as `kube-scheduler` or `k3s`. It is empty if that is not known.
         variant: The preset of the protocol that describes the program. It is empty if there is none.
-        settings: The settings by key. Unless the status is `ok` or `invalid`, some may be missing.
+        settings: The settings by key. Unless the status is `ok`, some may be missing.
         members: The number of voters or candidates, or None if the files do not say.
         members_at_least: A lower bound, for when `members` is None. 0 if there is none.
         status: Whether it can be simulated.

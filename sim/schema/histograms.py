@@ -60,7 +60,7 @@ def read(content: Any, context: Context, usual_metric: str = "") -> Histogram:
         buckets = context.histograms[source]
     with collect_errors() as at, at("maximum"):
         maximum_ns = quantities.duration(options["maximum"]) if "maximum" in options else None
-    return _histogram(buckets, maximum_ns, context.notices)
+    return from_buckets(buckets, maximum_ns, context.notices)
 
 
 def _written_buckets(written: Any) -> Buckets:
@@ -83,18 +83,29 @@ def _written_buckets(written: Any) -> Buckets:
 
 def _scraped_buckets(path: Path, metric: str, usual_metric: str) -> Buckets:
     """Return a histogram of a file. Its series, such as those of several servers, are added up."""
-    from prometheus_client.parser import text_string_to_metric_families  # imported late: few runs need it
+    lines = bucket_lines(text_of(path))
+    name = _chosen(path, list(lines), metric.removesuffix("_bucket"), usual_metric)
+    return added_up(lines[name], name, path)
 
+
+def bucket_lines(text: str) -> dict[str, list[str]]:
+    """Return the samples of the buckets in a text, by the name of their histogram."""
     lines: dict[str, list[str]] = {}
-    for line in text_of(path).splitlines():
+    for line in text.splitlines():
         if "_bucket{" in line and not line.startswith("# ") and (match := _BUCKET.search(line)):
             lines.setdefault(match[1], []).append(match[0])
-    name = _chosen(path, list(lines), metric.removesuffix("_bucket"), usual_metric)
+    return lines
+
+
+def added_up(lines: list[str], name: str, path: Path | str) -> Buckets:
+    """Return the sum of the series in these samples of one histogram. Raise ValueError if they are broken."""
+    from prometheus_client.parser import text_string_to_metric_families  # imported late: few runs need it
+
     unit_ns = UNITS[name.rpartition("_")[2]]
     buckets: Buckets = {}
     series = Counter[float]()
     try:
-        for family in text_string_to_metric_families("\n".join(lines[name])):
+        for family in text_string_to_metric_families("\n".join(lines)):
             for sample in family.samples:
                 bound = float(sample.labels["le"]) * unit_ns
                 bound = bound if bound == math.inf else round(bound)
@@ -128,7 +139,7 @@ def _chosen(path: Path, names: list[str], metric: str, usual_metric: str) -> str
     return name
 
 
-def _histogram(buckets: Buckets, maximum_ns: int | None, notices: list[str]) -> Histogram:
+def from_buckets(buckets: Buckets, maximum_ns: int | None, notices: list[str]) -> Histogram:
     """Validate cumulative counts, and give the observations beyond the last bound a duration."""
     bounds = sorted(bound for bound in buckets if bound != math.inf)
     if not bounds or not 0 <= bounds[0] <= bounds[-1] <= DURATION_MAX_NS:

@@ -24,7 +24,16 @@ from packaging.requirements import Requirement
 from tests.support.paths import ROOT
 
 MINORS = ("3.11", "3.12", "3.13", "3.14")
-NOT_FOR_A_RUN = {"filelock", "matplotlib", "pandas", "prometheus-client", "pyarrow", "scipy"}
+NOT_FOR_A_RUN = {
+    "filelock",
+    "matplotlib",
+    "pandas",
+    "prometheus-client",
+    "pyarrow",
+    "pyhcl",
+    "python-dotenv",
+    "scipy",
+}
 SEED = 1
 
 Digests = Mapping[str, str]

@@ -1,16 +1,95 @@
-"""Readers of the configuration files of real systems."""
+"""Readers of the configuration files of real systems.
+
+`documents` parses the syntax and `processes` finds the programs that the files start. Each module in
+`READERS` then finds the elections of its systems in both. No file is opened unless the user has named it.
+"""
 
 from __future__ import annotations
 
+import codecs
+import os
+import re
+import sys
 from collections.abc import Iterable
-from os import PathLike
+from pathlib import Path
 
-from leadersim.checking.election import Configuration
+from leadersim.checking.election import Configuration, Location, Metrics
+from leadersim.checking.readers import etcd, hashicorp, kubernetes, unsupported, zookeeper
+from leadersim.checking.readers.documents import RENDER, Budget, Document, Unreadable, parse
+from leadersim.checking.readers.draft import merged
+from leadersim.checking.readers.processes import Process, processes
+from sim.files import read_file
+
+READERS = (etcd.read, kubernetes.read, zookeeper.read, hashicorp.read, unsupported.read)
+SIZE_MAX = 16 << 20
+"""Bundles of operators reach several MiB, most of it in resource definitions."""
+STDIN = "<stdin>"
 
 
-def read(paths: Iterable[str | PathLike[str]]) -> Configuration:
+def read(paths: Iterable[str | os.PathLike[str]]) -> Configuration:
     """Return the elections and metrics in these files. The path `-` is standard input.
 
     Bad input raises nothing: it is an entry in `errors`, or an election whose status is not `ok`.
     """
-    return Configuration(errors=tuple(f"{path}: this format cannot be read yet" for path in paths))
+    errors: dict[str, list[str]] = {}
+    documents: list[Document] = []
+    metrics: list[Metrics] = []
+    for path in dict.fromkeys(map(os.fspath, paths)):
+        file = STDIN if path == "-" else path
+        errors[file] = []
+        try:
+            text = _text(path, file)
+            if found := etcd.metrics(text, file):
+                metrics.append(found)
+            else:
+                whole = Document(Path(path).name, Location(file, 1), text.split("\n"), Budget(file))
+                documents += parse(whole, errors[file])
+        except Unreadable as error:
+            errors[file].append(str(error))
+    started: list[Process] = []
+    for document in documents:
+        try:
+            started += processes(document, documents)
+        except Unreadable as error:
+            errors[document.location.file].append(str(error))
+    started = [process for process in started if not process.document.used]
+    drafts = [draft for reader in READERS for draft in reader(documents, started)]
+    files = list(errors)
+    drafts.sort(key=lambda draft: (files.index(draft.location.file), draft.location.line))
+    useful = {found.location.file for found in (*drafts, *metrics, *(d for d in documents if d.used))}
+    for file in files:
+        if file not in useful and not errors[file]:
+            errors[file].append(_nothing_in(file, documents))
+    return Configuration(
+        tuple(merged(drafts)), tuple(metrics), tuple(found[0] for found in errors.values() if found)
+    )
+
+
+def _text(path: str, file: str) -> str:
+    try:
+        if path == "-":
+            data = sys.stdin.buffer.read(SIZE_MAX + 1)
+        elif re.fullmatch(r"/dev/stdin|/(dev|proc/self)/fd/\d+", path):  # a pipe, as from <(helm template)
+            with open(path, "rb") as pipe:
+                data = pipe.read(SIZE_MAX + 1)
+        else:
+            data = read_file(Path(path), SIZE_MAX)
+    except OSError as error:
+        raise Unreadable(f"{file}: {error.strerror}; name a configuration file") from None
+    if len(data) > SIZE_MAX or data.count(b"\n") > SIZE_MAX // 32:
+        raise Unreadable(f"{file}: too large to read; pass only the part with the election")
+    # PowerShell redirects to UTF-16. Other encodings occur only in comments.
+    text = data.decode("utf-16" if data.startswith(codecs.BOM_UTF16_LE) else "utf-8-sig", "replace")
+    if "\0" in text:
+        raise Unreadable(f"{file}: this is a binary file; name a configuration file")
+    return re.sub("\r\n?", "\n", text)
+
+
+def _nothing_in(file: str, documents: list[Document]) -> str:
+    lines = (line for document in documents if document.location.file == file for line in document.lines)
+    if any(re.search(r"\{\{-? *(\.Values|include|template)|^__unknown__$", line) for line in lines):
+        return f"{file}: this is an unrendered template; {RENDER}"
+    return (
+        f"{file}: found no election; pass a manifest or configuration of a Kubernetes controller, etcd, "
+        "ZooKeeper, Consul, Vault or Nomad"
+    )

@@ -1,0 +1,503 @@
+"""The programs that documents start, with their flags and variables, whatever starts them.
+
+That is a pod, a Compose service, a systemd unit, a script, an environment file, or the extra arguments in the
+configuration of an installer. Only variables that the files define are expanded. A file that another refers
+to is never opened: it counts only if the user has named it too.
+"""
+
+from __future__ import annotations
+
+import io
+import re
+import shlex
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+from leadersim.checking.election import Location
+from leadersim.checking.readers.documents import UNKNOWN, Document, Node, Trail, dotted, printable, replicas
+
+ASSIGNED, KEYED = "{name}={value}", "{name}: {value}"
+QUOTED, LISTED = '{name}: "{value}"', '{{name: {name}, value: "{value}"}}'
+
+_SHELL_VARIABLE = re.compile(r"\$\{(\w+)(?::?[-=?][^{}]*)?\}|\$(\w+)")
+_POD_VARIABLE = re.compile(r"\$\((\w+)\)")
+_ASSIGNMENT = re.compile(r"([A-Za-z_]\w*)=(.*)", re.DOTALL)
+_WRAPPER = re.compile(
+    r"exec|env|ENV|export|sudo|nohup|then|else|do|\$|--|dumb-init|tini|.*go-runner|hyperkube"
+)
+_OPTIONS = re.compile(r"(\w+?)_(?:EXTRA_)?(?:OPTS|ARGS|OPTIONS|FLAGS)")
+_COMPONENTS = {
+    "etcd": ("etcd", "etcd-arg"),
+    "kube-controller-manager": (
+        "controllerManager", "kube-controller", "kube-controller-manager-arg", "kube-controller-arg"
+    ),
+    "kube-scheduler": ("scheduler", "kube-scheduler-arg"),
+}  # fmt: skip
+"""The keys under which kubeadm, Talos, RKE and k3s configure the control plane."""
+
+
+class Entry(NamedTuple):
+    """A setting as it is written. `is_bare`: a flag without `=`, which is true if it is a switch."""
+
+    name: str
+    node: Node
+    template: str = ASSIGNED
+    is_bare: bool = False
+
+
+@dataclass(slots=True)
+class Process:
+    """One program as it is started.
+
+    Attributes:
+        name: What distinguishes it in its file.
+        document: Where it is.
+        location: Where it begins.
+        executable: Without its folder. It is empty if the image decides.
+        image: The container image, with its tag.
+        flags: In their order.
+        variables: Its environment.
+        replicas: How many of it run, if the file says.
+        mounts: The names of the ConfigMaps and files that it mounts.
+        installer: `kubeadm`, `k3s`, `rke` or `talos`, if that starts it.
+        is_in_script: Whether it is one command of a script, which may be a mere helper.
+        flag_style: The prefix and template of a flag in this file.
+        variable_template: The template of a variable in this file.
+        more_flags: If it may have flags that cannot be seen, where they are, and the remedy.
+        more_variables: The same for variables.
+    """
+
+    name: str
+    document: Document
+    location: Location
+    executable: str = ""
+    image: str = ""
+    flags: list[Entry] = field(default_factory=list)
+    variables: dict[str, Node] = field(default_factory=dict)
+    replicas: int | None = None
+    mounts: tuple[str, ...] = ()
+    installer: str = ""
+    is_in_script: bool = False
+    flag_style: tuple[str, str] = ("--", ASSIGNED)
+    variable_template: str = ASSIGNED
+    more_flags: str = ""
+    more_variables: str = ""
+
+    @property
+    def version(self) -> tuple[int, int] | None:
+        """The major and minor version in the tag of the image."""
+        tag = re.search(r":v?(\d{1,4})\.(\d{1,4})[^/]*$", self.image)
+        return (int(tag[1]), int(tag[2])) if tag else None
+
+    def runs(self, program: str) -> bool:
+        """Return whether it is this program, and not another one from the same image."""
+        if self.executable and not self.executable.endswith(".sh"):
+            return bool(re.fullmatch(program, self.executable))
+        return bool(re.fullmatch(program, re.split("[:@]", basename(self.image))[0]))
+
+    def flag(self, *names: str) -> Entry | None:
+        """Return the last of the flags with these names, which is the one that counts."""
+        return next((flag for flag in reversed(self.flags) if flag.name.lstrip("-") in names), None)
+
+    def variable(self, name: str) -> Entry | None:
+        """Return a variable, unless it is empty."""
+        return Entry(name, node, self.variable_template) if (node := self.variables.get(name)) else None
+
+    def files(self, documents: list[Document], path: str = "") -> list[Document]:
+        """Return the documents that it mounts, or else those with the name of this path."""
+        mounted = [found for found in documents if (found.owner or found.name) in self.mounts]
+        return mounted or [found for found in documents if path and found.name == basename(path)]
+
+
+def basename(path: str) -> str:
+    """Return the last part of a path."""
+    return path.rpartition("/")[2]
+
+
+def in_file(path: str) -> str:
+    """Return the remedy for settings in a file that was not named."""
+    return f"may be set in {printable(path)}; pass that file too"
+
+
+def processes(document: Document, documents: list[Document]) -> Iterator[Process]:
+    """Yield the processes that a document starts. It may refer to the other documents."""
+    base = Process(document.label, document, document.location)
+    if document.syntax == "text":
+        is_unit = any(line.strip() == "[Service]" or line.startswith("ExecStart=") for line in document.lines)
+        if is_unit:
+            yield from _unit(base, documents)
+        elif (variables := _dotenv(document)) is None:
+            yield from _script(base, _logical_lines(document), documents, is_file=True)
+        else:
+            yield from _environment(replace(base, variables=variables))
+    for trail in document.trails:
+        key, node = trail[-1]
+        if node["containers"].items:
+            yield from _pod(base, trail, documents)
+        elif (
+            [key for key, _ in trail[:-1]] in (["", "services"], [""])
+            and not key.startswith("x-")
+            and (node["image"].text or node["build"] or node["environment"])
+        ):
+            yield from _service(replace(base, name=printable(key), location=node.location), node, documents)
+        else:
+            yield from _extra_arguments(replace(base, location=node.location), trail)
+
+
+# Commands ---------------------------------------------------------------------------------------
+
+
+def _expanded(node: Node, variables: dict[str, Node], pattern: re.Pattern[str] = _SHELL_VARIABLE) -> Node:
+    result, room = node.saying(node.text), 100_000  # variables that refer to each other grow exponentially
+
+    def value(match: re.Match[str]) -> str:
+        nonlocal room
+        found = variables.get(match[match.lastindex or 0])
+        if found is None or (room := room - len(found.text)) < 0:
+            return match[0]
+        result.problem = found.problem or result.problem
+        return found.text
+
+    result.text = pattern.sub(value, node.text)
+    return result
+
+
+def _words(node: Node) -> list[Node]:
+    """Split a command into words and the operators between commands. Prose with a lone quote has none."""
+    # The shell starts a comment only at the start of a word, and shlex anywhere.
+    text = re.sub(r"""("[^"]*"|'[^']*')|(?<!\S)#.*""", lambda match: match[1] or "", node.text)
+    text = re.sub(r"\$\(\([^()]*\)\)|\$\([^()]*\)|`[^`]*`", UNKNOWN, text)
+    lexer = shlex.shlex(text, posix=True, punctuation_chars=";&|")
+    lexer.whitespace_split, lexer.commenters = True, ""
+    try:
+        return [node.saying(word) for word in lexer]
+    except ValueError:
+        return []
+
+
+def _logical_lines(source: Document | Node) -> Iterator[Node]:
+    """Yield the lines of a script or unit, without comment lines, and with continued lines joined."""
+    lines = source.lines if isinstance(source, Document) else source.text.split("\n")
+    start, parts = 0, []
+    for index, line in enumerate([*lines, ""]):
+        if not line.lstrip().startswith(("#", ";")):
+            parts.append(line.strip().rstrip("\\"))
+        if parts and not line.rstrip().endswith("\\") and not line.lstrip().startswith(("#", ";")):
+            if isinstance(source, Document):
+                yield Node(
+                    " ".join(parts), source.at(start), source=lines[start : index + 1] * source.has_lines
+                )
+            else:
+                yield source.saying(" ".join(parts))
+            parts = []
+        start = start if parts else index + 1
+
+
+def _script(
+    base: Process, lines: Iterator[Node], documents: list[Document], is_file: bool = False
+) -> Iterator[Process]:
+    """Yield the commands of a shell script. Every assignment is taken to be exported."""
+    base, has_etcd = replace(base, variables=dict(base.variables), is_in_script=True), False
+    for line in lines:
+        command: list[Node] = []
+        for word in [*_words(_expanded(line, base.variables)), Node(";")]:
+            if word.text.strip(";&|") or not word.text:
+                if not command and (assignment := _ASSIGNMENT.fullmatch(word.text)):
+                    base.variables[assignment[1]] = word.saying(assignment[2])
+                elif command or not _WRAPPER.fullmatch(basename(word.text)):
+                    command.append(word)
+                continue
+            if len(command) > 1 and command[0].text in (".", "source"):
+                _include(base, command[1].text, documents)
+            elif command:
+                here = replace(base, location=line.location if is_file else base.location)
+                for process in _command(replace(here, variables=dict(base.variables)), command, documents):
+                    has_etcd |= process.runs("etcd")
+                    yield process
+            command = []
+    if is_file and not has_etcd:
+        yield from _environment(base)
+
+
+def _command(base: Process, words: list[Node], documents: list[Document]) -> Iterator[Process]:
+    """Yield the process of a command line, or those of the script or container that it runs."""
+    base.document.budget.spend(len(base.variables) + sum(1 + len(word.text) // 2 for word in words))
+    while words and _WRAPPER.fullmatch(basename(words[0].text)):
+        words = words[1:]
+    texts = [word.text for word in words]
+    executable = basename(texts[0]) if texts and not texts[0].startswith("-") else ""
+    option = next((n for n, text in enumerate(texts[:-1]) if re.fullmatch(r"-[a-z]*c[a-z]*", text)), None)
+    if option is not None and re.fullmatch(r"(ba|a|da)?sh|", executable):
+        yield from _script(base, _logical_lines(words[option + 1]), documents)
+    elif executable in ("docker", "podman") and "run" in texts:
+        yield from _container(base, words[texts.index("run") + 1 :], documents)
+    else:
+        yield _with_flags(replace(base, executable=executable), words)
+
+
+def _container(base: Process, words: list[Node], documents: list[Document]) -> Iterator[Process]:
+    """Yield the process of `docker run`."""
+    base, rest = replace(base, variables={}, more_variables=""), iter(words)
+    for word in rest:
+        option, has_value, value = word.text.partition("=")
+        if not option.startswith("-"):
+            yield from _command(replace(base, image=word.text), list(rest), documents)
+        elif not has_value and not re.fullmatch(r"-[ditP]+|--(rm|detach|privileged|init|tty)", option):
+            value = next(rest, word).text
+        if option in ("-e", "--env"):
+            base.variables |= _pairs(Node(items=[word.saying(value)]))
+        elif option == "--env-file":
+            _include(base, value, documents)
+
+
+def _with_flags(process: Process, words: list[Node]) -> Process:
+    process.flags, is_value = [], False
+    for word, following in zip(words, [*words[1:], Node()], strict=False):
+        name, equals, value = word.text.partition("=")
+        if name.startswith("-"):
+            node = word.saying(value if equals else following.text)
+            node.problem = node.problem if equals else following.problem
+            process.flags.append(Entry(name, node, process.flag_style[1], is_bare=not equals))
+        elif word is not words[0] and re.fullmatch(rf"\$[{{(]?[A-Za-z_]\w*[}})]?|{UNKNOWN}", word.text):
+            if not is_value or _OPTIONS.search(word.text):
+                remedy = process.more_variables or "may be set by a variable; write the flags out"
+                process.more_flags = word.problem or remedy
+        is_value = name.startswith("-") and not equals
+    return process
+
+
+# Environment files and systemd ------------------------------------------------------------------
+
+
+def _dotenv(document: Document) -> dict[str, Node] | None:
+    """Return the variables of an environment file, or None if it has anything else."""
+    from dotenv.parser import parse_stream  # imported late: few files need it
+
+    variables: dict[str, Node] = {}
+    for binding in parse_stream(io.StringIO("\n".join(document.lines))):
+        if binding.error or (binding.key and (binding.value is None or not binding.key.isidentifier())):
+            return None
+        if binding.key:
+            written = binding.original.string
+            blank = written[: len(written) - len(written.lstrip())].count("\n")
+            location = document.at(binding.original.line - 1 + blank)
+            text = re.sub(r"\\+\n", " ", binding.value or "")
+            node = Node(text, location, source=written.strip().split("\n") * document.has_lines)
+            variables[binding.key] = _expanded(node, variables)
+            document.budget.spend(len(variables[binding.key].text) // 10)
+    return variables
+
+
+def _environment(base: Process) -> Iterator[Process]:
+    """Yield the programs that variables such as `ETCD_NAME` or `KUBE_SCHEDULER_OPTS` are meant for."""
+    options: dict[str, list[Node]] = {}
+    for name, node in base.variables.items():
+        if match := _OPTIONS.fullmatch(name):
+            options.setdefault(match[1].lower().replace("_", "-"), []).extend(_words(node))
+        elif re.match("ETCD_(NAME|DATA_DIR|LISTEN_|INITIAL_|HEARTBEAT_|ELECTION_|PRE_VOTE)", name):
+            options.setdefault("etcd", [])
+    for executable, words in options.items():
+        yield _with_flags(replace(base, executable=executable, installer="environment"), words)
+
+
+def _include(process: Process, path: str, documents: list[Document]) -> None:
+    """Add the variables of an environment file, if the user has named it."""
+    for document in documents:
+        if document.name == basename(path) and (variables := _dotenv(document)) is not None:
+            process.variables |= variables
+            document.used = True
+            return
+    process.more_variables = process.more_variables or in_file(path)
+
+
+def _unit(base: Process, documents: list[Document]) -> Iterator[Process]:
+    base.variable_template, command, paths = "Environment={name}={value}", Node(), []
+    for line in _logical_lines(base.document):
+        key, _, value = (part.strip() for part in line.text.partition("="))
+        if key == "Environment":
+            base.variables |= _pairs(Node(items=_words(line.saying(value))))
+        elif key == "EnvironmentFile" and value:
+            paths.append(value.lstrip("-"))
+        elif key == "ExecStart":
+            command = line.saying(value.lstrip("-@+!:"))
+    for path in paths:  # they override Environment, wherever they stand
+        _include(base, path, documents)
+    if command:
+        base.location = command.location
+        yield from _command(base, _words(_expanded(command, base.variables)), documents)
+    else:  # a drop-in
+        yield from _environment(
+            replace(base, more_flags="may be set in the unit; pass the output of `systemctl cat`")
+        )
+
+
+# Kubernetes, Compose and installers -------------------------------------------------------------
+
+
+def _pairs(node: Node) -> dict[str, Node]:
+    """Return a mapping, a list of `name=value`, or a list of `{name, value}` as a mapping."""
+    pairs = dict(node.keys)
+    for item in [] if node.keys else node.each:
+        name, equals, value = item.text.partition("=")
+        if item.keys:
+            pairs[item["name"].text] = item["value"]
+        else:
+            pairs[name] = item.saying(value if equals else UNKNOWN if name.isupper() else "true")
+    return pairs
+
+
+def _pod(base: Process, trail: Trail, documents: list[Document]) -> Iterator[Process]:
+    spec = trail[-1][1]
+    owner = next((node for _, node in reversed(trail) if node["metadata"]["name"]), Node())
+    objects = {
+        (node["kind"].text, node["metadata"]["name"].text): node
+        for document in documents
+        for node in [document.root, *document.root["items"].items]
+    }
+    base.document.budget.spend(len(objects) // 10)
+    metadata = owner["metadata"]
+    if any((by["kind"].text, by["name"].text) in objects for by in metadata["ownerReferences"].items):
+        return  # a copy of its owner's template
+    volumes = {volume["name"].text: volume["configMap"]["name"].text for volume in spec["volumes"].items}
+    for container in spec["containers"].items:
+        names = metadata["namespace"], metadata["generateName"] or metadata["name"], container["name"]
+        process = replace(base, location=container.location, image=container["image"].text, variables={})
+        process.name = "/".join(dict.fromkeys(printable(name.text.rstrip("-")) for name in names if name))
+        process.variable_template, process.replicas = LISTED, owner["spec"]["replicas"].count
+        is_whole = owner["kind"].text in ("Deployment", "StatefulSet") and process.image  # and not a patch
+        if is_whole and not owner["spec"]["replicas"]:
+            process.replicas = 1
+        mounts = (volumes.get(mount["name"].text) for mount in container["volumeMounts"].items)
+        process.mounts = tuple(filter(None, mounts))
+        _pod_variables(process, container, objects)
+        command = container["command"].each or [Node("-")]
+        words = [
+            _expanded(word, process.variables, _POD_VARIABLE) for word in command + container["args"].each
+        ]
+        if not container["command"] and words[1:] and re.search(r"/|^(etcd|kube-.*|sh|bash)$", words[1].text):
+            words = words[1:]
+        yield from _command(process, words, documents)
+
+
+def _pod_variables(process: Process, container: Node, objects: dict[tuple[str, str], Node]) -> None:
+    def referenced(source: Node, suffix: str) -> tuple[dict[str, Node] | None, str]:
+        """Return the data of the ConfigMap or Secret, and the remedy if a value is not there."""
+        if name := source[f"configMap{suffix}"]["name"].text:
+            found = objects.get(("ConfigMap", name))
+            return found["data"].keys if found else None, f"the ConfigMap {printable(name)}; pass that too"
+        if name := source[f"secret{suffix}"]["name"].text:
+            where, found = (
+                f"the Secret {printable(name)}, which is not read; write it out",
+                objects.get(("Secret", name)),
+            )
+            hidden = Node(UNKNOWN, source.location, problem=f"comes from {where}")
+            return dict.fromkeys(
+                found["data"].keys | found["stringData"].keys, hidden
+            ) if found else None, where
+        return None, "a field of the pod; write it out"
+
+    for source in container["envFrom"].items:
+        data, where = referenced(source, "Ref")
+        process.document.budget.spend(len(data or ()) + 1)
+        process.variables |= {source["prefix"].text + key: node for key, node in (data or {}).items()}
+        if data is None:
+            process.more_variables = f"may be set in {where}"
+    for variable in container["env"].items:
+        node = _expanded(variable["value"], process.variables, _POD_VARIABLE)
+        process.document.budget.spend(len(node.text) // 10 + 1)
+        if source := variable["valueFrom"]:
+            data, where = referenced(source, "KeyRef")
+            key = (source["configMapKeyRef"] or source["secretKeyRef"])["key"].text
+            node = (data or {}).get(key, Node(UNKNOWN, source.location, problem=f"comes from {where}"))
+        process.variables[variable["name"].text] = node
+
+
+def _service(process: Process, service: Node, documents: list[Document]) -> Iterator[Process]:
+    def interpolated(node: Node) -> Node:
+        """Compose takes `$NAME` from the caller's environment, and leaves `$$NAME` to the container."""
+        text = re.sub(r"\$(\$|\{[^{}]*\}|\w+)", lambda match: "$" if match[1] == "$" else UNKNOWN, node.text)
+        problem = "depends on a variable; pass the output of `docker compose config`"
+        return replace(node, text=text, problem=problem if "$" in node.text else "")
+
+    def words(node: Node) -> list[Node]:
+        return list(map(interpolated, node.items)) or _words(
+            interpolated(node.saying(node.text.replace("\\\n", "")))
+        )
+
+    process.image, process.variables = service["image"].text, {}
+    process.replicas = service["deploy"]["replicas"].count
+    volumes = (volume.text or volume["target"].text for volume in service["volumes"].items)
+    process.mounts = tuple(
+        basename(path) for volume in volumes for path in volume.split(":")[:2] if basename(path)
+    )
+    process.variable_template = KEYED if service["environment"].keys else ASSIGNED
+    for file in service["env_file"].each:
+        _include(process, file.text or file["path"].text, documents)
+    if service["extends"]:
+        process.more_flags = "may be set in the extended service; pass the output of `docker compose config`"
+    process.variables |= {name: interpolated(node) for name, node in _pairs(service["environment"]).items()}
+    yield from _command(process, words(service["entrypoint"]) + words(service["command"]), documents)
+
+
+def _extra_arguments(base: Process, trail: Trail) -> Iterator[Process]:
+    """Yield the control plane of an installer, or the program whose flags are in Helm values."""
+    (key, node), root = trail[-1], trail[0][1]
+    if node["kind"].text == "ClusterConfiguration" or key == "clusterConfiguration":
+        base.installer = "kubeadm"
+    elif (
+        len(trail) == 2
+        and key == "cluster"
+        and (root["machine"] or node.keys.keys() & {"etcd", "controllerManager"})
+    ):
+        base.installer = "talos"
+    elif (
+        len(trail) == 2
+        and key == "services"
+        and (root["nodes"] or any(x["extra_args"] for x in node.keys.values()))
+    ):
+        base.installer = "rke"
+    elif any(
+        re.fullmatch(r"(etcd|kube-[a-z-]+|kubelet)-arg\+?|cluster-init|tls-san", name) for name in node.keys
+    ):
+        base.installer = "k3s"
+    elif not any(
+        name in ("containers", "clusterConfiguration") or name in sum(_COMPONENTS.values(), ())
+        for name, _ in trail
+    ):
+        for name in ("args", "extraArgs"):
+            if node[name]:
+                process = replace(base, name=dotted((*trail, (name, node))), replicas=replicas(trail))
+                process.image = node["image"].text or node["image"]["repository"].text
+                yield _with_arguments(process, node[name])
+    for executable, names in _COMPONENTS.items() if base.installer else ():
+        block = next(filter(None, (node[name + plus] for name in names for plus in ("", "+"))), Node())
+        process = replace(base, name=executable, executable=executable, replicas=replicas(trail))
+        process.location = block.location if block else base.location
+        if (
+            block["external"]
+            or block["external_urls"]
+            or (executable == "etcd" and node["datastore-endpoint"])
+        ):
+            continue
+        block = block["local"] or block
+        process.image = f":{block['imageTag'].text}" if block["imageTag"] else block["image"].text
+        if base.installer == "k3s":
+            process.flag_style = ("", ASSIGNED)
+            if block or executable != "etcd" or node["cluster-init"]:  # otherwise it may run on SQLite
+                yield _with_arguments(process, block)
+        else:
+            process.flag_style = ("", LISTED if "v1beta4" in node["apiVersion"].text else QUOTED)
+            yield _with_arguments(process, block["extraArgs"] or block["extra_args"])
+
+
+def _with_arguments(process: Process, arguments: Node) -> Process:
+    first = (arguments.each or [arguments])[0]
+    if first.text.startswith("-"):
+        return _with_flags(process, arguments.items or _words(arguments))
+    if arguments:
+        process.flag_style = ("", QUOTED if arguments.keys else LISTED if first.keys else ASSIGNED)
+    process.flags = [Entry(name, node, process.flag_style[1]) for name, node in _pairs(arguments).items()]
+    if any(UNKNOWN in flag.name or "{{" in flag.name for flag in process.flags):
+        process.more_flags = "may be set by a template; render it first"
+    return process

@@ -1,0 +1,142 @@
+"""ZooKeeper: `zoo.cfg`, its dynamic file, and the variables from which container images write them.
+
+Source: `QuorumPeerConfig.java` of ZooKeeper 3.8.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from leadersim.checking.election import Unit
+from leadersim.checking.readers.documents import UNKNOWN, Document, Node, printable
+from leadersim.checking.readers.draft import Draft, unwritten
+from leadersim.checking.readers.processes import ASSIGNED, Entry, Process, basename, in_file
+from protocols.api import MS
+from protocols.zookeeper.parameters import ZooKeeperParameters, check
+
+SETTINGS: dict[str, tuple[str, Unit]] = {
+    "tick_time": ("tickTime", "ms"),
+    "init_limit": ("initLimit", "count"),
+    "sync_limit": ("syncLimit", "count"),
+    "min_session_timeout": ("minSessionTimeout", "ms"),
+    "max_session_timeout": ("maxSessionTimeout", "ms"),
+}
+IMAGES = {
+    r"bitnami\w*/zookeeper": ("ZOO_", {"tick_time": 2000 * MS, "init_limit": 10, "sync_limit": 5, "max_session_timeout": 40_000 * MS}),
+    r"cp-zookeeper": ("ZOOKEEPER_", {"init_limit": 10, "sync_limit": 5}),
+    r"^(docker.io/)?(library/)?zookeeper($|[:@])": ("ZOO_", {"tick_time": 2000 * MS, "init_limit": 5, "sync_limit": 2}),
+}  # fmt: skip
+"""The prefix of each image's variables, and the defaults of its entry point."""
+
+_PROPERTY = re.compile(r"\s*([^#!\s=:][^\s=:]*)\s*[=:]?\s*(.*)")
+
+
+def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
+    """Yield a draft for each server's configuration."""
+    files = {document: _properties(document) for document in documents}
+    static = [
+        d
+        for d, found in files.items()
+        if found.keys() & {"tickTime", "initLimit", "syncLimit"} or {"dataDir", "clientPort"} <= found.keys()
+    ]
+    dynamic = [d for d, found in files.items() if d not in static and _servers(found)]
+    for document in static:
+        found, draft = files[document], Draft("zookeeper", document.label, document.location)
+        servers = _servers(found)
+        if path := found.get("dynamicConfigFile"):
+            named = [d for d in dynamic if d.name == basename(path.text)] or dynamic[: len(dynamic) == 1]
+            for other in named[:1]:
+                other.used, found = True, found | files[other]
+            servers = _servers(found) if named else [UNKNOWN]
+            if not named:
+                draft.notes.append(f"the servers are listed in {printable(path.text)}; pass that file too")
+        if any(re.match(r"(group|weight)\.", key) for key in found):
+            draft.refuse("unsupported", "quorums of groups or weights are not simulated; only majorities are")
+        entries = {key: Entry(name, found[name]) for key, (name, _) in SETTINGS.items() if name in found}
+        names = {key: name for key, (name, _) in SETTINGS.items()}
+        is_ensemble = found.get("standaloneEnabled", Node()).text == "false"
+        yield _read(draft, entries, servers, names, is_ensemble=is_ensemble)
+    for document in dynamic:
+        if not document.used:
+            draft = Draft("zookeeper", document.label, document.location, "ZooKeeper")
+            _count(draft, _servers(files[document]))
+            yield draft.refuse("unresolved", "this file lists only the servers; pass zoo.cfg too")
+    for process in processes:
+        if process.runs(r"(cp-)?zookeeper") and not process.files(static):
+            yield _of_container(process)
+
+
+def _properties(document: Document) -> dict[str, Node]:
+    """Return Java properties. A comment after a value is part of the value."""
+    matches = enumerate(map(_PROPERTY.match, document.lines if document.syntax == "text" else ()))
+    return {match[1]: Node(match[2].strip(), document.at(index)) for index, match in matches if match}
+
+
+def _servers(properties: dict[str, Node]) -> list[str]:
+    return [f"{key}={node.text}" for key, node in properties.items() if re.match(r"server\.[\d$_{%]", key)]
+
+
+def _of_container(process: Process) -> Draft:
+    draft = Draft("zookeeper", process.name, process.location)
+    image = next((found for pattern, found in IMAGES.items() if re.search(pattern, process.image)), None)
+    prefix, defaults = image or ("ZOO_", {})
+    names = {key: prefix + key.upper() for key in SETTINGS}
+    entries = {key: entry for key, name in names.items() if (entry := process.variable(name))}
+    extra = process.variables.get("ZOO_CFG_EXTRA", Node())
+    for key, (name, _) in SETTINGS.items():
+        for value in re.findall(rf"\b{name}=(\S+)", extra.text):
+            entries[key] = Entry(name, extra.saying(value))
+    listed = process.variables.get(f"{prefix}SERVERS", Node()).text
+    servers = re.findall(r"[^\s,;]+:\d+:\d+[^\s,;]*", listed) or [UNKNOWN] * bool(
+        listed or (process.replicas or 0) > 1
+    )
+    if len(servers) > 1:  # each container may list itself under another address
+        draft.cluster = (process.location.file, len(servers))
+    if "zoo.cfg" in process.mounts or not (image or "tick_time" in entries):
+        return draft.refuse("unresolved", f"tickTime {in_file('zoo.cfg')}")
+    return _read(draft, entries, servers, names, defaults, process)
+
+
+def _count(draft: Draft, servers: list[str]) -> None:
+    if any(re.search(rf"{UNKNOWN}|[${{%]", server.partition("=")[0]) for server in servers):
+        return  # a loop of a template
+    observers = sum(":observer" in server.lower() for server in servers)
+    draft.members = max(1, len(servers) - observers)
+    draft.cluster = draft.cluster or (frozenset(servers) if len(servers) > 1 else None)
+    if observers:
+        draft.notes.append(f"observers do not vote and are not simulated; the file lists {observers}")
+    if len(servers) < 2:
+        draft.notes.append(
+            "the file lists no other servers, so this is one server without an election of its own"
+        )
+
+
+def _read(
+    draft: Draft,
+    entries: dict[str, Entry],
+    servers: list[str],
+    names: dict[str, str],
+    defaults: dict[str, int] | None = None,
+    process: Process | None = None,
+    is_ensemble: bool = False,
+) -> Draft:
+    draft.program, defaults = "ZooKeeper", defaults or {}
+    _count(draft, servers)
+    template = process.variable_template if process else ASSIGNED
+    for key, (_, unit) in SETTINGS.items():
+        entry = entries.get(key)
+        stock = ZooKeeperParameters(**{key: setting.value for key, setting in draft.settings.items()})
+        value = getattr(stock, key) or stock.session_bounds[key.startswith("max")]
+        is_missing = unit == "count" and key not in defaults and not entry  # the limits have no default
+        if is_missing and (is_ensemble or len(servers) > 1):
+            draft.refuse("invalid", f"an ensemble needs {names[key]}; add it")
+        if entry and entry.node.text == "-1" and "session" in key:
+            entry = None
+        default = unwritten(names[key], defaults.get(key, value), unit, template, not is_missing)
+        draft.take(key, entry, default, process.more_variables if process else "")
+    if draft.status == "ok":
+        for problem in check(ZooKeeperParameters(**{key: s.value for key, s in draft.settings.items()})):
+            if "session_timeout" not in problem:  # a limit of the model, and not of ZooKeeper
+                draft.refuse("unsupported", f"{names['tick_time']} is too short to be simulated; raise it")
+    return draft.validate(lambda **values: check(ZooKeeperParameters(**values)))
