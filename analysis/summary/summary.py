@@ -212,9 +212,7 @@ class Summary:
     @property
     def lines(self) -> list[str]:
         """The findings as lines. All that are serious fit in the first three, joined if necessary."""
-        texts = [finding.text for finding in self.findings]
-        joined = max(1, sum(finding.is_serious for finding in self.findings) - _SERIOUS_LINES + 1)
-        return [" ".join(texts[:joined]), *texts[joined:]]
+        return lines_of(self.findings)
 
     @property
     def verdicts(self) -> Counter[str]:
@@ -368,6 +366,13 @@ class Summary:
 
 _REPAIRS = ("heal", "restart")
 _UNCAUSED = {"none": "without a fault", "unknown": "of unknown cause"}
+
+
+def lines_of(found: Sequence[Finding]) -> list[str]:
+    """Return the texts of findings, with the first ones joined so that the serious ones take three lines."""
+    texts = [finding.text for finding in found]
+    joined = max(1, sum(finding.is_serious for finding in found) - _SERIOUS_LINES + 1)
+    return [" ".join(texts[:joined]), *texts[joined:]]
 
 
 def aligned(rows: Sequence[Sequence[str]]) -> list[str]:

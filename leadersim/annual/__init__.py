@@ -2,20 +2,29 @@
 
 Simulating a whole year would take hours, so only the incidents are simulated, each as a separate run.
 `arrivals` computes how many incidents of each kind a year has, `strata` turns an incident into a scenario,
-and `estimator` combines the results by stratified sampling.
+and `estimator` combines the results by stratified sampling. `mitigation` chooses the settings to recommend,
+and `wording` writes the findings.
 """
 
 from __future__ import annotations
 
+import math
 import pickle
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, closing
+from dataclasses import asdict
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
+from analysis.measures.columns import AT_LEAST
+from analysis.measures.metrics import anomaly_metric
+from analysis.summary.findings import ANOMALY_NOUNS
+from leadersim.annual import wording
 from leadersim.annual.estimator import Change, Sample, Yearly, change, needed, prediction_interval, yearly
+from leadersim.annual.mitigation import Trial, recommended
 from leadersim.annual.strata import Incidents, measure
 from leadersim.arguments import Overrides, Source, checked, settings
+from leadersim.conclusions import Conclusions, preformatted
 from leadersim.diagnosis.mitigations import Mitigation, mitigations
 from leadersim.loading import load
 from leadersim.runner.notebook_progress import progress
@@ -25,6 +34,7 @@ from leadersim.sweeps.grid import Span
 from leadersim.sweeps.pools import Pool
 from leadersim.sweeps.store import Row
 from leadersim.sweeps.worker import Done, Work
+from sim.schema.trust import Trusted
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -50,10 +60,12 @@ def year(
     scenario: Source,
     *,
     relative_error: float = 0.1,
+    halve: bool = False,
     overrides: Overrides = (),
     protocol: str | None = None,
     jobs: int | None = None,
     max_incidents: int = MAX_INCIDENTS,
+    trusted: Trusted = True,
     watched: ProgressBar = progress,
 ) -> Year:
     """Estimate the failovers, downtime, split brain and anomalies of a year, like `leadersim year`.
@@ -67,16 +79,18 @@ def year(
             or a mapping with the keys of a scenario file.
         relative_error: The target half-width of the 95 % confidence intervals, as a fraction of the mean. It
             applies to downtime, split-brain time, stale writes and lost writes.
+        halve: Also rerun the incidents with each of `Year.mitigations`, and recommend settings.
         overrides: Values to change, such as `{"protocol.nodes": 7}`, as for `load`.
         protocol: The name of a protocol to use instead of the scenario's, like `--protocol`.
         jobs: The number of worker processes. The default is one per core. It does not affect the results.
         max_incidents: Stop after about this many incidents even if the target is not reached. The first
             round, of up to 20 incidents of each kind, always runs.
+        trusted: As for `load`.
         watched: Shows the progress. It is called with a label and a function that returns the fraction done,
             and returns a context manager. The default shows a bar in notebooks.
 
     Returns:
-        The estimate. Its `table` has one row per figure.
+        The estimate. Its `summary` has the findings, and its `table` has one row per figure.
 
     Raises:
         ScenarioError: The scenario or an override is invalid.
@@ -94,20 +108,26 @@ def year(
         >>> round(estimate.figures["failovers"].mean)
         12
     """
-    estimate = Year(load(scenario, overrides, protocol), jobs, watched)
-    estimate.simulate(relative_error, max_incidents)
+    estimate = Year(load(scenario, overrides, protocol, trusted=trusted), jobs, watched)
+    estimate.simulate(relative_error, max_incidents, halve)
     return estimate
 
 
 class Year:
     """The simulated incidents of a year and the estimates from them, as `year` returns them.
 
-    The figures are `failovers`, `downtime` (seconds), `split_brain_incidents`, `split_brain_time` (seconds),
-    `stale_writes`, `lost_writes`, and the anomalies that the scenario's workload counts.
+    `print` shows them as the command does. The figures are yearly totals of the metrics `outages`, `downtime`
+    (seconds), `split_brain_incidents`, `split_brain_time` (seconds), `not_recovered` and `recovery_timeouts`,
+    of the `failovers`, of the incidents with `violations` of invariants, and of each anomaly that the
+    workload measures, such as `stale_writes`. An anomaly that is not measured has no figure.
 
     Attributes:
         scenario: The scenario whose faults were simulated.
-        rows: One dictionary per simulated incident: its number (`seed`), its `cause`, and its figures.
+        rows: One dictionary per simulated incident: its number (`seed`), its `cause`, its serious
+            `findings` and its figures. A figure is None if the incident did not end.
+        trials: With `halve`, the `setting`, `cost`, `changes`, `remaining` findings and `objection` of each
+            setting that was tried. Otherwise None.
+        relative_error: The target of the simulation.
         has_figures: Whether every kind of incident has been sampled. From then on, even an interrupted
             simulation has figures.
     """
@@ -125,18 +145,45 @@ class Year:
         counted = {cause.name: cause.counted for cause in incidents.arrivals.causes}
         self.samples = [Sample(kind, counted.get(kind.cause)) for kind in incidents.kinds]
         self.has_figures = False
+        self.trials: list[Trial] | None = None
+        self.relative_error = 1.0
         self._jobs = jobs
         self._watched = watched
 
     @cached_property
     def figures(self) -> dict[str, Yearly]:
-        """The estimate of each figure's yearly total, by the name of the figure."""
-        return {name: yearly(self.samples, name) for name in self.incidents.figures}
+        """The estimate of each figure's yearly total, by the name of the figure, the most severe first."""
+        return {name: yearly(self.samples, name, self._is_censored(name)) for name in self.incidents.figures}
+
+    def _is_censored(self, name: str) -> bool:
+        return any(row[name] is None for row in self.rows)
+
+    @cached_property
+    def summary(self) -> Conclusions:
+        """The `findings` in order of severity, and `headline`, `lines` and `notes`, as in `Summary`."""
+        return Conclusions([*wording.findings(self)], [*wording.notes(self)])
+
+    @property
+    def topics(self) -> list[str]:
+        """The subjects of the serious findings of all incidents, such as "stale writes"."""
+        found = (finding for row in self.rows for finding in row["findings"])
+        return [*dict.fromkeys(topic for finding in found for topic in finding.topics)]
+
+    def is_serious(self, anomaly: str) -> bool:
+        """Return whether an anomaly that occurred is more than a delay that any election causes.
+
+        Args:
+            anomaly: The name of its figure.
+        """
+        return wording.noun(anomaly) in self.topics or anomaly_metric(anomaly) not in ANOMALY_NOUNS
 
     @cached_property
     def prediction_intervals(self) -> dict[str, tuple[float, float]]:
         """The 90 % prediction interval of each figure: nine years in ten fall between these limits."""
-        return {name: prediction_interval(self.samples, name) for name in self.incidents.figures}
+        return {
+            name: (math.nan, math.nan) if figure.censored else prediction_interval(self.samples, name)
+            for name, figure in self.figures.items()
+        }
 
     @property
     def table(self) -> pd.DataFrame:
@@ -144,7 +191,7 @@ class Year:
 
         The columns are `mean`; `low` and `high`, its 95 % confidence interval; `prediction_low` and
         `prediction_high`, the 90 % prediction interval of a single year; and `cause`, the fault that
-        contributes most.
+        contributes most. A censored figure has only `low`, its lower bound.
         """
         import pandas as pd
 
@@ -159,10 +206,46 @@ class Year:
         }  # fmt: skip
         return pd.DataFrame.from_dict(rows, orient="index")
 
+    def as_dict(self) -> dict[str, Any]:
+        """Return the estimate as `--json` prints it, with times in seconds.
+
+        Returns:
+            A dict with the `headline`, `findings`, `notes` and `figures`. With `halve` it also has the
+            `settings` that were tried, and the names of those that are `recommended`.
+        """
+        return {
+            "scenario": self.scenario.name,
+            "protocol": self.scenario.protocol.name,
+            "incidents": len(self.rows),
+            "headline": self.summary.headline,
+            **asdict(self.summary),
+            "figures": {
+                name: asdict(figure)
+                | {"prediction_interval": self.prediction_intervals[name]}
+                | dict.fromkeys(("mean", "high", "prediction_interval") * figure.censored)
+                for name, figure in self.figures.items()
+            },
+        } | (
+            {}
+            if self.trials is None
+            else {
+                "settings": [*map(asdict, self.trials)],
+                "recommended": [trial.setting for trial in self.recommended],
+            }
+        )
+
+    def __repr__(self) -> str:
+        return wording.screen(self) if self.has_figures else f"<Year of {self.scenario.name}, not simulated>"
+
+    def _repr_html_(self) -> str:
+        return preformatted(str(self))
+
     def worst(self) -> Row:
-        """Return the row of the worst incident, ranked by anomalies, then split brain, then downtime."""
-        names = (*self.incidents.anomalies, "lost_writes", "stale_writes", "split_brain_time", "downtime")
-        return max(self.rows, key=lambda row: tuple(row[name] for name in names))
+        """Return the row of the incident with the most of `goal`, and then with the most downtime."""
+        names = (self.goal or "downtime", "split_brain_time", "downtime")
+        return max(
+            self.rows, key=lambda row: [math.inf if row[name] is None else row[name] for name in names]
+        )
 
     def incident(self, number: int) -> dict[str, Any]:
         """Return an incident as an ordinary scenario, which `leadersim.run` can replay.
@@ -170,26 +253,24 @@ class Year:
         Args:
             number: The number of the incident, from 1. It is the `seed` of its row.
         """
-        calms = next((row["calms"] for row in self.rows if row["seed"] == number), 1)
-        return self.incidents.scenario(number, calms)[0]
+        row = next((row for row in self.rows if row["seed"] == number), None) or self.simulate_incident(
+            number
+        )
+        return self.incidents.scenario(number, row["calms"])[0]
 
     def simulate_incident(self, number: int) -> Row:
-        """Simulate one incident and add it to `rows`. The estimates do not change.
+        """Simulate one incident and return its row. The estimates do not change.
 
         Args:
             number: The number of the incident, from 1.
-
-        Returns:
-            Its row.
         """
-        sample = self.samples[(number - 1) % len(self.samples)]
+        kind = self.incidents.kinds[(number - 1) % len(self.samples)]
         (row,) = measure(self.incidents, number)["runs"]
-        self.rows.append({"cause": sample.kind.cause, "who": sample.kind.who, **row})
-        return self.rows[-1]
+        return {"cause": kind.cause, "who": kind.who, **row}
 
     # Simulating -----------------------------------------------------------------------------------
 
-    def simulate(self, relative_error: float, max_incidents: int) -> None:
+    def simulate(self, relative_error: float, max_incidents: int, halve: bool = False) -> None:
         """Sample every kind of incident, then add samples where they reduce the error most.
 
         `year` calls this once. It must be called before the figures are read.
@@ -197,7 +278,10 @@ class Year:
         Args:
             relative_error: The target half-width of the confidence intervals, as a fraction of the mean.
             max_incidents: The approximate limit on the number of simulated incidents.
+            halve: Whether to try the `mitigations` afterwards.
         """
+        self.relative_error = relative_error
+        goals = [name for name in GOALS if name in self.incidents.figures]
         wanted = [
             next(size for min_per_year, size in INITIAL_SIZES if kind.per_year >= min_per_year)
             for kind in self.incidents.kinds
@@ -208,7 +292,7 @@ class Year:
                 self.has_figures = True
                 sizes = [sample.size for sample in self.samples]
                 left = max_incidents - sum(sizes)
-                needed_sizes = needed(self.samples, GOALS, relative_error)
+                needed_sizes = needed(self.samples, goals, relative_error)
                 more = [
                     min(want, GROWTH * size) - size for want, size in zip(needed_sizes, sizes, strict=True)
                 ]
@@ -218,6 +302,8 @@ class Year:
                 wanted = [
                     size + -int(-extra * fraction // 1) for size, extra in zip(sizes, more, strict=True)
                 ]
+        if halve:
+            self.trials = [self._trial(mitigation) for mitigation in self.mitigations() if self.goal]
 
     def _take(self, runner: _IncidentRunner, wanted: Sequence[int]) -> None:
         spans = [
@@ -230,7 +316,7 @@ class Year:
             for span, rows in runner.run(spans):
                 sample = self.samples[span.configuration]
                 for position, row in enumerate(rows, span.start):
-                    figures = {name: row[name] for name in self.incidents.figures}
+                    figures = {name: row.get(name + AT_LEAST, row[name]) for name in self.incidents.figures}
                     sample.add(self.incidents.fraction(position), figures)
                     self.rows.append({"cause": sample.kind.cause, "who": sample.kind.who, **row})
                 done += span.length
@@ -245,19 +331,55 @@ class Year:
             overrides: Values to change, such as `{"protocol.ttl": "10s"}`. Each is tried on its own.
 
         Returns:
-            For each setting, a dictionary from the name of a figure to its change, or to None if the figure
-            was zero. A change has `fraction`, the relative change (-0.5 is half as much), and `error`, the
-            half-width of its 95 % confidence interval.
+            For each setting, a dictionary from the name of a figure to its change, or to None if too few
+            incidents had the figure or it is censored. A change has `fraction`, the relative change (-0.5 is
+            half as much), and `error`, the half-width of its 95 % confidence interval.
         """
-        changes = []
-        for setting in settings(overrides):
-            other = Year(self.scenario, self._jobs, self._watched, self.incidents.under(setting))
-            with closing(_IncidentRunner(other.incidents, self._jobs)) as runner:
-                other._take(runner, [min(sample.size, PAIRS) for sample in self.samples])
-            changes.append(
-                {name: change(self.samples, other.samples, name) for name in self.incidents.figures}
-            )
-        return changes
+        return [self._changes(self._under(setting)) for setting in settings(overrides)]
+
+    def _under(self, setting: str) -> Year:
+        other = Year(self.scenario, self._jobs, self._watched, self.incidents.under(setting))
+        with closing(_IncidentRunner(other.incidents, self._jobs)) as runner:
+            other._take(runner, [min(sample.size, PAIRS) for sample in self.samples])
+        return other
+
+    def _changes(self, other: Year) -> dict[str, Change | None]:
+        return {
+            name: None
+            if self._is_censored(name) or other._is_censored(name)
+            else change(self.samples, other.samples, name)
+            for name in self.incidents.figures
+        }
+
+    def _trial(self, mitigation: Mitigation) -> Trial:
+        other = self._under(mitigation.setting)
+        # Fencing does not turn split brain into a new problem.
+        known = {*self.topics, *(f"fenced {topic}" for topic in self.topics)}
+        objection = ""
+        if other._is_censored("downtime"):
+            objection = "the cluster does not recover from some incidents"
+        elif other._is_censored("split_brain_time"):
+            objection = "split brain does not end in some incidents"
+        elif new := [topic for topic in other.topics if topic not in known]:
+            objection = f"it adds a new problem ({', '.join(new)})"
+        return Trial(mitigation.setting, mitigation.cost, self._changes(other), (*other.topics,), objection)
+
+    @property
+    def goal(self) -> str | None:
+        """The figure that `halve` tries to reduce: the most severe one, except for fenced split brain."""
+        names = ["violations", *filter(self.is_serious, self.incidents.anomalies)]
+        names += ["split_brain_time"] * ("split brain" in self.topics)
+        names += ["not_recovered", "recovery_timeouts", "downtime"]
+        return next((name for name in names if self.figures[name].hits), None)
+
+    @property
+    def recommended(self) -> list[Trial]:
+        """The cheapest of the `trials` that eliminates the `goal` and the cheapest that halves it.
+
+        If none does either, it is the one that helps most. A setting is never recommended if its effect may
+        be chance, if an incident does not end with it, or if it adds a new kind of serious finding.
+        """
+        return recommended(self.trials, self.goal) if self.trials and self.goal else []
 
     def mitigations(self) -> list[Mitigation]:
         """Return the changes that are worth trying with `compare`. Each has a `setting` and a `cost`."""

@@ -35,6 +35,9 @@ LONGER = 1.15
 RAREST = 1e-4
 """A band is not split further if the new band would have fewer incidents per year than this."""
 
+SEVERAL, QUIET = "several faults at once", "no fault"
+"""The causes of the incidents that do not consist of one fault."""
+
 Floats = npt.NDArray[np.float64]
 Strike = tuple[int, int, int]
 """One fault of an incident: its delay after the first (ns), the index of its cause, and its duration (ns)."""
@@ -76,9 +79,10 @@ def causes_of(scenario: Scenario) -> tuple[Cause, ...]:
             round(fault.seen.events * often.per_second / fault.seen.rate.per_second) if fault.seen else None
         )
         length = fault.duration_ns if fault.lasts and fault.duration_ns is not None else 0
-        name = fault.description or fault.name
-        same = sum(cause.name.startswith(name) for cause in causes)
-        causes.append(Cause(index, f"{name} {same + 1}" if same else name, often.per_second, counted, length))
+        label, taken = fault.description or fault.name, {SEVERAL, QUIET, *(cause.name for cause in causes)}
+        names = (label, *(f"{label} {number}" for number in range(2, len(taken) + 2)))
+        name = next(name for name in names if name not in taken)
+        causes.append(Cause(index, name, often.per_second, counted, length))
     return tuple(causes)
 
 

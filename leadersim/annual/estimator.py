@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 
@@ -24,6 +24,8 @@ YEARS = 1000
 """The number of years that are resampled for a Monte Carlo interval."""
 UNREACHABLE = 1000
 """If bounding a figure that was never seen would take this many incidents, they are not simulated."""
+FEWEST_HITS = 5
+"""With fewer hits than this, a figure may vanish under another setting by chance."""
 NORMAL_ABOVE = 300
 """With more incidents per year than this, their sum is approximated by a normal distribution."""
 
@@ -69,6 +71,8 @@ class Yearly:
             incident in which it was never seen. It is 0 if `high` already includes them.
         by_rates: Whether the width of the interval comes mostly from fault rates that were estimated from a
             count (`seen:`). Simulating more incidents does not narrow it then.
+        censored: Whether an incident did not end, so that the total is unknown. `mean` and `high` are then
+            NaN, and `low` is the expected total without what did not end, or with its simulated part.
     """
 
     name: str
@@ -79,6 +83,7 @@ class Yearly:
     hits: int
     unseen: float
     by_rates: bool = False
+    censored: bool = False
 
 
 def mean_and_error(values: Floats) -> tuple[float, float]:
@@ -127,8 +132,11 @@ def unseen(samples: Sequence[Sample], name: str) -> float:
     return max(limits, default=0.0)
 
 
-def yearly(samples: Sequence[Sample], name: str) -> Yearly:
-    """Estimate the yearly total of a figure."""
+def yearly(samples: Sequence[Sample], name: str, censored: bool = False) -> Yearly:
+    """Estimate the yearly total of a figure. If it is `censored`, the samples give only a lower bound."""
+    if censored:
+        bound = yearly(samples, name)
+        return replace(bound, mean=math.nan, low=bound.mean, high=math.nan, censored=True)
     parts = [(sample, *mean_and_error(sample.ordered(name))) for sample in samples]
     mean = math.fsum(sample.kind.per_year * value for sample, value, _ in parts)
     error = math.sqrt(math.fsum((sample.kind.per_year * value) ** 2 for sample, _, value in parts))
@@ -207,7 +215,8 @@ def _rates(samples: Sequence[Sample]) -> dict[str, Floats]:
 
     counted = {sample.kind.cause: sample.counted for sample in samples if sample.counted}
     return {
-        cause: gammaincinv(n + 0.5, _uniform(f"rate of {cause}", YEARS)) / n for cause, n in counted.items()
+        cause: gammaincinv(n + 0.5, _uniform(f"rate {position}", YEARS)) / n
+        for position, (cause, n) in enumerate(counted.items())
     }
 
 
@@ -298,13 +307,13 @@ class Change:
 
 
 def change(before: Sequence[Sample], after: Sequence[Sample], name: str) -> Change | None:
-    """Estimate the change of a figure from paired incidents. Return None if it was zero before."""
+    """Estimate the change of a figure from paired incidents. Return None if too few had it before."""
     pairs = [
         (original.kind.per_year, original.ordered(name, rerun.size), rerun.ordered(name))
         for original, rerun in zip(before, after, strict=True)
     ]
     mean = math.fsum(frequency * float(old.mean()) for frequency, old, _ in pairs)
-    if not mean:
+    if sum(np.count_nonzero(old) for _, old, _ in pairs) < FEWEST_HITS:
         return None
     fraction = math.fsum(frequency * float(new.mean()) for frequency, _, new in pairs) / mean - 1
     # The error of a ratio estimator: it is zero if every incident changes by the same factor.

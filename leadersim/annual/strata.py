@@ -6,28 +6,27 @@ An incident is determined by its number, so it is the same run in any process an
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
-from analysis.measures.facts import Facts
-from analysis.measures.metrics import Metrics
-from analysis.measures.state_history import started
-from leadersim.annual.arrivals import YEAR_S, Arrivals, Band, Strike, causes_of
+from analysis.measures.columns import AT_LEAST, rows_of
+from analysis.measures.metrics import HEADLINE_ANOMALIES, Metrics, anomaly_metric
+from analysis.measures.verdict import judge
+from analysis.summary.findings import ANOMALY_NOUNS
+from analysis.summary.summary import SUMMARY_METRICS, TABLES, Summary
+from leadersim.annual.arrivals import QUIET, SEVERAL, YEAR_S, Arrivals, Band, Strike, causes_of
 from leadersim.annual.slow_fsyncs import with_slow_fsyncs
 from leadersim.loading import from_dict
 from leadersim.sweeps.store import Row, Rows
 from protocols.api import MS, SECOND
-from sim.engine.recorder import Level
 from sim.errors import UserError
 from sim.rng.distributions import Histogram
 from sim.rng.streams import Seed
 from sim.run import simulate, topology_of
 from sim.scenario import Scenario
 from sim.schema.quantities import written_duration
-from sim.trace.records import AnomalyDetected
-from sim.trace.run_data import Run
-from sim.workloads.registry import keeps_log
+from sim.trace.records import AnomalyDetected, AnomalyTotal
 
 CALM_NS = 60 * SECOND
 """The minimum time that a cluster gets to recover after a fault."""
@@ -46,15 +45,11 @@ GOLDEN = 0.6180339887498949
 PLAIN_RUN = ("liveness", "stop_when", "preconditions", "expect", "faults")
 """The scenario keys that apply only to an ordinary run, and are removed from incidents."""
 ANYONE = ("a contender", "each contender")
-FIGURES = (
-    "failovers",
+AFTER_ANOMALIES = (
+    "split_brain_incidents", "split_brain_time", "not_recovered", "recovery_timeouts", "outages", "failovers",
     "downtime",
-    "split_brain_incidents",
-    "split_brain_time",
-    "stale_writes",
-    "lost_writes",
-)
-"""The quantities measured in each incident, in addition to the workload's own anomalies."""
+)  # fmt: skip
+"""The figures that every incident has and that are less severe than anomalies, the most severe first."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,9 +68,6 @@ class Kind:
         return self.cause, self.who
 
 
-SEVERAL, QUIET = "several faults at once", "no fault"
-
-
 @dataclass(frozen=True)
 class Incidents:
     """All possible incidents of a scenario, numbered from 1.
@@ -86,7 +78,7 @@ class Incidents:
         kinds: The strata.
         lead_ns: The earliest time of an incident's first fault.
         jitter_ns: The length of the window in which the first fault occurs.
-        anomalies: The names of the anomalies that the workload counts, beyond `FIGURES`.
+        anomalies: The names of the anomalies that are measured, the most severe first.
         warm_up: Entries of `faults:` that precede every incident, and are not measured.
     """
 
@@ -95,7 +87,7 @@ class Incidents:
     kinds: tuple[Kind, ...]
     lead_ns: int
     jitter_ns: int
-    anomalies: tuple[str, ...] = field(default=())
+    anomalies: tuple[str, ...] = ()
     warm_up: tuple[dict[str, Any], ...] = ()
 
     @classmethod
@@ -111,7 +103,7 @@ class Incidents:
             start_ns, _ = _settle(values, "1min")
             scenario = with_slow_fsyncs(scenario, values, start_ns, partial(_does_harm, values, start_ns))
         causes = causes_of(scenario)
-        timer_ns = _longest_timer(scenario)
+        timer_ns = topology_of(scenario).timer_ns
         arrivals = Arrivals(causes, max(CALM_NS, 2 * timer_ns))
         if arrivals.idle < IDLE_MIN:
             raise UserError(
@@ -119,7 +111,7 @@ class Incidents:
                 f"less than {IDLE_MIN:.1%} of the time. There are no separate incidents; use `leadersim run`"
             )
         values = _without_faults(scenario)
-        start_ns, has_churn = _settle(values)
+        start_ns, quiet = _settle(values)
         warm_up: tuple[dict[str, Any], ...] = ()
         if "session_lifetime" in scenario.protocol.spec.guarantees:
             warm_up, start_ns = _handover(values, start_ns)
@@ -138,12 +130,9 @@ class Incidents:
             ]
         if len(causes) > 0:
             kinds.append(Kind(SEVERAL, arrivals.several_per_year))
-        if has_churn or not causes:
+        if any(quiet.values()) or not causes:
             kinds.append(Kind(QUIET, arrivals.idle * YEAR_S * SECOND / QUIET_NS, is_quiet=True))
-        declared = scenario.workload.spec.anomalies if scenario.workload else {}
-        anomalies = tuple(
-            name for name in declared if "." not in name and name not in ("stale_writes", "updates_lost")
-        )
+        anomalies = tuple(name for name in quiet if name not in AFTER_ANOMALIES)
         entries = {"faults": scenario.as_dict().get("faults", ())}
         return cls(
             values | entries,
@@ -157,8 +146,8 @@ class Incidents:
 
     @property
     def figures(self) -> tuple[str, ...]:
-        """The names of all measured quantities."""
-        return (*FIGURES, *self.anomalies)
+        """The names of all measured quantities, the most severe first."""
+        return ("violations", *self.anomalies, *AFTER_ANOMALIES)
 
     def under(self, setting: str) -> Incidents:
         """Return the same incidents with an override such as `protocol.ttl=10s`."""
@@ -211,52 +200,72 @@ class Incidents:
 
 
 def measure(incidents: Incidents, number: int) -> Rows:
-    """Simulate an incident and return its row. Rerun it for longer if the cluster has not recovered."""
+    """Simulate an incident and return its row. Rerun it for longer if it has not ended.
+
+    As in the table of runs, a censored figure is None and its lower bound has a column of its own.
+    """
     for calms in (1, LONGER):
         values, first_ns = incidents.scenario(number, calms)
-        scenario = from_dict(values)
-        # Invariants are needed only to detect lost writes, which requires a replicated log.
-        trace: Level = "digest" if keeps_log(scenario.protocol.spec) else "off"
-        run = simulate(scenario, number, trace, digest=False)
-        facts = Facts(run)
-        is_over = _is_over(facts)
-        if is_over:
+        run = simulate(from_dict(values), number, digest=False)
+        metrics = Metrics(run)
+        timeline = metrics.facts.timeline
+        is_split = bool(timeline.split_brain) and timeline.split_brain[-1][1] == timeline.to_ns
+        if not (is_split or metrics["not_recovered"]):
             break
-    row = {
+    rows = rows_of(metrics, judge(run, (), (), metrics), SUMMARY_METRICS, TABLES)
+    summary = Summary(values["name"], metrics.facts.start.protocol).add(rows)
+    serious = [finding for finding in summary.findings if finding.is_serious and finding.kind != "untested"]
+    row: Row = {
         "seed": number,
         "calms": calms,
-        "is_over": is_over,
-        **figures_of(run, facts, first_ns, incidents.anomalies),
+        "findings": serious,
+        # One of several faults may well find its target gone already.
+        "missed": bool(metrics["detail.missed_faults"])
+        and len(values["faults"]) == 1 + len(incidents.warm_up),
+        "violations": int(any(finding.kind == "violation" for finding in serious)),
+        **dict.fromkeys(incidents.anomalies, 0),
+        **figures_of(metrics, first_ns),
     }
+    censored = ["split_brain_time"] * is_split + ["downtime"] * row["not_recovered"]
+    for name in censored and [*censored, *filter(row.get, incidents.anomalies)]:
+        row |= {name: None, name + AT_LEAST: row[name]}
     return {"runs": [row]}
 
 
-def _is_over(facts: Facts) -> bool:
-    timeline = facts.timeline
-    overlaps = timeline.split_brain
-    return timeline.changes[-1].leader is not None and not (overlaps and overlaps[-1][1] == timeline.to_ns)
-
-
-def figures_of(run: Run, facts: Facts, since_ns: int, names: tuple[str, ...] = ()) -> Row:
-    """Return the figures of a run from `since_ns` on, with times in seconds.
+def figures_of(metrics: Metrics, since_ns: int) -> Row:
+    """Return the metrics of the part of a run from `since_ns` on, except for those that were not measured.
 
     Counting starts one client timeout earlier, because a write that was in flight when the fault occurred has
-    been waiting since before it.
+    been waiting since before it. `downtime` is the whole length of the outages that ended: a year does not
+    stop at the incident's `duration`, and the length of one that did not end says nothing.
     """
-    timeline = facts.timeline
-    since_ns -= started(run.records).client_timeout_ns
-    gaps = [outage.duration_ns for outage in facts.outages if outage.from_ns >= since_ns]
-    overlaps = [to - since for since, to in timeline.split_brain if since >= since_ns]
-    stale = [write for write in facts.stale_writes if write.at_ns >= since_ns]
-    anomalies = [event for event in facts.of(AnomalyDetected) if event.at_ns >= since_ns]
-    return {
+    facts = metrics.facts
+    since_ns -= facts.start.client_timeout_ns
+    outages = [outage for outage in facts.outages if outage.from_ns >= since_ns]
+    splits = [split for split in facts.split_brain if split.from_ns >= since_ns]
+    anomalies: Row = {
+        total.metric: sum(
+            event.amount
+            for event in facts.of(AnomalyDetected)
+            if event.anomaly == total.metric and event.at_ns >= since_ns
+        )
+        for total in facts.of(AnomalyTotal)
+        if "." not in total.metric and total.metric not in HEADLINE_ANOMALIES
+    }
+    if metrics["stale_writes"] is not None:
+        anomalies["stale_writes"] = sum(write.at_ns >= since_ns for write in facts.stale_writes)
+    if metrics["lost_writes"] is not None:
+        anomalies["lost_writes"] = metrics["lost_writes"]
+    rank = {metric: position for position, metric in enumerate(ANOMALY_NOUNS)}
+    ordered = sorted(anomalies, key=lambda name: rank.get(name, rank.get(anomaly_metric(name), len(rank))))
+    return {name: anomalies[name] for name in ordered} | {
+        "split_brain_incidents": len(splits),
+        "split_brain_time": sum(split.to_ns - split.from_ns for split in splits) / SECOND,
+        "not_recovered": metrics["not_recovered"],
+        "recovery_timeouts": metrics["recovery_timeouts"],
+        "outages": len(outages),
         "failovers": sum(failover.from_ns >= since_ns for failover in facts.failovers),
-        "downtime": sum(gaps) / SECOND,
-        "split_brain_incidents": len(overlaps),
-        "split_brain_time": sum(overlaps) / SECOND,
-        "stale_writes": len(stale),
-        "lost_writes": Metrics(run)["lost_writes"] or 0,
-        **{name: sum(event.amount for event in anomalies if event.anomaly == name) for name in names},
+        "downtime": sum(outage.duration_ns for outage in outages if outage.recovered) / SECOND,
     }
 
 
@@ -267,28 +276,19 @@ def _without_faults(scenario: Scenario) -> dict[str, Any]:
     return {key: value for key, value in scenario.as_dict().items() if key not in PLAIN_RUN}
 
 
-def _longest_timer(scenario: Scenario) -> int:
-    """Return the longest duration among the protocol's parameters, which bounds its timeouts."""
-    parameters = scenario.protocol.parameters
-    times = [
-        getattr(parameters, setting.name)
-        for setting in fields(parameters)
-        if setting.metadata["unit"] == "duration" and setting.metadata["kind"] != "hold_time"
-    ]
-    return max([*times, getattr(parameters, "longest_timer", 0)])
-
-
-def _settle(values: dict[str, Any], duration: str = "10min") -> tuple[int, bool]:
-    """Return the time by which a leader is working, and whether anything goes wrong without faults."""
-    start_ns, has_churn = 0, False
+def _settle(values: dict[str, Any], duration: str = "10min") -> tuple[int, Row]:
+    """Return the time by which a leader is working, and the highest figures of runs without faults."""
+    start_ns = 0
+    highest: Row = {}
     for seed in range(3):
         run = simulate(from_dict({**values, "duration": duration, "faults": ()}), seed, digest=False)
-        facts = Facts(run)
-        if facts.first_leader_ns is None:
+        metrics = Metrics(run)
+        if metrics.facts.first_leader_ns is None:
             raise UserError(f"{values['name']}: no leader within {duration}, even without a fault")
-        start_ns = max(start_ns, facts.first_leader_ns)
-        has_churn |= any(figures_of(run, facts, start_ns + SPREAD_NS).values())
-    return start_ns + SPREAD_NS, has_churn
+        start_ns = max(start_ns, metrics.facts.first_leader_ns)
+        figures = figures_of(metrics, start_ns + SPREAD_NS)
+        highest |= {name: max(value, highest.get(name, 0)) for name, value in figures.items()}
+    return start_ns + SPREAD_NS, highest
 
 
 def _does_harm(values: dict[str, Any], start_ns: int, entry: dict[str, Any]) -> bool:
@@ -296,7 +296,7 @@ def _does_harm(values: dict[str, Any], start_ns: int, entry: dict[str, Any]) -> 
     fault = {"at": written_duration(start_ns), **entry}
     scenario = from_dict({**values, "duration": written_duration(start_ns + CALM_NS), "faults": (fault,)})
     runs = (simulate(scenario, seed, digest=False) for seed in range(3))
-    return any(any(figures_of(run, Facts(run), start_ns).values()) for run in runs)
+    return any(any(figures_of(Metrics(run), start_ns).values()) for run in runs)
 
 
 def _handover(values: dict[str, Any], start_ns: int) -> tuple[tuple[dict[str, Any], ...], int]:

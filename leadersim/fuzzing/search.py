@@ -74,6 +74,10 @@ class FuzzStats:
     event_kinds: set[tuple[str, str]] = field(default_factory=set)
     cpu_s: float = 0.0
 
+    def __str__(self) -> str:
+        cases = f"{self.cases:,} test case{'s' * (self.cases != 1)}"
+        return f"{cases} with {self.elections:,} elections and {len(self.event_kinds)} kinds of events"
+
     def add(self, other: FuzzStats) -> None:
         """Add the statistics of another part of the search."""
         self.cases += other.cases

@@ -5,6 +5,9 @@ It stops as soon as a scenario is decided: the digests are identical, or the cha
 within the tolerance or certainly beyond it. "Certainly" means for the least favourable ends of the two 95 %
 confidence intervals, which is conservative enough that repeated looks do not cause false alarms. A metric
 that is undecided at the last look makes the check inconclusive.
+
+A duration that is censored in any run has no mean, because that of the other runs would be too low. One of
+`PROBLEMS` that no run of the baseline had fails the check even if the scenario expects it.
 """
 
 from __future__ import annotations
@@ -18,6 +21,7 @@ from pathlib import Path
 from typing import Literal
 
 from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate, mean
+from analysis.measures.columns import AT_LEAST
 from analysis.measures.metrics import METRICS
 from leadersim.sweeps.grid import Configuration
 from leadersim.sweeps.store import Rows
@@ -26,16 +30,24 @@ from sim.errors import UserError
 from sim.files import read_file, write_text
 
 FORMAT = "leadersim-baseline"
-VERSION = 3
+VERSION = 4
 SIZE_MAX = 1 << 26
 FIRST_LOOK = 50
 SEEDS_MAX = 1_000_000
 DEFAULT_METRICS = (
     "downtime",
     "failover_time",
+    "split_brain_time",
     "failed_writes",
     "messages_per_second",
 )
+PROBLEMS = {
+    "lost_writes": "lost writes",
+    "stale_writes": "stale writes",
+    "split_brain_incidents": "split brain",
+    "not_recovered": "no leader at the end",
+}
+"""The metrics that must stay zero if they were, and their names in a sentence."""
 Decision = Literal["within", "better", "worse", "open"]
 
 
@@ -64,6 +76,8 @@ class Collected:
         self.values: dict[str, list[float]] = {name: [] for name in metrics}
         self.runs = 0
         self.not_passed: dict[int, str] = {}  # seed -> reason
+        self.problems: dict[str, int] = {}  # metric of `PROBLEMS` -> the first seed with it
+        self.censored: set[str] = set()
         self.digests: dict[str, str] = {}  # number of runs -> digest of their digests
         self._marks = marks
         self._digest = blake2b(digest_size=8)
@@ -77,14 +91,18 @@ class Collected:
                 self.not_passed[row["seed"]] = row["error"].strip() or row["reason"]
             if self.runs in self._marks:
                 self.digests[str(self.runs)] = self._digest.hexdigest()
+            for name in filter(row.get, PROBLEMS):
+                self.problems.setdefault(name, row["seed"])
             for name, values in self.values.items():
                 if row.get(name) is not None:
                     values.append(row[name])
+                elif row.get(name + AT_LEAST) is not None:
+                    self.censored.add(name)
 
     def mean(self, name: str) -> Estimate | None:
-        """Return the mean of a metric, or None if no run measured it. Many equal values count as exact."""
+        """Return the mean of a metric, or None if it is censored or not measured. Equal values are exact."""
         values = self.values[name]
-        if not values:
+        if not values or name in self.censored:
             return None
         estimate = mean(values)
         is_exact = estimate.low is None and len(values) >= FEWEST_FOR_A_MEAN
@@ -104,10 +122,12 @@ class Recorded:
     not_passed: tuple[int, ...]
     digests: dict[str, str]
     metrics: dict[str, tuple[float, float | None, float | None]]  # name -> mean and its interval
+    censored: tuple[str, ...]  # the metrics that are left out for that reason
+    problems: tuple[str, ...]  # those of `PROBLEMS` that some run had
 
     @classmethod
     def of(cls, collected: Collected, overrides: tuple[str, ...]) -> Recorded:
-        """Return the baseline entry for these runs. Metrics that no run measured are left out."""
+        """Return the baseline entry for these runs. Metrics without a mean are left out."""
         configuration, means = (
             collected.configuration,
             {name: collected.mean(name) for name in collected.values},
@@ -127,6 +147,8 @@ class Recorded:
             tuple(sorted(collected.not_passed)),
             collected.digests,
             metrics,
+            tuple(sorted(collected.censored)),
+            tuple(sorted(collected.problems)),
         )
 
 
@@ -211,7 +233,7 @@ class Change:
 
 
 def _number(value: float | None) -> str:
-    return "not measured" if value is None else f"{value:.4g}"
+    return "censored or not measured" if value is None else f"{value:.4g}"
 
 
 def change(name: str, before: Estimate, after: Estimate | None, allowed: float) -> Change:
@@ -247,7 +269,7 @@ class Outcome:
     seeds: int
     same: bool  # the digests are identical, although the expectations may have changed
     changes: tuple[Change, ...]
-    regressed_seeds: dict[int, str]  # seeds that passed before and do not now, with the reason
+    regressed_seeds: dict[int, str]  # seeds that no longer pass or have a new problem, with the reason
 
     @property
     def decided(self) -> bool:
@@ -276,7 +298,11 @@ class Outcome:
 def compare(before: Recorded, collected: Collected, allowed: float) -> Outcome:
     """Compare the runs so far with the baseline. `allowed` is the tolerated relative change."""
     same = before.digests.get(str(collected.runs)) == collected.digests.get(str(collected.runs), "")
-    regressed_seeds = {
+    regressed_seeds: dict[int, str] = {}
+    for name, seed in collected.problems.items():
+        if name not in before.problems:
+            regressed_seeds.setdefault(seed, f"{PROBLEMS[name]}, which no run of the baseline had")
+    regressed_seeds |= {
         seed: why for seed, why in collected.not_passed.items() if seed not in before.not_passed
     }
     measured = {} if same else before.metrics

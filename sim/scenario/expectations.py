@@ -129,13 +129,13 @@ _NOT_GUARANTEED = (
     "stale_writes", "lost_writes", "detail.violations.stale_write", "split_brain_incidents",
     "not_recovered", "recovery_timeouts", "detail.missed_faults",
 )  # fmt: skip
-_SAFETY = dict.fromkeys(_NOT_GUARANTEED, ">= 0")
+SAFETY_CONDITIONS = dict.fromkeys(_NOT_GUARANTEED, ">= 0")
 """Allows all that fails a run without violating a guarantee, such as stale writes to an unfenced store."""
 
 
 def _expect(written: Any, context: Context) -> tuple[Condition, ...]:
     if written == SAFETY:
-        written = _SAFETY
+        written = SAFETY_CONDITIONS
     if not isinstance(written, Mapping):
         raise ValueError(
             f"found {describe(written)}, expected a mapping such as {{leader_changes: 1}}, or {SAFETY}"

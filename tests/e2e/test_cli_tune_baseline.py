@@ -121,7 +121,7 @@ def test_baseline_fails_runs_that_do_not_pass_any_more(folder: Path) -> None:
     done = leadersim(folder, "run", "--baseline", "b.json")
 
     assert done.returncode == 1
-    assert "seed 0 passed before and does not now" in done.stdout
+    assert "seed 0 has regressed" in done.stdout
     assert "replay: leadersim run toy.yaml --seed 0 --protocol raft" in done.stdout
 
 

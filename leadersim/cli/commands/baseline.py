@@ -19,6 +19,8 @@ from sim.errors import UserError
 from sim.files import check_writable
 
 SEEDS = range(400)
+COMPARED = ("digest", *baselines.PROBLEMS)
+CENSORED = "is not compared, because it is censored in runs of the baseline that ended without a leader"
 EXIT_CODES = {"worse": Exit.FAIL, "inconclusive": Exit.INCONCLUSIVE, "same": Exit.PASS, "ok": Exit.PASS}
 LABELS = {"worse": "WORSE", "inconclusive": "INCONCLUSIVE", "same": "ok   ", "ok": "ok   "}
 
@@ -34,7 +36,7 @@ def save(request: Request, out: Path) -> Exit:
         configuration.key: Collected(configuration, names, checkpoints)
         for configuration in sweep.plan.configurations
     }
-    sweep.run(("digest", *names), lambda configuration, rows: collected[configuration.key].add(rows))
+    sweep.run((*COMPARED, *names), lambda configuration, rows: collected[configuration.key].add(rows))
     if sweep.stopped:
         warn(f"{sweep.stopped}; {out} was not written")
         return sweep.code
@@ -42,6 +44,8 @@ def save(request: Request, out: Path) -> Exit:
     for entry in collected.values():
         if entry.not_passed:
             warn(f"{entry.configuration.label}: {len(entry.not_passed)} of {entry.runs} seeds do not pass")
+        for name in sorted(entry.censored):
+            warn(f"{entry.configuration.label}: {name} {CENSORED}")
     scenarios = "1 scenario" if len(collected) == 1 else f"{len(collected)} scenarios"
     say(f"wrote {out}: {scenarios}, {len(seeds)} seeds each")
     return Exit.PASS
@@ -124,7 +128,7 @@ def _outcome(before: Recorded, seeds: int, allowed: float, original: Request) ->
     collected = Collected(configuration, before.metrics, checkpoints)
     for since, upto in pairwise([0, *checkpoints]):
         sweep.plan = replace(sweep.plan, seeds=range(since, upto))
-        sweep.run(("digest", *before.metrics), lambda _, rows: collected.add(rows))
+        sweep.run((*COMPARED, *before.metrics), lambda _, rows: collected.add(rows))
         if sweep.stopped:
             raise KeyboardInterrupt if sweep.code is Exit.INTERRUPTED else UserError(sweep.stopped)
         outcome = baselines.compare(before, collected, allowed)
@@ -144,8 +148,9 @@ def _describe(outcome: Outcome, allowed: float) -> str:
         for change in outcome.changes
     ]
     for seed, why in list(outcome.regressed_seeds.items())[:3]:
-        lines.append(f"        seed {seed} passed before and does not now: {why}")
+        lines.append(f"        seed {seed} has regressed: {why}")
         lines.append(f"          replay: {outcome.configuration.replay(seed)}")
+    lines += [f"        note: {name} {CENSORED}" for name in before.censored]
     if before.not_passed:
         failing = f"{len(before.not_passed)} of its {before.seeds} seeds did not pass"
         lines.append(f"        note: when the baseline was saved, {failing}; they may fail here too")
@@ -157,7 +162,7 @@ def _describe(outcome: Outcome, allowed: float) -> str:
 def _advice(outcome: Outcome, allowed: float) -> str:
     """Return why a check is inconclusive, and what would decide it."""
     if any(change.after is None for change in outcome.changes):
-        return "A metric of the baseline is no longer measured. If that is intended, save the baseline again."
+        return "A metric is censored or no longer measured. If that is intended, save the baseline again."
     doubt = f"These runs cannot rule out a change beyond {allowed:+.0%}."
     if outcome.seeds < outcome.before.seeds:
         return f"{doubt} Leave out --seeds to use all {outcome.before.seeds}."
@@ -171,6 +176,7 @@ def _as_dict(outcome: Outcome) -> dict[str, Any]:
         "protocol": before.protocol,
         "seeds": outcome.seeds,
         "verdict": outcome.verdict,
+        "not_compared": before.censored,
         "changes": [
             {
                 "metric": change.metric,

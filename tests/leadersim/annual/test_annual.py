@@ -11,14 +11,13 @@ from statistics import NormalDist
 from typing import Any
 
 import pytest
-import yaml
 
 import leadersim
 from leadersim.annual import Year
 from leadersim.annual.arrivals import YEAR_S, Arrivals, Cause, causes_of
 from leadersim.annual.estimator import Sample, change, prediction_interval, unseen, yearly
 from leadersim.annual.strata import Incidents, Kind
-from leadersim.cli.commands.year import count, often
+from leadersim.annual.wording import count, often
 from leadersim.loading import from_dict, load
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential, Lognormal, Uniform
@@ -26,6 +25,7 @@ from sim.rng.streams import Seed
 from sim.run import simulate
 from sim.scenario import Scenario
 from sim.schema.quantities import written_duration
+from sim.schema.yaml_document import to_yaml
 from sim.trace.records import Led
 
 S = 1_000_000_000
@@ -251,7 +251,7 @@ def test_an_incident_is_a_scenario_that_replays_identically(tmp_path: Path) -> N
     year = Year(scenario(clocks={"drift": {"uniform": ["-200ppm", "200ppm"]}}), 1)
     row = next(row for row in map(year.simulate_incident, range(1, 99)) if row["stale_writes"])
     path = tmp_path / "incident.yaml"
-    path.write_text(yaml.safe_dump(_lists(year.incident(row["seed"]))), "utf-8")
+    path.write_text(to_yaml(year.incident(row["seed"])), "utf-8")
 
     read, made = load(path), from_dict(year.incident(row["seed"]))
     result = leadersim.run(read)
@@ -260,12 +260,6 @@ def test_an_incident_is_a_scenario_that_replays_identically(tmp_path: Path) -> N
     assert result.metrics["stale_writes"] == row["stale_writes"] > 0
     assert result.metrics["downtime"] == pytest.approx(row["downtime"])
     assert result.metrics["split_brain_time"] == pytest.approx(row["split_brain_time"])
-
-
-def _lists(value: Any) -> Any:
-    if isinstance(value, dict):
-        return {key: _lists(part) for key, part in value.items()}
-    return [*map(_lists, value)] if isinstance(value, tuple) else value
 
 
 def test_a_contender_at_random_is_the_leader_in_a_third_of_the_incidents() -> None:

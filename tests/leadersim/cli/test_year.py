@@ -2,28 +2,17 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 import yaml
 
-from leadersim.annual import Year
-from leadersim.annual.estimator import Change
-from leadersim.annual.strata import Incidents
+import leadersim
 from leadersim.cli import status
-from leadersim.cli.commands.year import halve_screen, screen
-from leadersim.diagnosis.mitigations import Mitigation
-from tests.leadersim.annual.test_annual import FREEZE, scenario, toy
+from tests.leadersim.annual.test_annual import FREEZE
 
 Run = Callable[..., tuple[int, str, str]]
-
-
-@pytest.fixture(scope="module")
-def found() -> Year:
-    """Return a year whose incidents follow a formula."""
-    return toy(Incidents.of(scenario()), 0)
 
 
 @pytest.fixture
@@ -44,32 +33,11 @@ def file(tmp_path: Path) -> str:
     return str(path)
 
 
-def test_the_answer_comes_first_and_all_fits(found: Year) -> None:
-    lines = screen(found, 0.1, "leadersim year frozen.yaml").splitlines()
+def test_a_folder_of_scenarios_is_refused(run: Run, file: str, tmp_path: Path) -> None:
+    (tmp_path / "other.yaml").write_text(Path(file).read_text("utf-8"), "utf-8")
+    code, _, errors = run(str(tmp_path))
 
-    assert re.fullmatch(r"The cluster loses its leader once a year: 2\.\d min without one\.", lines[0])
-    assert lines[-1] == "Which setting helps: leadersim year frozen.yaml --halve"
-    assert max(map(len, lines)) <= 80
-    assert any(line.startswith("No stale writes or lost writes in ") for line in lines)
-
-
-def test_the_cheapest_setting_that_halves_it_is_named_with_its_cost(found: Year) -> None:
-    def changes(share: float) -> dict[str, Change | None]:
-        return {name: Change(share, 0.02) for name in found.incidents.figures}
-
-    tried = [
-        (Mitigation("protocol.retry_period=1s", "more messages"), changes(0.001)),
-        (Mitigation("protocol.renew_deadline=5s", "less patience"), changes(-0.5)),
-        (Mitigation("workload.fenced=true", "a check"), changes(-1.0)),
-    ]
-    text = halve_screen(found, tried, "leadersim year frozen.yaml")
-
-    assert text.startswith(
-        "protocol.renew_deadline=5s halves the split-brain time.\n  It costs: less patience."
-    )
-    assert "workload.fenced=true ends the split-brain time." in text
-    assert text.endswith("leadersim year frozen.yaml --set protocol.renew_deadline=5s\n")
-    assert max(map(len, text.splitlines())) <= 80
+    assert (code, "has 2 scenarios" in errors) == (2, True)
 
 
 def test_an_incident_is_written_as_a_file_that_runs(run: Run, file: str, tmp_path: Path) -> None:
@@ -77,7 +45,7 @@ def test_an_incident_is_written_as_a_file_that_runs(run: Run, file: str, tmp_pat
     code, text, _ = run(file, "--show", "1", "-o", out)
 
     assert code == 0
-    assert text.startswith("freeze, on the leader:")
+    assert text.startswith(leadersim.run(out).summary.headline)
     assert text.endswith(f"Look at it: leadersim run {out}\n")
     assert status(["run", out, "--dry-run"]) == 0
 
@@ -86,6 +54,7 @@ def test_an_incident_is_written_as_a_file_that_runs(run: Run, file: str, tmp_pat
     ("arguments", "told"),
     [
         (["--show", "wurst"], "--show wurst: expected `worst`, or the number of an incident"),
+        (["--show", "1", "--halve"], "cannot be combined"),
         (["--relative-error", "0%"], "expected a percentage such as 10%"),
         (
             ["--set", "faults.0.rate=24"],

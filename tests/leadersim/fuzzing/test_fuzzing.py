@@ -50,15 +50,38 @@ MUTANT = replace(
 
 def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(tmp_path: Path) -> None:
     """Two clients hold the lock at once, although the lock server is correct."""
-    found = leadersim.fuzz("lock-mutant", cases=200)
+    found = leadersim.fuzz("lock-mutant", cases=200, out=tmp_path / "mutant.yaml")
 
     assert found
     assert "exclusive_leadership" in repr(found)
     assert len(found.scenario["faults"]) <= 2
-    found.write(tmp_path / "mutant.yaml")
     again = leadersim.run(tmp_path / "mutant.yaml")
     assert {each.property for each in again.violations} == {"exclusive_leadership"}
     assert again.verdict.status == "fail"
+    assert (found.summary.findings[0].kind, found.summary.headline) == ("violation", again.summary.headline)
+    assert found.as_dict()["counterexample"]["file"] in str(found)
+    assert leadersim.run(found.scenario, protocol="lock-server").verdict.status == "pass"
+
+
+@pytest.mark.parametrize("violated", ["exclusive_leadership", "linearizability"])
+@pytest.mark.parametrize("fault", [{"pause": "leader", "for": "40s"}, {"crash": "contenders"}])
+def test_counterexample_is_judged_only_by_guarantees(violated: str, fault: dict[str, Any]) -> None:
+    """Once the bug is fixed it must pass, although it has split brain or ends without a leader."""
+    case = {"duration": "70s", "protocol": "kubernetes", "faults": [{"at": "20s", **fault}]}
+    expect = fuzzing.annotate(case, violated, "")["expect"]
+
+    assert leadersim.run(case).verdict.status != "pass"
+    assert leadersim.run(case | {"expect": expect}).verdict.status == "pass"
+
+
+def test_result_without_a_counterexample_says_what_was_searched(tmp_path: Path) -> None:
+    result = leadersim.fuzz("bully", cases=2, first=40, ignore=["exception"], out=tmp_path / "none.yaml")
+
+    assert result.summary.headline.startswith("No counterexample in 2 test cases")
+    assert "Ignored: exception." in result._repr_html_()
+    assert result.command.endswith("--from 42")
+    assert "Led" in set(result.coverage["event"])
+    assert not [*tmp_path.iterdir()]
 
 
 class FailsAtStart(lock_server.LockContender):

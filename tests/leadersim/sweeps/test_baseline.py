@@ -90,6 +90,33 @@ def test_a_run_that_does_not_pass_any_more_shuts_the_gate() -> None:
     assert not check(kept(rows(values, verdict="fail")), failing).worse
 
 
+@pytest.mark.parametrize("problem", ["split_brain_incidents", "stale_writes", "lost_writes", "not_recovered"])
+@pytest.mark.parametrize("verdict", ["pass", "fail"])
+def test_new_problem_is_a_regression_whatever_the_verdict(problem: str, verdict: str) -> None:
+    """The scenario may expect it, or the seed may have failed for another reason before."""
+    without, having = (rows([100.0] * 10, verdict, digest) for digest in "de")
+    having[7][problem] = 1
+
+    assert list(check(kept(without), having).regressed_seeds) == [7]
+    assert not check(kept(having), having).worse
+
+
+def test_censored_failover_is_neither_an_improvement_nor_dropped() -> None:
+    """The slow half of the failovers no longer ends, so the mean of the others falls from 5.5 s to 1 s."""
+
+    def collected(digest: str, slow: Row) -> Collected:
+        each = Collected(CELL, ["failover_time"], [200])
+        runs = rows([0.0] * 200, digest=digest)
+        each.add({"runs": [run | (slow if run["seed"] % 2 else {"failover_time": 1.0}) for run in runs]})
+        return each
+
+    before = collected("d", {"failover_time": 10.0})
+    after = collected("e", {"failover_time": None, "failover_time.at_least": 60.0})
+
+    assert compare(Recorded.of(before, ()), after, 0.1).verdict == "inconclusive"
+    assert Recorded.of(after, ()).censored == ("failover_time",)
+
+
 def test_the_worst_pair_within_the_intervals_decides() -> None:
     """From 10 (9 to 11) to 14 (13 to 15): by 18 % at least, by 67 % at most."""
     before, after = Estimate(10.0, 9.0, 11.0), Estimate(14.0, 13.0, 15.0)
@@ -131,8 +158,8 @@ def test_a_baseline_comes_back_as_it_was(tmp_path: Path) -> None:
         ("{}", "leadersim run --save-baseline makes one"),
         ('{"format": "leadersim-baseline", "version": 9}', "version 9"),
         ('{"format": "leadersim-baseline", "version": 2}', "--save-baseline to renew it"),
-        ('{"format": "leadersim-baseline", "version": 3, "configurations": [{}]}', "damaged"),
-        ('{"format": "leadersim-baseline", "version": 3}', "damaged"),
+        ('{"format": "leadersim-baseline", "version": 4, "configurations": [{}]}', "damaged"),
+        ('{"format": "leadersim-baseline", "version": 4}', "damaged"),
     ],
 )
 def test_other_files_are_refused(text: str, message: str, tmp_path: Path) -> None:

@@ -17,17 +17,17 @@ from functools import partial
 from multiprocessing import get_context
 from typing import Any
 
-from analysis.measures.facts import Facts
+from analysis.measures.metrics import Metrics
 from leadersim.annual import Year, year
 from leadersim.annual.arrivals import YEAR_S
 from leadersim.annual.estimator import mean_and_error
-from leadersim.annual.strata import FIGURES, SPREAD_NS, figures_of
+from leadersim.annual.strata import SPREAD_NS, figures_of
 from leadersim.loading import from_dict
 from leadersim.sweeps.pools import cores
 from protocols.api import SECOND
 from sim.run import simulate
 
-COMPARED = tuple(name for name in FIGURES if name != "lost_writes")
+COMPARED = ("failovers", "downtime", "split_brain_incidents", "split_brain_time", "stale_writes")
 WORLD_H = 5
 SETTLED_NS = 60 * SECOND
 _COMMON = {
@@ -119,8 +119,8 @@ def every_hour(name: str, seed: int, hours: int = WORLD_H) -> dict[str, float]:
         "faults": [{**fault, "from": "1min"} for fault in SCENARIOS[name]["faults"]],
     }
     run = simulate(from_dict(values), seed, digest=False)
-    found = figures_of(run, Facts(run), SETTLED_NS)
-    return {figure: found[figure] / hours for figure in COMPARED}
+    found = figures_of(Metrics(run), SETTLED_NS)
+    return {figure: found.get(figure, 0) / hours for figure in COMPARED}
 
 
 def compare(name: str, rows: Sequence[dict[str, float]], found: Year) -> list[Comparison]:
@@ -128,7 +128,7 @@ def compare(name: str, rows: Sequence[dict[str, float]], found: Year) -> list[Co
     import numpy as np
 
     compared, hours = [], YEAR_S / 3600
-    for figure in COMPARED:
+    for figure in filter(found.figures.__contains__, COMPARED):
         values = np.array([row[figure] for row in rows])
         parts = [(s.kind.per_year / hours, *mean_and_error(s.ordered(figure))) for s in found.samples]
         mean = sum(often * each for often, each, _ in parts)

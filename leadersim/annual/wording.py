@@ -1,0 +1,249 @@
+"""The findings of a year, and the text that `leadersim year` prints."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from analysis.formatting import format_value
+from analysis.measures.metrics import anomaly_metric
+from analysis.summary.findings import ANOMALY_NOUNS, Finding
+from leadersim.annual.arrivals import SEVERAL, YEAR_S
+from leadersim.annual.estimator import Change, Yearly
+from leadersim.annual.mitigation import ELIMINATED, Trial
+from leadersim.runner.replay_command import origin, quoted
+from leadersim.wording import wrapped
+from sim.run import topology_of
+
+if TYPE_CHECKING:
+    from leadersim.annual import Year
+
+NOUNS = {
+    "violations": "violated invariants",
+    "split_brain_incidents": "split brains",
+    "split_brain_time": "split-brain time",
+    "not_recovered": "failures to recover",
+    "recovery_timeouts": "late recoveries",
+}
+DURATIONS = ("downtime", "split_brain_time")
+CAUSE_WIDTH = 14
+COINCIDENCE_THRESHOLD = 0.1
+
+
+def noun(name: str) -> str:
+    """Return the name of a figure in a sentence or a table."""
+    _, plural = ANOMALY_NOUNS.get(anomaly_metric(name), ("", name.replace("_", " ")))
+    return NOUNS.get(name, plural)
+
+
+def findings(year: Year) -> Iterator[Finding]:
+    """Yield the findings in the order of severity of a `Summary`. A `seed` is the number of an incident."""
+    seen, topics = {name: figure for name, figure in year.figures.items() if figure.hits}, year.topics
+    of_incidents = [finding for row in year.rows for finding in row["findings"]]
+
+    def example(name: str) -> int:
+        return int(next(row["seed"] for row in year.rows if row[name] != 0))
+
+    if figure := seen.get("violations"):
+        first = next(finding for finding in of_incidents if finding.kind == "violation")
+        text = f"An invariant is violated {often(figure.mean)}. Incident {first.seed}: {first.text}"
+        yield Finding("violation", text, first.seed, True, first.topics, first.detail, "violations")
+    anomalies = [name for name in year.incidents.anomalies if name in seen]
+    serious = [name for name in anomalies if year.is_serious(name)]
+    if serious:
+        fails, nouns = serious[0].endswith("_writes"), tuple(map(noun, serious))
+        text = _per_year([seen[name] for name in serious])
+        yield Finding("anomaly", text, example(serious[0]), fails, nouns, metric=serious[0])
+    if figure := seen.get(name := "split_brain_incidents"):
+        time, is_fenced = year.figures["split_brain_time"], "split brain" not in topics
+        text = f"Split brain {often(figure.mean)}, " + (
+            f"and some of it does not end{_mostly(figure)}."
+            if time.censored
+            else f"for {total(time)} a year in all."
+        )
+        text += " The store checks fencing tokens." * is_fenced
+        topic = "fenced split brain" if is_fenced else "split brain"
+        yield Finding("split_brain", text, example(name), not is_fenced, (topic,), metric=name)
+    if figure := seen.get(name := "not_recovered"):
+        text = f"The cluster does not recover {often(figure.mean)}{_mostly(figure)}."
+        yield Finding("no_leader", text, example(name), True, ("did not recover",), metric=name)
+    elif figure := seen.get(name := "recovery_timeouts"):
+        text = f"No leader within the recovery bound {often(figure.mean)}{_mostly(figure)}."
+        yield Finding("no_leader", text, example(name), True, ("recovered too late",), metric=name)
+    if missed := [row for row in year.rows if row["missed"]]:
+        causes = ", ".join(dict.fromkeys(row["cause"] for row in missed))
+        text = f"The fault hit no node in {len(missed):,} of {len(year.rows):,} incidents ({causes})."
+        yield Finding("untested", text, missed[0]["seed"], True, ("faults tested nothing",))
+    yield Finding("outage", _outages(year.figures["outages"], year.figures["downtime"], len(year.rows)))
+    if delays := [seen[name] for name in anomalies if name not in serious]:
+        yield Finding("availability", _per_year(delays))
+
+
+def _per_year(figures: Sequence[Yearly]) -> str:
+    return f"{', '.join(f'{total(figure)} {noun(figure.name)}' for figure in figures)} a year."
+
+
+def _mostly(figure: Yearly) -> str:
+    return f" ({'mostly ' * (len([*filter(None, figure.causes.values())]) > 1)}{next(iter(figure.causes))})"
+
+
+def _outages(outages: Yearly, downtime: Yearly, incidents: int) -> str:
+    if downtime.censored:
+        others = f" The others take {amount('downtime', downtime.low)} a year." * bool(downtime.low)
+        return f"The downtime is unknown, since those outages did not end.{others}"
+    if not downtime.hits:
+        return f"No outage in {incidents:,} simulated incidents."
+    availability = format_value(max(0.0, 1 - downtime.mean / YEAR_S), "fraction")
+    return (
+        f"Downtime {total(downtime)} a year (availability {availability}): an outage {often(outages.mean)}."
+    )
+
+
+def notes(year: Year) -> Iterator[str]:
+    """Yield what was simulated and not measured, and the caveats about rare events and wide intervals."""
+    incidents, figures = len(year.rows), year.figures
+    causes, start = year.incidents.arrivals.causes, topology_of(year.scenario).start_record
+    faults = "; ".join(cause.name for cause in causes) or "no faults"
+    yield f"Simulated {incidents:,} incidents of {start.system or start.protocol}: {faults}."
+    if unmeasured := [noun(name) for name in ("stale_writes", "lost_writes") if name not in figures]:
+        why = "No workload, so service, " if len(unmeasured) == 2 and not year.scenario.workload else ""
+        yield f"{why}{' and '.join(unmeasured)} were not measured.".capitalize()
+    harms = ("stale_writes", "lost_writes", "split_brain_incidents", "outages")
+    if never := [figures[name] for name in harms if name in figures and not figures[name].hits]:
+        names = " or ".join(noun(figure.name) for figure in never)
+        yield f"No {names} were seen: at most {often(max(figure.unseen for figure in never))}."
+    seen = [figure for figure in figures.values() if figure.hits and not figure.censored]
+    if vague := [figure for figure in seen if figure.unseen]:
+        names, limit = ", ".join(noun(figure.name) for figure in vague), max(f.unseen for f in vague)
+        yield f"Rare: {names}. Other kinds of incident may add to them, at most {often(limit)}."
+    errors = ((figure.high - figure.low) / 2 / figure.mean for figure in seen if not figure.by_rates)
+    if (error := max(errors, default=0.0)) > 1.5 * year.relative_error:
+        yield f"The relative error is up to {error:.0%}. For less: --max-incidents {4 * incidents}"
+    if any(figure.by_rates for figure in seen):
+        counted = ", ".join(f"{cause.name} ({cause.counted} seen)" for cause in causes if cause.counted)
+        yield f"The confidence intervals mostly reflect the uncertain rates: {counted}."
+    fraction = max((figure.causes.get(SEVERAL, 0.0) for figure in seen), default=0.0)
+    if fraction > COINCIDENCE_THRESHOLD:
+        yield f"Up to {fraction:.0%} comes from faults that coincide. They are taken to be independent."
+
+
+def screen(year: Year) -> str:
+    """Return the findings, the table of figures or of settings, the notes and the next command."""
+    seen = [figure for figure in year.figures.values() if figure.hits or figure.censored]
+    blocks = [year.summary.lines]  # not wrapped, so that the first three have every serious finding
+    if year.trials is not None:
+        blocks += [[*_advice(year)], _settings(year.trials, [figure.name for figure in seen])]
+        following = [("The year with it", "--set", trial.setting) for trial in year.recommended[:1]]
+    else:
+        head = ["in a year", "mean", "95 % confidence", "90 % of years", "mostly from"]
+        blocks.append(
+            _aligned(head, [_row(figure, year.prediction_intervals[figure.name]) for figure in seen])
+        )
+        following = [("Which setting helps", "--halve")] * bool(seen)
+    if (first := year.summary.findings[0]).seed is not None and year.trials is None:
+        following.insert(0, ("An example", "--show", str(first.seed)))
+    source, flags = origin(year.scenario)
+    commands = [
+        f"{label}: {quoted(['leadersim', 'year', source, *flags, *more])}" for label, *more in following
+    ]
+    blocks.append([*map(wrapped, year.summary.notes), *(commands if year.scenario._file else ())])
+    return "\n\n".join("\n".join(block) for block in blocks if block)
+
+
+def _aligned(head: list[str], rows: list[list[str]]) -> list[str]:
+    widths = [max(map(len, column)) for column in zip(head, *rows, strict=True)]
+    return [f"  {'  '.join(map(str.ljust, row, widths))}".rstrip() for row in (head, *rows) if rows]
+
+
+def _row(figure: Yearly, prediction: tuple[float, float]) -> list[str]:
+    name, cause = figure.name, next(iter(figure.causes), "")
+    if figure.censored:
+        return [noun(name), total(figure), "-", "-", "-"]
+    cause = cause if len(cause) <= CAUSE_WIDTH else cause[: CAUSE_WIDTH - 2].rstrip() + ".."
+    return [
+        noun(name),
+        total(figure),
+        between(name, figure.low, figure.high),
+        between(name, *prediction),
+        cause,
+    ]
+
+
+def _advice(year: Year) -> Iterator[str]:
+    goal = year.goal
+    if goal is None or not year.trials:
+        yield "No setting is known to be worth trying." if goal else "Nothing was seen that could be reduced."
+        return
+    for trial in year.recommended:
+        effect = trial.effect(goal)
+        does = "eliminates the {}" if effect <= ELIMINATED else f"reduces the {{}} by {-100 * effect:.0f} %"
+        yield f"{trial.setting} {does.format(noun(goal))}."
+        worse = [f"{noun(n)} {100 * trial.effect(n):+.0f} %" for n in trial.changes if trial.effect(n) > 0]
+        yield wrapped(f"It costs: {'; '.join([trial.cost, *worse])}.", "  ")
+        if trial.remaining:
+            yield wrapped(f"It leaves {' and '.join(trial.remaining).replace('fenced ', '')}.", "  ")
+    if not year.recommended:
+        if all(trial.changes[goal] is None for trial in year.trials):
+            yield f"No setting is recommended: the incidents are too few to compare the {noun(goal)}."
+        else:
+            yield f"No setting is recommended: none is shown to reduce the {noun(goal)} safely."
+    yield from (wrapped(f"Avoid {t.setting}: {t.objection}.") for t in year.trials if t.objection)
+
+
+def _settings(trials: Sequence[Trial], seen: Sequence[str]) -> list[str]:
+    names = [name for name in seen if name not in ("split_brain_incidents", "outages", "failovers")]
+    rows = [[trial.setting, *(_changed(trial.changes[name]) for name in names)] for trial in trials]
+    return _aligned(["the same incidents with", *map(noun, names)], rows)
+
+
+def _changed(change: Change | None) -> str:
+    if change is None:
+        return "unknown"
+    if abs(change.fraction) < 0.005 and change.error < 0.005:
+        return "same"
+    return f"{100 * change.fraction:+.0f} % +-{100 * change.error:.0f}"
+
+
+def total(figure: Yearly) -> str:
+    """Format the mean of a figure, or its lower bound if it is censored."""
+    if not figure.censored:
+        return amount(figure.name, figure.mean)
+    return f"> {amount(figure.name, figure.low)}" if figure.low else "unknown"
+
+
+def often(per_year: float) -> str:
+    """Format a yearly rate: `16 times a year`, `once in 12 years`."""
+    if per_year >= 1.5:
+        return f"{count(per_year)} times a year"
+    return "once a year" if per_year > 0.67 else f"once in {count(1 / max(per_year, 1e-9))} years"
+
+
+def count(value: float) -> str:
+    """Format a number with two significant digits, or as an integer if it is larger.
+
+    >>> count(0.0312), count(3.14), count(15.9), count(1234.5)
+    ('0.031', '3.1', '16', '1,234')
+    """
+    if value >= 9.95 or not value:
+        return f"{value:,.0f}"
+    return f"{value:.2g}" if value >= 0.001 else f"{value:.5f}".rstrip("0").rstrip(".")
+
+
+def _unit(seconds: float) -> tuple[float, str]:
+    return next((size, name) for size, name in ((3600, "h"), (60, "min"), (0, "s")) if seconds >= 2 * size)
+
+
+def amount(name: str, value: float) -> str:
+    """Format an estimate with its unit: `6.2 min`, `160`."""
+    if name not in DURATIONS:
+        return count(value)
+    size, unit = _unit(value)
+    return f"{count(value / (size or 1))} {unit}"
+
+
+def between(name: str, low: float, high: float) -> str:
+    """Format an interval with a common unit: `5.9 to 6.5 min`."""
+    if name not in DURATIONS:
+        return f"{count(low)} to {count(high)}"
+    size, unit = _unit(high)
+    return f"{count(low / (size or 1))} to {count(high / (size or 1))} {unit}"

@@ -1,0 +1,127 @@
+"""What a year reports and recommends, on scenarios whose answer is known."""
+
+from __future__ import annotations
+
+import json
+import math
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim.annual import Year
+from leadersim.annual.estimator import Change, change
+from leadersim.annual.mitigation import Trial, recommended
+from leadersim.diagnosis.mitigations import Mitigation
+from protocols import registry
+from tests.leadersim.annual.test_annual import sample
+from tests.leadersim.fuzzing.test_fuzzing import MUTANT
+
+STORE = {"name": "external-store", "rate": "1/s"}
+PAUSE = {"rate": "0.5/year", "pause": "leader", "for": "40s"}
+
+
+def year(protocol: Any, *faults: dict[str, Any], halve: bool = False, **parts: Any) -> Year:
+    """Return a year from the first round of incidents."""
+    written = {"duration": "1h", "protocol": protocol, "faults": faults, **parts}
+    return leadersim.year(written, max_incidents=1, jobs=1, halve=halve)
+
+
+@pytest.fixture(scope="module")
+def paused() -> Year:
+    """Return a year in which a Kubernetes leader pauses for longer than its lease, with its trials."""
+    return year({"name": "kubernetes", "nodes": 2}, PAUSE, workload=STORE, halve=True)
+
+
+def test_findings_are_in_order_of_severity(paused: Year) -> None:
+    assert [finding.kind for finding in paused.summary.findings] == ["anomaly", "split_brain", "outage"]
+    assert str(paused).splitlines()[:3] == paused.summary.lines
+    assert paused.summary.headline in paused._repr_html_()
+    assert "kubernetes" in paused.summary.notes[0]
+
+
+def test_fencing_is_recommended_and_leaves_split_brain(paused: Year) -> None:
+    assert paused.as_dict()["recommended"][0] == "workload.fenced=true"
+    assert "It leaves split brain." in str(paused)
+
+
+def test_stalled_store_is_downtime_without_a_failover() -> None:
+    """Half a year's worth of a 30 s pause is 15 s."""
+    stalled = year("kubernetes", {**PAUSE, "pause": "r1", "for": "30s"}, workload=STORE)
+
+    assert stalled.figures["failovers"].mean == 0
+    assert stalled.figures["downtime"].mean == pytest.approx(15, rel=0.1)
+    assert stalled.summary.headline.startswith("Downtime 15 s a year")
+
+
+def test_idle_lock_is_no_outage() -> None:
+    idle = year({"name": "lock-server", "hold_for": "20s"}, {**PAUSE, "pause": "a follower", "for": "1ms"})
+
+    assert idle.figures["downtime"].mean == 0
+    assert idle.summary.headline.startswith("No outage in")
+    assert "stale_writes" not in idle.figures
+
+
+def test_incident_that_does_not_recover_has_no_downtime() -> None:
+    """Viewstamped Replication keeps its state in memory, so it does not survive a restart of all replicas."""
+    protocol = {
+        "name": "viewstamped-replication",
+        "nodes": 3,
+        "heartbeat_interval": "5s",
+        "view_change_timeout": ["10s", "20s"],
+    }
+    dead = year(protocol, {"rate": "0.1/year", "crash": "servers", "restart_after": "1s"})
+    downtime = json.loads(json.dumps(dead.as_dict(), allow_nan=False))["figures"]["downtime"]
+
+    assert dead.summary.headline.startswith("The cluster does not recover once in 10 years")
+    assert (downtime["mean"], downtime["low"], downtime["censored"]) == (None, 0, True)
+    assert math.isnan(dead.table["mean"]["downtime"])
+    assert dead.worst()["downtime"] is None
+    assert dead._trial(Mitigation("protocol.heartbeat_interval=4s", "")).objection
+
+
+def test_violated_invariant_is_the_headline(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The mutant holds on to its lease for a second too long. It has no log and no workload."""
+    monkeypatch.setitem(registry._registered, MUTANT.name, MUTANT)
+    broken = year(MUTANT.name, {"rate": "0.5/year", "isolate": "leader", "for": "1min"})
+
+    assert broken.summary.findings[0].kind == "violation"
+    assert "exclusive_leadership" in broken.summary.headline
+
+
+def test_setting_that_adds_a_problem_has_an_objection() -> None:
+    """A pause of 6 s is harmless with a lease of 15 s, and outlasts one of 2 s."""
+    protocol = {"name": "kubernetes", "nodes": 2, "renew_deadline": "1500ms", "retry_period": "1s"}
+    harmless = year(protocol, {**PAUSE, "rate": "0.1/year", "for": "6s"})
+
+    assert "split brain" in harmless._trial(Mitigation("protocol.lease_duration=2s", "")).objection
+
+
+def test_only_a_clear_and_safe_improvement_is_recommended() -> None:
+    def trial(setting: str, fraction: float, error: float = 0.02) -> Trial:
+        return Trial(setting, "", {"x": Change(fraction, error)})
+
+    useless = [
+        trial("no effect", 0, 0),
+        trial("chance", -0.5, 0.6),
+        Trial("unknown", "", {"x": None}),
+        replace(trial("unsafe", -1), objection="it does not recover"),
+    ]
+    useful = [trial("helps", -0.2), trial("halves", -0.5), trial("costs more", -0.7), trial("ends", -1)]
+
+    assert recommended(useless, "x") == []
+    assert recommended([*useless, useful[0]], "x") == [useful[0]]
+    assert [each.setting for each in recommended(useless + useful, "x")] == ["ends", "halves"]
+    assert change([sample(5, [1.0] + [0.0] * 59)], [sample(5, [0.0] * 60)], "x") is None
+
+
+def test_description_does_not_move_the_result() -> None:
+    """The name of a cause once selected the random numbers of its rate, and could merge two causes."""
+    fault = {"seen": "1 in 10 years", "pause": "leader", "for": "40s"}
+    one, other = (
+        year("kubernetes", fault | {"description": name}).table.drop(columns="cause")
+        for name in ("freeze", "several faults at once")
+    )
+
+    assert one.equals(other)
