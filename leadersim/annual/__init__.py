@@ -259,10 +259,13 @@ class Year:
         return self.incidents.scenario(number, row["calms"])[0]
 
     def simulate_incident(self, number: int) -> Row:
-        """Simulate one incident and return its row. The estimates do not change.
+        """Simulate one incident without changing the estimates.
 
         Args:
             number: The number of the incident, from 1.
+
+        Returns:
+            Its row, like those of `rows`.
         """
         kind = self.incidents.kinds[(number - 1) % len(self.samples)]
         (row,) = measure(self.incidents, number)["runs"]
