@@ -319,7 +319,9 @@ class Year:
             for span, rows in runner.run(spans):
                 sample = self.samples[span.configuration]
                 for position, row in enumerate(rows, span.start):
-                    figures = {name: row.get(name + AT_LEAST, row[name]) for name in self.incidents.figures}
+                    figures: Row = {
+                        name: row.get(name + AT_LEAST, row[name]) for name in self.incidents.figures
+                    }
                     sample.add(self.incidents.fraction(position), figures)
                     self.rows.append({"cause": sample.kind.cause, "who": sample.kind.who, **row})
                 done += span.length

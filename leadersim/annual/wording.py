@@ -84,7 +84,8 @@ def _per_year(figures: Sequence[Yearly]) -> str:
 
 
 def _mostly(figure: Yearly) -> str:
-    return f" ({'mostly ' * (len([*filter(None, figure.causes.values())]) > 1)}{next(iter(figure.causes))})"
+    cause, fraction = next(iter(figure.causes.items()))
+    return f" ({'main ' * (fraction < 0.99)}cause: {cause})"
 
 
 def _outages(outages: Yearly, downtime: Yearly, incidents: int) -> str:
@@ -131,6 +132,7 @@ def screen(year: Year) -> str:
     """Return the findings, the table of figures or of settings, the notes and the next command."""
     seen = [figure for figure in year.figures.values() if figure.hits or figure.censored]
     blocks = [year.summary.lines]  # not wrapped, so that the first three have every serious finding
+    following: list[tuple[str, ...]]
     if year.trials is not None:
         blocks += [[*_advice(year)], _settings(year.trials, [figure.name for figure in seen])]
         following = [("The year with it", "--set", trial.setting) for trial in year.recommended[:1]]
@@ -139,7 +141,7 @@ def screen(year: Year) -> str:
         blocks.append(
             _aligned(head, [_row(figure, year.prediction_intervals[figure.name]) for figure in seen])
         )
-        following = [("Which setting helps", "--halve")] * bool(seen)
+        following = [("Which setting helps", "--halve")] if seen else []
     if (first := year.summary.findings[0]).seed is not None and year.trials is None:
         following.insert(0, ("An example", "--show", str(first.seed)))
     source, flags = origin(year.scenario)
