@@ -350,9 +350,9 @@ class _Writer:
                 for value in (assumed, worst["measured"])
             )
             if worst["exceeded_by"]:
-                tolerated = f"a {name} of at most {limit}" if assumed else f"no {name}"
+                tolerated = f"with a {name} of at most {limit}" if assumed else f"without any {name}"
                 text = (
-                    f"{summary.protocol} assumes {tolerated}; the worst was {measured} ({worst['worst_of']})."
+                    f"{summary.protocol} is only safe {tolerated}; it was {measured} ({worst['worst_of']})."
                 )
                 yield Finding("margin", text, worst["seed"])
             elif worst["bound"] != "delay" or worst["measured"] >= assumed / 10:  # every run has some delay

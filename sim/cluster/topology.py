@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from dataclasses import fields, replace
+from dataclasses import replace
 from functools import cache, cached_property
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import Group, ProtocolSpec, Role, Workload, fields_of_kind, has_effect
+from protocols.api import Group, ProtocolSpec, Role, Workload, effective_fields, fields_of_kind
 from sim.cluster.end_of_run import RECOVERY_TIMERS, longest_timer
 from sim.engine.network.latency import FirstDraws
 from sim.engine.network.spec import LinkSpec
@@ -89,13 +89,19 @@ class Topology:
         """Return a phrase such as "raft, 3 nodes, election_timeout 150ms..300ms, heartbeat 50ms"."""
         preset, count = self.scenario.protocol.preset, len(self.group.contenders)
         parts = [self.protocol.name + (f" ({preset})" if preset else ""), f"{count} node{'s' * (count != 1)}"]
-        for declared in fields(self.parameters):
-            value, unit = getattr(self.parameters, declared.name), declared.metadata["unit"]
-            is_used = has_effect(declared.metadata["requires"], lambda name: getattr(self.parameters, name))
-            if value and is_used and declared.metadata["kind"] in _MAIN_TIMERS:
-                ends = value if isinstance(value, tuple) else (value,)
-                written = map(written_duration if unit.startswith("duration") else str, ends)
-                parts.append(f"{declared.name} {'..'.join(written)}")
+        used = [field for field in effective_fields(self.parameters) if getattr(self.parameters, field.name)]
+        for declared in [field for kind in _MAIN_TIMERS for field in used if field.metadata["kind"] == kind][
+            :3
+        ]:
+            value, is_duration = (
+                getattr(self.parameters, declared.name),
+                "duration" in declared.metadata["unit"],
+            )
+            ends = value if isinstance(value, tuple) else (value,)
+            written = (
+                written_duration(end) if is_duration else f"{end:.3g}" for end in ends if end != str(end)
+            )
+            parts.append(f"{declared.name} {'..'.join(written) or value}")
         return ", ".join(parts + ([self.scenario.workload.name] if self.scenario.workload else []))
 
     def _fault_names(self) -> tuple[str, ...]:
