@@ -12,6 +12,7 @@ from protocols import registry
 from sim.workloads import registry as workloads
 
 QUICK: dict[str, dict[str, Any]] = {
+    "consul-cluster": {"raft_multiplier": 1},
     "database-row": {"ttl": "2s", "renew_interval": "500ms", "poll_interval": "100ms"},
     "dynamodb": {"lease_duration": "2s", "heartbeat_period": "500ms", "refresh_period": "100ms"},
     "kubernetes": {"lease_duration": "2s", "renew_deadline": "1s", "retry_period": "200ms"},
@@ -19,6 +20,7 @@ QUICK: dict[str, dict[str, Any]] = {
     "paxos-lease": {"lease": "2s", "max_lease": "3s", "renew_interval": "500ms"},
     "redlock": {"ttl": "2s"},
     "replicated-lock": {"ttl": "2s", "poll_interval": "100ms"},
+    "vault-cluster": {"performance_multiplier": 1},
 }
 """Protocols that are slow by default, made quick enough for a run of a few seconds."""
 

@@ -22,14 +22,18 @@ def guarantees_a_leader(name: str, **settings: Any) -> bool:
 def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
     latency: str, leaders: int, lapsed: bool
 ) -> None:
-    """The last ping arrives at 20 to 22 s, so the session ends by 85 s. The client waits 40 s from the answer."""
+    """The last ping arrives by 42 s, so the session ends by 105 s. The client waits 40 s from the answer.
+
+    The answer to the previous ping must be late too, or the client would give up before the last answer.
+    """
     faults: list[dict[str, Any]] = [
         {"at": "0s", "crash": "n2", "restart_after": "10s"},
-        {"at": "19s", "degrade": {"from": "s1", "to": "n1", "latency": latency}, "for": "75s"},
-        {"at": "31s", "cut": {"from": "n1", "to": "s1"}},
+        {"at": "19s", "degrade": {"from": "s1", "to": "n1", "latency": "9s"}, "for": "15s"},
+        {"at": "35s", "degrade": {"from": "s1", "to": "n1", "latency": latency}, "for": "75s"},
+        {"at": "45s", "cut": {"from": "n1", "to": "s1"}},
     ]
     protocol = {"name": "zookeeper-election", "nodes": 2, "servers": 1, "session_timeout": "60s"}
-    cluster = at(world(faults, protocol=protocol, duration="100s"), 86_000)
+    cluster = at(world(faults, protocol=protocol, duration="110s"), 107_000)
 
     assert sum(cluster.leading_term(node) is not None for node in cluster.contenders) == leaders
     assert ("exclusive_leadership" in cluster.fault_model.lapsed) == lapsed
