@@ -230,8 +230,8 @@ TICKS_MIN = 15
 def pysyncobj(group: Group, hit: Hit) -> Settings:
     """Return how members are set; it looks at its timers once a tick, on average half of one late."""
     known = configured(group, _PYSYNCOBJ)
-    # Followers poll in step, so coarse ticks make them campaign together. Real failovers took 30 % longer
-    # than simulated ones with 6 ticks in the range, and 44 % less with 3.
+    # Followers poll in step, so coarse ticks make them campaign together. Real failovers took 25 % longer
+    # than simulated ones with 6 ticks in the range, and 48 % less with 3.
     if known["raftMaxTimeout_s"] - known["raftMinTimeout_s"] < TICKS_MIN * known["tick_s"]:
         raise ValueError(
             f"pysyncobj: polling is not modelled, so tick_s={known['tick_s']:g} needs raftMinTimeout_s and "
