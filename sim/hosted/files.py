@@ -14,6 +14,8 @@ import errno
 import fcntl
 import io
 import os
+import re
+import resource
 import stat
 import weakref
 from collections.abc import Callable, Iterator
@@ -24,6 +26,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from protocols.api import SECOND, record
 from sim.engine.disk import DiskFull
 from sim.hosted import isolation, stdlib_patches
+from sim.hosted.network import FIRST_FD
 from sim.hosted.scheduler import Program, program
 from sim.hosted.stdlib_patches import ServiceOutput, own, patch, running
 
@@ -31,7 +34,9 @@ if TYPE_CHECKING:
     from sim.engine.node import Node
 
 _OF_THE_HOST = ("/proc/", "/sys/", "/dev/", "/etc/machine-id/")
-"""Paths that would reveal the real machine. They do not exist, and reading them is refused."""
+"""Paths that would reveal the real machine. They do not exist, and opening them is refused."""
+_MASKED = ("/proc/sys/", "/sys/")
+"""Those that a hardened container lacks too, so that programs cope if opening them simply fails."""
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 _inode_numbers = count(1)
 LOCK_POLL_S = 0.01
@@ -52,11 +57,14 @@ class Inode:
         self.mode, self.mtime_ns, self.number = mode, mtime_ns, next(_inode_numbers)
         self.is_folder = stat.S_ISDIR(mode)
         self.synced = content
-        self.fd = os.memfd_create("file")
+        low = os.memfd_create("file")
+        self.fd = fcntl.fcntl(low, fcntl.F_DUPFD, FIRST_FD)  # the low numbers are for the programs
+        os.close(low)
         self.restore()
 
-    def __del__(self, close: Any = os.close) -> None:
-        close(self.fd)
+    def __del__(self) -> None:
+        with running(None):
+            os.close(self.fd)
 
     def restore(self) -> None:
         """Discard what has not been synced."""
@@ -154,6 +162,11 @@ class Files:
             full = parent
         return full not in self.system.entries
 
+    def _reveals_host(self, full: str) -> bool:
+        is_refused = f"{full}/".startswith(_OF_THE_HOST) and not f"{full}/".startswith(_MASKED)
+        is_refused &= not full.endswith("id_map")  # a kernel without user namespaces has none
+        return is_refused and not _is_probing(self._context)
+
     def _mode(self, full: str) -> int:
         """Return the mode of a path, or 0 if it does not exist."""
         with suppress(FileNotFoundError, NotADirectoryError):
@@ -218,7 +231,7 @@ class Files:
         full = self._resolve(path, dir_fd)
         if full == os.devnull:
             return os.open(full, flags)
-        if f"{full}/".startswith(_OF_THE_HOST) and not _is_probing(self._context):
+        if self._reveals_host(full):
             raise _Refused(f"opening {path}", stdlib_patches.STUB_IT)
         existing = self._mode(full)
         if existing and flags & os.O_CREAT and flags & os.O_EXCL:
@@ -234,6 +247,8 @@ class Files:
         inode = self._inode(full) if flags & _WRITING or not self.is_real(full) else None
         source = full if inode is None else "/" if inode.is_folder else f"/proc/self/fd/{inode.fd}"
         fd = os.open(source, flags & ~(os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW))
+        if fd >= FIRST_FD:
+            raise _Refused(f"opening more than {FIRST_FD} files at a time", "close those that are not in use")
         self._open[fd] = full, inode, os.fstat(fd).st_ino
         return fd
 
@@ -244,6 +259,8 @@ class Files:
                 return os.fstat(path)
         else:
             full = self._resolve(path, dir_fd)
+            if re.match(r"/proc/(self|\d+)", full) and self._reveals_host(full):
+                raise _Refused(f"looking at {path}", stdlib_patches.STUB_IT)
             if self.is_real(full) and (full == os.devnull or not f"{full}/".startswith(_OF_THE_HOST)):
                 try:
                     return os.stat(full, follow_symlinks=follow_symlinks)
@@ -256,7 +273,7 @@ class Files:
         times = {f"st_{kind}time": inode.mtime_ns / SECOND for kind in "amc"}
         times |= {f"st_{kind}time_ns": inode.mtime_ns for kind in "amc"}
         fields = inode.mode, inode.number, 0, links, os.getuid(), os.getgid(), size
-        return os.stat_result((*fields, *[inode.mtime_ns // SECOND] * 3), times | {"st_blksize": 4096})  # type: ignore[call-arg]
+        return os.stat_result((*fields, *[inode.mtime_ns // SECOND] * 3), times | {"st_blksize": 4096})
 
     fstat = stat
 
@@ -272,7 +289,7 @@ class Files:
     def listdir(self, path: Any = None) -> list[Any]:
         """Return the names in a folder, sorted so that they are the same on every computer."""
         full = self._resolve("." if path is None else path)
-        if f"{full}/".startswith(_OF_THE_HOST) and not _is_probing(self._context):
+        if self._reveals_host(full):
             raise _Refused(f"listing {path}", stdlib_patches.STUB_IT)
         self._require_folder(full, full if isinstance(path, int | None) else path)
         names = dict.fromkeys(os.listdir(full) if self.is_real(full) else (), True)
@@ -354,10 +371,6 @@ class Files:
         os.ftruncate(self._inode(path).fd, length)
 
     ftruncate = truncate
-
-    def listxattr(self, *_: Any, **__: Any) -> list[str]:
-        """Return the extended attributes, of which there are none."""
-        return []
 
     def chdir(self, path: Any) -> None:
         """Change the working directory."""
@@ -458,7 +471,7 @@ def _open(file: Any, mode: str = "r", *args: Any, opener: Any = None, **kwargs: 
             return os.open(path, flags, 0o666) if opener is None else opener(path, flags)
 
     with running(None):
-        opened = open(file, mode, *args, opener=open_descriptor, **kwargs)  # noqa: SIM115
+        opened = open(file, mode, *args, opener=open_descriptor, **kwargs)  # type: ignore[call-overload]  # noqa: SIM115
     if opened.writable():
         own(Files).objects[opened] = None
     return opened
@@ -504,12 +517,17 @@ def _audit_sqlite(database: Any) -> None:
 
 def install() -> None:
     """Replace the functions that take a path."""
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))  # every file of the overlay takes a descriptor
     names = (
         "open stat fstat lstat access listdir scandir mkdir rmdir unlink remove link rename replace chmod "
-        "fchmod utime truncate ftruncate listxattr chdir fchdir getcwd umask"
+        "fchmod utime truncate ftruncate chdir fchdir getcwd umask"
     )
     for name in names.split():
         patch(os, name, _unpatched(getattr(Files, name)))
+    patch(
+        os, "getxattr setxattr listxattr removexattr", lambda path, *_, **__: _fail(errno.ENOTSUP, str(path))
+    )
     patch(io, "open", _open)
     builtins.open = io.open
     patch(os, "fsync fdatasync sync", _sync)

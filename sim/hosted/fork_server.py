@@ -253,7 +253,7 @@ def _outcome(request: partial[Any]) -> tuple[str, Any]:
 def _start_watchdog() -> None:
     """Abort the run if a program keeps computing, or really blocks, while simulated time does not advance."""
     from sim.hosted import stdlib_patches
-    from sim.hosted.scheduler import Program
+    from sim.hosted.scheduler import Program, refuse_busy_waiting
 
     seen: list[Any] = [None, 0.0, 0.0]  # a turn, and the CPU time when it was first and last seen
 
@@ -265,7 +265,7 @@ def _start_watchdog() -> None:
         if not now or now != seen[0]:
             seen[:2] = now, cpu_s
         elif cpu_s - seen[1] >= HANG_TIMEOUT_S:
-            stdlib_patches.refuse("busy waiting", "simulated time advances only while a program blocks")
+            refuse_busy_waiting()
         elif cpu_s - seen[2] < IDLE_CPU_S:
             stdlib_patches.refuse(
                 "a call that blocks in C", "use a pure-Python client or a stub in this test"

@@ -139,13 +139,13 @@ def _is_isolated(name: str, module: object) -> bool:
 
 def output(_: object = None) -> io.TextIOWrapper:
     """Return a stream to the output of the current process."""
-    return io.TextIOWrapper(ServiceOutput(), "utf-8", "backslashreplace", write_through=True)  # type: ignore[type-var]
+    return io.TextIOWrapper(ServiceOutput(), "utf-8", "backslashreplace", write_through=True)
 
 
 _GLOBALS: list[tuple[dict[str, Any], str, Callable[[Any], Any]]] = [
     (vars(owner), name, make)
     for owner, names, make in (
-        (sys, "stdout stderr", output),
+        (sys, "stdout stderr __stdout__ __stderr__", output),
         (sys, "argv excepthook unraisablehook", copy),
         (os.environ, "_data", copy),
         (os.environb, "_data", copy),
@@ -179,6 +179,7 @@ class Namespace:
         # `os.environ` and `os.environb` are views of one dictionary.
         first, second = (index for index, (_, name, _) in enumerate(_GLOBALS) if name == "_data")
         self._values[second] = self._values[first]
+        self._values[2:4] = self._values[:2]  # `sys.__stdout__` is `sys.stdout`
         self._values[first].update({os.fsencode(key): os.fsencode(text) for key, text in environment.items()})
 
     def activate(self) -> None:

@@ -39,8 +39,8 @@ FIRST_RETRANSMISSION_NS = 2 * MINIMUM_RTO
 """TCP_USER_TIMEOUT counts from the first retransmission, which follows a tail loss probe."""
 SEND_BUFFER_WRITES = 1000
 """The number of unacknowledged writes that fills the send buffer of a connection."""
-FIRST_FD = 100_000
-"""The lowest descriptor of a socket or pipe. Those of files are real, and therefore lower."""
+FIRST_FD = 512
+"""The lowest descriptor of a socket or pipe. Those of files are real, and lower."""
 LOOPBACK, ANY_ADDRESS = "127.0.0.1", "0.0.0.0"
 KEEPALIVE = socket.SOL_SOCKET, socket.SO_KEEPALIVE
 KEEPIDLE, KEEPINTVL, KEEPCNT, USER_TIMEOUT = (

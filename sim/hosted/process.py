@@ -84,7 +84,7 @@ class Service:
         # A deadline also passes while the process is paused: its code would see that when it resumes.
         self._expiry = SteadyTimer(node, "leads until", self._recheck, in_kernel=False)
         listeners = node.trace.of_node(host.id)
-        listeners["resumed"].append(lambda _: self._gone or program.resume())
+        listeners["resumed"].append(lambda _: program.resume())
         listeners["crashed"].append(self._end)
         node.trace.listen("run_ending", self._end)
         stores = [store for name in writes if ":" not in name for store in names.find(name, host.id)]
@@ -200,7 +200,7 @@ class Service:
 
     def _current_term(self) -> int | None:
         """Call `is_leader`, and return the term that the program leads, or None."""
-        readings = self.program.clock_readings
+        readings, self.program.may_block = self.program.clock_readings, False
         try:
             value = self.is_leader()
         except NotSimulated:
@@ -209,6 +209,8 @@ class Service:
             raise UserError(
                 f"the function passed to `leading` raised {type(error).__name__}: {error}"
             ) from error
+        finally:
+            self.program.may_block = True
         if not value:
             return None
         polled = self.program.clock_readings != readings

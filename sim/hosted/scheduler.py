@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from heapq import heappop, heappush
 from itertools import count
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from greenlet import getcurrent, greenlet
 
@@ -36,6 +36,15 @@ READING_NS, READINGS_MAX_NS = 250, 50_000
 
 Code relies on clocks that never stand still: it divides by an elapsed time, or polls until that is positive.
 """
+SPIN_MAX_NS, SPINS_MAX = 1_000_000, 5000
+"""A thread that reaches that limit is delayed, by at most this much and at most this often in a row."""
+
+
+def refuse_busy_waiting() -> NoReturn:
+    """Refuse a loop that never blocks."""
+    stdlib_patches.refuse(
+        "busy waiting", "simulated time advances only while a program blocks, so sleep in the loop"
+    )
 
 
 class SteadyTimer(NodeTimer):
@@ -60,6 +69,7 @@ class GreenThread(greenlet):  # type: ignore[misc]
 
     thread: threading.Thread
     ident: int
+    spins = 0  # how often time has had to pass since it last blocked
 
 
 def green_thread() -> GreenThread | None:
@@ -109,6 +119,7 @@ class Program:
         self.exited = False
         self._node = host._node
         self._running = False
+        self.may_block = True  # false while the function passed to `leading` runs
         self._handlers: deque[Callable[[], Any]] = deque()  # of signals that have arrived
         self._main: GreenThread | None = None
         self._main_waiter: Waiter | None = None
@@ -131,12 +142,23 @@ class Program:
     def monotonic(self) -> int:
         """Read the node's monotonic clock, in nanoseconds since boot."""
         self.clock_readings += 1
+        if self._read_ns >= self.now + READINGS_MAX_NS and self._running and self.may_block:
+            self._spin()
         self._read_ns = min(max(self._read_ns + READING_NS, self.now), self.now + READINGS_MAX_NS)
         return self._read_ns + UPTIME_NS
 
     def wall(self) -> int:
         """Read the node's wall clock, in nanoseconds since the Unix epoch."""
         return self.wall_ns() + WALL_OFFSET_NS + self.monotonic() - UPTIME_NS - self.now
+
+    def _spin(self) -> None:
+        """Let time pass for a thread that keeps reading the clock, as Celery beat does just before a task."""
+        if (green := green_thread()) is not None:
+            spins = green.spins + 1
+            if spins > SPINS_MAX:
+                refuse_busy_waiting()
+            self.sleep(min(spins * READINGS_MAX_NS, SPIN_MAX_NS) / SECOND)
+            green.spins = spins
 
     def _deadline(self, seconds: float) -> int:
         """Return when a wait ends, so that the clock shows that it took at least that long."""
@@ -175,7 +197,7 @@ class Program:
 
     def resume(self) -> None:
         """Run the threads that the kernel woke during a pause."""
-        if self._ready:
+        if self._ready and not self.exited:
             self._alarm.set(0)
 
     def _on_alarm(self) -> None:
@@ -214,13 +236,14 @@ class Program:
         return self._park_until(waiter, None if seconds is None else self._deadline(seconds))
 
     def _park_until(self, waiter: Waiter, deadline: int | None) -> bool:
-        if waiter.green_thread is self._hub:
+        if not self.may_block or waiter.green_thread is self._hub:
             stdlib_patches.refuse(
                 "blocking in the function passed to `leading`", "return state that the service already has"
             )
         if deadline is not None:
             heappush(self._timers, (deadline, next(self._count), waiter))
-        in_main = green_thread() is self._main
+        green: Any = green_thread()
+        green.spins, in_main = 0, green is self._main
         while not waiter.woken:
             if in_main:
                 self._main_waiter = waiter

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import fcntl
+import io
 import os
 import select
 import selectors
@@ -135,6 +136,8 @@ class Socket(socket.socket):
             value, end.error = end.error, 0
         elif (level, option) == (socket.SOL_SOCKET, socket.SO_TYPE):
             value = end.kind
+        elif (level, option) == (socket.SOL_SOCKET, socket.SO_ACCEPTCONN):
+            value = int(end.listening)
         elif (level, option) not in _OPTIONS:
             refuse(f"the socket option {option} of level {level}", "do not read it in this test")
         return value.to_bytes(size, sys.byteorder) if size and isinstance(value, int) else value
@@ -412,9 +415,9 @@ class Poll:
     def __init__(self) -> None:
         self._masks: dict[int, int] = {}
 
-    def register(self, file: Any, mask: int = select.POLLIN | select.POLLOUT) -> None:
-        """Watch `file` for the events in `mask`."""
-        self._masks[_number(file)] = mask
+    def register(self, fd: Any, eventmask: int = select.POLLIN | select.POLLOUT) -> None:
+        """Watch `fd` for the events in `eventmask`."""
+        self._masks[_number(fd)] = eventmask
 
     modify = register
 
@@ -439,6 +442,28 @@ class Poll:
             | select.POLLERR * bool(end.error)
             | select.POLLHUP * (end.eof and end.broken)
         )
+
+
+class Epoll(Poll, io.IOBase):
+    """Replaces `select.epoll`, whose events have the same values as those of `poll`."""
+
+    def __init__(self, *_: Any, **__: Any) -> None:
+        super().__init__()
+
+    def register(self, fd: Any, eventmask: int = select.POLLIN | select.POLLOUT) -> None:
+        """Watch `fd` for the events in `eventmask`."""
+        if eventmask & (select.EPOLLET | select.EPOLLONESHOT):
+            refuse("edge-triggered or one-shot epoll", "use selectors.DefaultSelector")
+        super().register(fd, eventmask)
+
+    modify = register
+
+    def poll(self, timeout: float | None = None, maxevents: int = -1) -> list[tuple[int, int]]:
+        """Return the ready descriptors and their events. `timeout` is in seconds."""
+        self._masks = {
+            fd: mask for fd, mask in self._masks.items() if fd < FIRST_FD or fd in program().stack.files
+        }
+        return super().poll(timeout and timeout * 1000)[: maxevents if maxevents > 0 else None]
 
 
 class Selector(selectors._BaseSelectorImpl):
@@ -519,7 +544,7 @@ class LoopPolicy:
             if thread is not threading.main_thread():
                 raise RuntimeError(f"There is no current event loop in thread {thread.name!r}.")
             thread.event_loop = self.new_event_loop()
-        return thread.event_loop
+        return vars(thread)["event_loop"]
 
     def set_event_loop(self, loop: Any) -> None:
         """Set the loop of the calling thread."""
@@ -562,7 +587,7 @@ def install() -> None:
     """Replace the real sockets, pipes, selectors and event loop."""
     replace_attribute(socket, "socket", Socket)
     replace_attribute(socket, "SocketType", Socket)
-    socket.has_ipv6 = False  # type: ignore[misc]
+    socket.has_ipv6 = False
     patch(socket, "socketpair", _socketpair)
     patch(socket, "getdefaulttimeout", lambda: own(_default_timeout)[0])
     patch(socket, "setdefaulttimeout", lambda seconds: own(_default_timeout).__setitem__(0, seconds))
@@ -587,7 +612,7 @@ def install() -> None:
         _patch_for_descriptors(module, name, simulated)
     patch(select, "select", _select)
     patch(select, "poll", Poll)
-    stdlib_patches.refuse_calls(select, "epoll", "use selectors.DefaultSelector")
+    patch(select, "epoll", Epoll)
     for name in ("DefaultSelector", "PollSelector", "SelectSelector", "EpollSelector"):
         replace_attribute(selectors, name, Selector)
     asyncio.events._event_loop_policy = LoopPolicy()  # type: ignore[attr-defined]

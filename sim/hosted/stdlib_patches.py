@@ -20,6 +20,7 @@ import random
 import resource
 import socket
 import ssl
+import subprocess
 import sys
 import sysconfig
 import time
@@ -405,12 +406,12 @@ ONE_PROCESS = "each node runs one process: use threads, or add the other program
 STUB_IT = "call it outside the simulation, or pass its result in"
 _REFUSED = {
     # The advice for each refused audit event (docs.python.org, "Audit events table").
-    **dict.fromkeys(("subprocess.Popen", "os.posix_spawn", "os.spawn", "os.system"), ONE_PROCESS),
+    **dict.fromkeys(("os.posix_spawn", "os.spawn", "os.system"), ONE_PROCESS),
     **dict.fromkeys(("os.fork", "os.forkpty", "os.exec", "os.killpg"), ONE_PROCESS),
     **dict.fromkeys(("socket.__new__", "socket.connect", "socket.bind", "socket.sendto"), STUB_IT),
     # These are reached only by calls that `sim.hosted.files` does not replace.
     **dict.fromkeys(("os.remove", "os.rename", "os.rmdir", "os.mkdir", "os.truncate", "os.link"), STUB_IT),
-    **dict.fromkeys(("os.symlink", "os.chmod", "os.chown", "os.setxattr"), STUB_IT),
+    **dict.fromkeys(("os.symlink", "os.chmod", "os.chown"), STUB_IT),
 }
 audited: dict[str, Callable[..., None]] = {}
 """The checks of further audit events. Each is called with the arguments of its event."""
@@ -439,5 +440,6 @@ def install() -> None:
     _patch_random()
     _patch_identity()
     patch(ctypes.util, "find_library", _find_library)
+    patch(subprocess.Popen, "__init__", lambda *_, **__: refuse("a subprocess", ONE_PROCESS))
     patch(gc, "enable", lambda: None)  # a collection would run the finalizers of other programs
     sys.addaudithook(_audit)

@@ -10,6 +10,7 @@ import queue
 import sys
 import threading
 from collections import deque
+from collections.abc import Callable
 from functools import partial
 from importlib import import_module
 from typing import Any
@@ -21,7 +22,12 @@ from sim.hosted.scheduler import Program, Waiter, green_thread, program
 class Lock:
     """Replaces `threading.Lock`. Waiters acquire it in FIFO order."""
 
-    def __init__(self) -> None:
+    def __new__(cls, for_one_program: bool = False) -> Any:
+        """Return a lock, or one for each program if it is created on import."""
+        is_private = for_one_program or isinstance(program(), Program)
+        return super().__new__(cls) if is_private else PerProgramLock(Lock, lambda: Lock(True))
+
+    def __init__(self, for_one_program: bool = False) -> None:
         self._held = False
         self._waiters: deque[Waiter] = deque()
 
@@ -74,8 +80,8 @@ class Lock:
 class PerProgramLock:
     """A lock created at import time. All nodes share the object, so it keeps one lock for each program."""
 
-    def __init__(self, kind: Any) -> None:
-        self._kind = kind
+    def __init__(self, kind: type, make: Callable[[], Any]) -> None:
+        self._kind, self._make = kind, make
         self._locks: dict[Any, Any] = {}
 
     def __getattr__(self, name: str) -> Any:
@@ -85,7 +91,7 @@ class PerProgramLock:
 
     def _own_lock(self) -> Any:
         return self._locks.get(stdlib_patches.current) or self._locks.setdefault(
-            stdlib_patches.current, self._kind()
+            stdlib_patches.current, self._make()
         )
 
     def __enter__(self) -> Any:
@@ -95,8 +101,9 @@ class PerProgramLock:
         self._own_lock().__exit__(*error)
 
 
-def _lock_factory(kind: Any) -> Any:
-    return lambda: kind() if isinstance(stdlib_patches.current, Program) else PerProgramLock(kind)
+def _reentrant_lock() -> Any:
+    kind = threading._PyRLock  # type: ignore[attr-defined]
+    return kind() if isinstance(program(), Program) else PerProgramLock(kind, kind)
 
 
 # Threads ----------------------------------------------------------------------------------------
@@ -105,7 +112,7 @@ def _lock_factory(kind: Any) -> Any:
 def _start(thread: Any) -> None:
     if thread._started.is_set():
         raise RuntimeError("threads can only be started once")
-    if program() is isolation.SHARED:
+    if stdlib_patches.current is isolation.SHARED:
         advice = "list that package in `isolate`"
         stdlib_patches.refuse("a thread that a package shared by all nodes starts on import", advice)
     if isinstance(program(), Program):  # otherwise the service is only being inspected
@@ -166,10 +173,10 @@ def shut_down() -> None:
 
 def install() -> None:
     """Replace the thread primitives, which would otherwise block the simulator."""
-    stdlib_patches.replace_attribute(_thread, "allocate_lock", _lock_factory(Lock))
+    stdlib_patches.replace_attribute(_thread, "allocate_lock", Lock)
     stdlib_patches.replace_attribute(threading, "Lock", _thread.allocate_lock)
     stdlib_patches.replace_attribute(threading, "_allocate_lock", _thread.allocate_lock)
-    stdlib_patches.replace_attribute(threading, "RLock", _lock_factory(threading._PyRLock))  # type: ignore[attr-defined]
+    stdlib_patches.replace_attribute(threading, "RLock", _reentrant_lock)
     stdlib_patches.patch(threading, "get_ident get_native_id", _ident)
     stdlib_patches.patch(_thread, "get_ident", _ident)
     stdlib_patches.patch(threading, "current_thread", _current_thread)

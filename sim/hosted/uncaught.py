@@ -48,7 +48,7 @@ def report(error: BaseException, frames: Any = None) -> None:
         message = "<exception str() failed>"
     with stdlib_patches.running(None):
         shown = [
-            (stdlib_patches.short_path(frame.filename), frame.lineno, frame.name, frame.line)
+            (stdlib_patches.short_path(frame.filename), frame.lineno or 0, frame.name, frame.line)
             for frame in frames or traceback.extract_tb(error.__traceback__)
             if not frame.filename.startswith((stdlib_patches.HERE, "<frozen importlib"))
         ]

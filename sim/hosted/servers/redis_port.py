@@ -159,6 +159,7 @@ class _Client(asyncio.Protocol):
     def connection_made(self, transport: Any) -> None:
         self._connection = _Connection(self._server, 0, client_class=object, lua_modules=set())
         self._connection.transport = transport
+        self._connection._client_info["addr"] = "{}:{}".format(*transport.get_extra_info("peername"))
         self.data_received = self._connection.sendall  # type: ignore[method-assign]
 
     def connection_lost(self, error: Exception | None) -> None:

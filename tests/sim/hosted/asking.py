@@ -134,7 +134,7 @@ ANSWERED: dict[str, Callable[[], Any]] = {
     "processors of multiprocessing": multiprocessing.cpu_count,
     "getloadavg": os.getloadavg,
     "tempfile": tempfile.mkdtemp,
-    "stat of /proc": lambda: os.path.exists("/proc/self"),
+    "stat of /sys": lambda: os.path.exists("/sys/fs/cgroup"),
     "get_ident": threading.get_ident,
     "a thread pool": lambda: in_a_thread(time.monotonic),
     "threading.local": own_to_its_thread,
@@ -155,11 +155,13 @@ REFUSED: dict[str, Callable[[], Any]] = {
     "a socket option": lambda: socket.socket().setsockopt(socket.IPPROTO_TCP, socket.TCP_SYNCNT, 1),
     "select on a file": lambda: select.select([0], [], []),
     "/proc": lambda: Path("/proc/uptime").read_text(),
+    "stat of a process": lambda: os.stat("/proc/self"),
+    "busy waiting": lambda: all(iter(time.time, None)),
     "processes": lambda: os.listdir("/proc"),
     "/dev/urandom": lambda: Path("/dev/urandom").read_bytes(),
     "a host outside": lambda: socket.getaddrinfo("example.org", 80),
     "a Unix socket": lambda: socket.socket(socket.AF_UNIX),
-    "epoll": select.epoll,
+    "edge-triggered epoll": lambda: select.epoll().register(socket.socket(), select.EPOLLET),
     "setitimer": lambda: signal.setitimer(signal.ITIMER_VIRTUAL, 1),
 }
 

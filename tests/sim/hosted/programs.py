@@ -4,6 +4,8 @@ What they `say` must not depend on the speed of the computer. One that says "sto
 that says "pause me" is paused for longer than its timeouts.
 """
 
+# mypy: disable-error-code="func-returns-value, misc"
+
 from __future__ import annotations
 
 import asyncio
@@ -303,7 +305,7 @@ def timed_waits_expire_during_a_pause() -> None:
         "recv": receive,
         "select": lambda: select.select([near], [], [], 3 * MOMENT),
     }
-    threads = [spawn(lambda name=name: results.update({name: waits[name]()})) for name in waits]  # type: ignore[misc]
+    threads = [spawn(lambda name=name: results.update({name: waits[name]()})) for name in waits]
     say("pause me")
     attempt(queue.Queue().get, True, 3 * MOMENT)
     for thread in threads:
@@ -423,6 +425,9 @@ def pipe_wakes_select() -> None:
     attempt(os.read, reading, 1)
     later(os.write, writing, b"x")
     say(select.select([reading], [], [])[0] == [reading], os.read(reading, 9))
+    with select.epoll() as poller:
+        poller.register(reading, select.EPOLLIN)
+        say(poller.poll(MOMENT), os.write(writing, b"y"), poller.poll()[0][1], os.read(reading, 9))
     os.close(writing)
     say(os.read(reading, 9))
 
@@ -456,7 +461,7 @@ def files_and_folders() -> None:
             (os.mkdir, "c"), (os.rmdir, "c"), (os.remove, "c"), (os.listdir, "link"), (os.rename, "a", "c"),
             (os.rename, "link", "c"), (os.stat, "link/below"), (os.remove, "link"), (os.remove, "link"),
         ):  # fmt: skip
-            attempt(function, *arguments)  # type: ignore[arg-type]
+            attempt(function, *arguments)
         with tempfile.NamedTemporaryFile("w+", dir=".") as named, tempfile.TemporaryFile(dir=".") as unnamed:
             say(named.write("x"), unnamed.write(b"y"), len(os.listdir()))
 
@@ -479,9 +484,17 @@ def time_zone_follows_the_environment() -> None:
 
 
 @program
+def time_passes_in_a_loop_that_reads_the_clock() -> None:
+    started = time.monotonic()
+    while time.monotonic() < started + MOMENT / 10:
+        pass
+    say(time.monotonic() != time.monotonic())
+
+
+@program
 def replaced_functions_behave_like_those_in_c() -> None:
     class Lease:
-        clock = time.monotonic
+        clock, new_lock = time.monotonic, threading.Lock
 
     @typing.runtime_checkable
     class Named(typing.Protocol):
@@ -489,6 +502,7 @@ def replaced_functions_behave_like_those_in_c() -> None:
 
     import wave  # noqa: F401  any import gives new classes their stable hashes
 
+    say(Lease().new_lock().locked(), sys.__stderr__ is sys.stderr)
     logging.Formatter.converter = time.gmtime
     say(Lease().clock() > 0, copy.deepcopy(time.time) is time.time, functools.partial(time.sleep, 0)())
     say(isinstance(type("Unhashable", (), {"name": "", "__hash__": None})(), Named))

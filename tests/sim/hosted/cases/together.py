@@ -1,0 +1,21 @@
+"""The cases under one name, so that their tests share one fork server."""
+
+from importlib import import_module
+
+for _name in [
+    "background_thread",
+    "careful",
+    "dying_standbys",
+    "exiting",
+    "failing_task",
+    "in_cluster",
+    "kazoo_649",
+    "library_writes",
+    "pod_name",
+    "redis_3847",
+    "releasing",
+    "with_django",
+    "with_fastapi",
+    "with_httpx",
+]:
+    globals()[_name] = import_module(f"tests.sim.hosted.cases.{_name}").SPEC

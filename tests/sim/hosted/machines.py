@@ -1,0 +1,238 @@
+"""Programs on two nodes that look at their machines. What one returns is recorded as its exit."""
+
+from __future__ import annotations
+
+import asyncio
+import concurrent.futures
+import contextlib
+import logging
+import logging.config
+import os
+import platform
+import signal
+import socket
+import ssl
+import sys
+import threading
+import time
+from pathlib import Path
+from typing import Any
+
+import click
+
+from leadersim import leading, node, servers, service
+
+logging.getLogger().addHandler(logging.NullHandler())
+sys.modules["an_alias"] = sys.modules[__name__]  # as requests.packages.urllib3 is one
+LONG = 1000
+
+
+def _accepted() -> socket.socket:
+    """Return an end of a connection from n1 to n2, which is established before 1 s."""
+    if node() == "n2":
+        return socket.create_server(("", 7)).accept()[0]
+    time.sleep(0.5)
+    return socket.create_connection(("n2", 7))
+
+
+def configuration() -> Any:
+    """Change everything that belongs to a process, and look at it after the other node has done the same."""
+    import tabulate
+
+    number = int(node()[1])
+    os.environ.setdefault("MY_NAME", node())
+    vars(tabulate).setdefault("owner", node())
+    logging.config.dictConfig({"version": 1, "loggers": {"urllib3": {"level": 10 * number}}})
+    logger = logging.getLogger("created.later")
+    logger.addHandler(logging.NullHandler())
+    socket.setdefaulttimeout(number)
+    Path("/tmp/owner").write_text(node())
+    time.sleep(1)
+    names = os.environ["HOSTNAME"], os.environ["MY_NAME"], platform.node(), vars(tabulate)["owner"]
+    files = Path("/etc/hostname").read_text().strip(), Path("/tmp/owner").read_text()
+    logs = (
+        len(logging.root.handlers),
+        len(logger.handlers),
+        logging.getLogger("urllib3").level,
+        logger.disabled,
+    )
+    return (
+        {*names, *files},
+        logs,
+        socket.getdefaulttimeout(),
+        sys.modules["an_alias"].configuration is configuration,
+    )
+
+
+def files() -> Any:
+    """Write in four ways at the first start, and return what is left at the second."""
+    if Path("/tmp/synced").exists():
+        return {path.name: path.read_text() for path in map(Path("/tmp").joinpath, NAMES) if path.exists()}
+    kept = [open(f"/tmp/{name}", "w") for name in NAMES[:3]]  # noqa: SIM115
+    for file in kept:
+        file.write("x")
+    kept[0].flush()
+    kept[1].flush()
+    os.fsync(kept[0])
+    Path("/tmp/later").write_text("x")
+    time.sleep(LONG)
+
+
+NAMES = "synced", "flushed", "buffered", "later"
+
+
+def fsync() -> Any:
+    """Return when an fsync that starts at 2 s has finished, and the age of the file then."""
+    time.sleep(2)
+    with open("/tmp/log", "wb", buffering=0) as file:
+        file.write(b"x")
+        os.fsync(file)
+    return round(time.time() - os.path.getmtime("/tmp/log"))
+
+
+def data_during_a_pause() -> Any:
+    """Let n1 wait for 3 s for what n2 sends at 2 s."""
+    peer = _accepted()
+    if node() == "n2":
+        time.sleep(1.5)
+        return peer.send(b"x")
+    peer.settimeout(3)
+    return peer.recv(1)
+
+
+def keep_alive() -> Any:
+    """Return how long n1's connection lasts, with probes after 4 s and then 3 times every 2 s."""
+    peer, started = _accepted(), time.monotonic()
+    peer.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, node() == "n1")
+    for option, value in (socket.TCP_KEEPIDLE, 4), (socket.TCP_KEEPINTVL, 2), (socket.TCP_KEEPCNT, 3):
+        peer.setsockopt(socket.IPPROTO_TCP, option, value)
+    with contextlib.suppress(TimeoutError):
+        peer.recv(1)
+    return round(time.monotonic() - started)
+
+
+def last_words() -> Any:
+    """Let n1 send and exit at once."""
+    peer = _accepted()
+    return (
+        sum(peer.send(b"x") for _ in range(20)) if node() == "n1" else len(peer.recv(99, socket.MSG_WAITALL))
+    )
+
+
+def loopback() -> Any:
+    """Return the errors of connecting to a port on the loopback interface of this node and of the other."""
+    with socket.create_server(("127.0.0.1", 7)):
+        time.sleep(1)
+        errors = [
+            socket.socket().connect_ex((host, 7)) for host in ("localhost", "n2" if node() == "n1" else "n1")
+        ]
+        time.sleep(1)
+    return errors
+
+
+def tls() -> Any:
+    """Let n1 talk TLS, from a thread and from asyncio, to a server that knows nothing of it."""
+
+    async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        writer.write(await reader.read(9))
+        writer.close()
+
+    async def talk() -> Any:
+        if node() == "n2":
+            await (await asyncio.start_server(echo, port=443)).serve_forever()
+        await asyncio.sleep(1)
+        context = ssl.create_default_context()
+        with context.wrap_socket(socket.create_connection(("n2", 443)), server_hostname="n2") as sock:
+            sock.sendall(b"one")
+            first = sock.recv(9)
+        reader, writer = await asyncio.open_connection("n2", 443, ssl=context)
+        writer.write(b"two")
+        return first, await reader.read()
+
+    return asyncio.run(talk())
+
+
+def ignoring_sigterm() -> None:
+    """Run until killed."""
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    time.sleep(LONG)
+
+
+def looking_at_the_clock() -> None:
+    """Lead for 3 s each, one after the other, by a Boolean that depends on the clock."""
+    time.sleep(0 if node() == "n1" else 3.001)
+    until = time.monotonic() + 3
+    leading(lambda: time.monotonic() < until)
+    time.sleep(LONG)
+
+
+def raising() -> None:
+    """Raise in each place that has its own way of losing an exception, and catch some."""
+
+    def fail(error: BaseException) -> None:
+        raise error
+
+    async def task(error: BaseException) -> None:
+        fail(error)
+
+    async def group() -> None:
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(task(ZeroDivisionError("in a group")))
+
+    async def tasks() -> None:
+        held = [
+            asyncio.create_task(each) for each in (task(KeyError("held")), task(KeyError("awaited")), group())
+        ]
+        asyncio.get_running_loop().call_soon(fail, TypeError("in a callback"))
+        await asyncio.sleep(1)
+        await asyncio.gather(held[1], return_exceptions=True)
+        await asyncio.sleep(LONG)
+
+    for error in (
+        IndexError("in a thread"),
+        ConnectionError("of the network"),
+        click.UsageError("of a library"),
+    ):
+        threading.Thread(target=fail, args=(error,)).start()
+    pool = concurrent.futures.ThreadPoolExecutor()
+    pool.submit(fail, ValueError("in a pool"))
+    pool.submit(fail, ValueError("retrieved")).exception()
+    asyncio.run(tasks())
+
+
+def blocked_in_redis() -> Any:
+    """Let n1 wait for an element, which n2 pushes at 2 s."""
+    from redis import Redis
+
+    redis: Any = Redis("redis")
+    if node() == "n1":
+        redis.blpop("list")
+    time.sleep(2)
+    redis.rpush("list", 1)
+    return redis.llen("list"), [client["addr"].partition(":")[0] for client in redis.client_list()]
+
+
+def writing() -> None:
+    """Call a function three times."""
+    from colorsys import rgb_to_hls
+
+    leading(lambda: True)
+    for _ in range(3):
+        rgb_to_hls(0, 0, 0)
+    time.sleep(LONG)
+
+
+def importing(module: str) -> None:
+    """Import a module."""
+    __import__(module)
+
+
+def main(program: str = "", argument: str = "") -> None:
+    """Run the function `program`."""
+    sys.exit(repr(globals()[program](*argument.split())))
+
+
+SPEC = service(main)
+WITH_REDIS = service(main, {"redis": servers.redis})
+WRITING = service(main, writes=["colorsys:rgb_to_hls"])
+MISSPELT = service(main, writes=["colorsys:nothing"])

@@ -1,0 +1,172 @@
+"""Each node is a machine of its own, with a kernel that outlasts pauses and a disk that outlasts crashes."""
+
+from __future__ import annotations
+
+import errno
+from ast import literal_eval
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim.errors import NotSimulated
+from sim.trace.records import Crashed, Followed, ProcessRaised
+
+
+def run(
+    program: str, *faults: dict[str, Any], seed: int = 1, argument: str = "", **keys: Any
+) -> leadersim.Result:
+    """Run a function of `machines.py` on two nodes, which only a fault restarts."""
+    protocol = {
+        "name": "tests.sim.hosted.machines:SPEC",
+        "nodes": 2,
+        "program": program,
+        "argument": argument,
+    }
+    scenario = {"schema": 2, "name": "machines", "description": "Two nodes.", "duration": "40s"}
+    return leadersim.run(
+        scenario | {"protocol": protocol, "nodes": {"restart": "never"}, "faults": list(faults), **keys},
+        seed=seed,
+    )
+
+
+def returned(result: leadersim.Result) -> dict[str, Any]:
+    """Return what the program returned on each node, or the name of its exception."""
+    return {
+        record.node: literal_eval(record.message) if record.exception == "SystemExit" else record.exception
+        for record in result.records
+        if type(record) is ProcessRaised
+    }
+
+
+def test_environment_logging_packages_and_files_belong_to_one_node() -> None:
+    """The handler that the module adds on import is there once, although the simulator imports it too."""
+    assert returned(run("configuration")) == {
+        "n1": ({"n1"}, (1, 1, 10, False), 1, True),
+        "n2": ({"n2"}, (1, 1, 20, False), 2, True),
+    }
+    assert not Path("/tmp/owner").exists()
+
+
+@pytest.mark.parametrize(
+    ("fault", "left"),
+    [
+        ("crash", {"synced": "x", "flushed": "x", "buffered": "", "later": "x"}),
+        ("power_off", {"synced": "x", "flushed": "", "buffered": ""}),
+    ],
+)
+def test_a_crash_loses_buffers_and_a_power_failure_what_was_not_synced(
+    fault: str, left: dict[str, str]
+) -> None:
+    """The page cache belongs to the machine."""
+    assert returned(run("files", {"at": "1s", fault: "n1", "restart_after": "1s"})) == {"n1": left}
+
+
+def test_fsync_waits_for_the_disk() -> None:
+    """It starts at 2 s, and the stall ends at 6 s."""
+    stall = {"at": "1s", "disk": {"of": "n1", "stall": True}, "for": "5s"}
+
+    assert returned(run("fsync", stall)) == {"n1": 4, "n2": 0}
+
+
+def test_data_that_arrives_during_a_pause_beats_the_timeout() -> None:
+    """poll(2) looks at its descriptors before its timeout. The seed decides what a node resumes with."""
+    for seed in range(4):
+        result = run("data_during_a_pause", {"at": "1s", "pause": "n1", "for": "9s"}, seed=seed)
+        assert returned(result)["n1"] == b"x"
+
+
+@pytest.mark.parametrize(("fault", "seconds"), [("freeze", 4 + 3 * 2), ("pause", None)])
+def test_keep_alive_notices_a_frozen_machine_but_not_a_paused_process(
+    fault: str, seconds: int | None
+) -> None:
+    """The time is that of tcp(7)."""
+    assert returned(run("keep_alive", {"at": "1s", fault: "n2", "for": "20s"})).get("n1") == seconds
+
+
+def test_what_was_sent_before_an_exit_arrives() -> None:
+    """The kernel retransmits it."""
+    for seed in range(3):
+        assert returned(run("last_words", seed=seed, network={"loss": "5%"})) == {"n1": 20, "n2": 20}
+
+
+def test_other_nodes_cannot_reach_the_loopback_interface() -> None:
+    """A health endpoint on 127.0.0.1 is a common mistake."""
+    assert returned(run("loopback"))["n1"] == [0, errno.ECONNREFUSED]
+
+
+def test_tls_connects_and_encrypts_nothing() -> None:
+    """The server is a plain one."""
+    assert returned(run("tls")) == {"n1": (b"one", b"two")}
+
+
+def test_a_process_that_ignores_sigterm_is_killed_after_the_grace_period() -> None:
+    """As by a kubelet."""
+    result = run("ignoring_sigterm", {"at": "1s", "stop": "n1", "grace_period": "5s"})
+
+    assert [record.at_ns for record in result.records if type(record) is Crashed] == [6 * 10**9]
+
+
+def test_a_boolean_that_depends_on_the_clock_ends_on_time() -> None:
+    """Even during a pause, and before the successor begins one millisecond later."""
+    result = run("looking_at_the_clock", {"at": "1s", "pause": "n1", "for": "9s"})
+    ends = [record.at_ns / 1e9 for record in result.records if type(record) is Followed]
+
+    assert ends == pytest.approx([3, 6], abs=0.015)
+    assert not result.violations
+
+
+@pytest.mark.parametrize("faults", [[], [{"at": "5s", "crash": "n1"}]], ids=["run ends", "process ends"])
+def test_uncaught_exceptions_are_found_in_threads_tasks_and_pools(faults: list[dict[str, Any]]) -> None:
+    """Only built-in ones other than OSError are violations."""
+    result = run("raising", *faults)
+    found = [record for record in result.records if type(record) is ProcessRaised and record.node == "n1"]
+
+    assert sorted((record.exception, record.message, record.fatal) for record in found) == [
+        ("ConnectionError", "of the network", False),
+        ("IndexError", "in a thread", True),
+        ("KeyError", "'held'", True),
+        ("TypeError", "in a callback", True),
+        ("ValueError", "in a pool", True),
+        ("ZeroDivisionError", "in a group", True),
+        ("click.exceptions.UsageError", "of a library", False),
+    ]
+    assert all(record.traceback.endswith("in fail\n    raise error\n") for record in found)
+    assert [violation.property for violation in result.violations] == ["uncaught_exception"] * 5
+
+
+@pytest.mark.parametrize("module", ["trio", "gevent"])
+def test_other_event_loops_are_refused(module: str) -> None:
+    """With the line that imports them."""
+    with pytest.raises(
+        NotSimulated, match=rf"^n1: {module} is not simulated \(called at .*machines.py:\d+.*; "
+    ):
+        run("importing", argument=module)
+
+
+def test_redis_forgets_the_blocking_command_of_a_killed_client() -> None:
+    """The element stays in the list. CLIENT LIST shows the addresses, which RQ needs."""
+    protocol = {"name": "tests.sim.hosted.machines:WITH_REDIS", "nodes": 2, "program": "blocked_in_redis"}
+    scenario = {
+        "schema": 2,
+        "name": "redis",
+        "description": "Two nodes.",
+        "duration": "5s",
+        "protocol": protocol,
+    }
+    result = leadersim.run(
+        scenario | {"nodes": {"restart": "never"}, "faults": [{"at": "1s", "crash": "n1"}]}
+    )
+
+    assert returned(result) == {"n2": (1, ["10.0.0.2"])}
+
+
+def test_writes_are_counted_however_the_function_was_imported() -> None:
+    """`from colorsys import ...` runs after the function has been wrapped. A wrong name is refused."""
+    scenario = {"schema": 2, "name": "writes", "description": "One node.", "duration": "5s"}
+    protocol = {"name": "tests.sim.hosted.machines:WRITING", "nodes": 1, "program": "writing"}
+
+    assert leadersim.run(scenario | {"protocol": protocol}).writes_accepted == 3
+    with pytest.raises(NotSimulated, match="writes: colorsys:nothing does not exist"):
+        leadersim.run(scenario | {"protocol": protocol | {"name": "tests.sim.hosted.machines:MISSPELT"}})
