@@ -34,9 +34,10 @@ if TYPE_CHECKING:
     from sim.engine.node import Node
 
 _OF_THE_HOST = ("/proc/", "/sys/", "/dev/", "/etc/machine-id/")
-"""Paths that would reveal the real machine. They do not exist, and opening them is refused."""
-_MASKED = ("/proc/sys/", "/sys/")
-"""Those that a hardened container lacks too, so that programs cope if opening them simply fails."""
+"""Paths that would reveal the real machine. They do not exist, and opening them is refused.
+
+The exception is /sys, where programs look for optional things such as cgroups: opening simply fails there.
+"""
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 _inode_numbers = count(1)
 LOCK_POLL_S = 0.01
@@ -163,9 +164,8 @@ class Files:
         return full not in self.system.entries
 
     def _reveals_host(self, full: str) -> bool:
-        is_refused = f"{full}/".startswith(_OF_THE_HOST) and not f"{full}/".startswith(_MASKED)
-        is_refused &= not full.endswith("id_map")  # a kernel without user namespaces has none
-        return is_refused and not _is_probing(self._context)
+        is_of_host = f"{full}/".startswith(_OF_THE_HOST) and not full.startswith("/sys/")
+        return is_of_host and self.is_real(full) and not _is_probing(self._context)
 
     def _mode(self, full: str) -> int:
         """Return the mode of a path, or 0 if it does not exist."""

@@ -69,6 +69,7 @@ class Service:
         program.service = self
         program.state[FileSystem] = files = FileSystem.of(node)
         files.provide("/etc/hostname", f"{host.id}\n", program.wall())
+        files.provide("/proc/sys/kernel/overflowuid", "65534\n", program.wall())  # filelock needs it
         environment = {"HOSTNAME": host.id}
         if api_server is not None:
             address = names.address[names.find(api_server, host.id)[0]]

@@ -539,11 +539,11 @@ class LoopPolicy:
 
     def get_event_loop(self) -> Any:
         """Return the loop of the calling thread. The main thread gets one on demand."""
-        thread: Any = threading.current_thread()
+        thread = threading.current_thread()
         if getattr(thread, "event_loop", None) is None:
             if thread is not threading.main_thread():
                 raise RuntimeError(f"There is no current event loop in thread {thread.name!r}.")
-            thread.event_loop = self.new_event_loop()
+            self.set_event_loop(self.new_event_loop())
         return vars(thread)["event_loop"]
 
     def set_event_loop(self, loop: Any) -> None:
