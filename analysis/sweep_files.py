@@ -106,7 +106,7 @@ def read(folder: Path, table: str, part: Part, kinds: Mapping[str, str]) -> list
             loaded: list[dict[str, Any]] = stored.read(list(kinds)).to_pylist()
     except (OSError, pa.ArrowException, KeyError) as error:
         raise TraceError(f"{path}: damaged: {one_line(error)}") from error
-    lists = [name for name, kind in kinds.items() if kind in ("texts", "ints")]
-    for row in loaded:
-        row.update((name, tuple(row[name] or ())) for name in lists)
+    for name in (name for name, kind in kinds.items() if kind in ("texts", "ints")):
+        for row in loaded:
+            row[name] = tuple(row[name] or ())
     return loaded

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from inspect import signature
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -48,6 +49,7 @@ from analysis.plots.style import save as save
 from analysis.result import Result
 from analysis.summary.distribution import Distribution, Observed
 from analysis.summary.lanes import VISIBLE_IN_LANES, outages, parts, roles, strikes
+from analysis.sweep import Sweep
 from analysis.tables.across_runs import By, configuration_columns, group_columns, grouped
 from analysis.tables.per_run import Source, require, run_columns, sweeps
 from analysis.tables.phase_breakdown import PHASES
@@ -318,13 +320,21 @@ def failover_tail(
 def _failover_times(source: Source, metric: str, by: By) -> dict[str, Distribution]:
     table = tables.durations(source, metric)
     keys = group_columns(table, by)
+    absent: dict[str, Distribution] = {}
+    if by is None and len(table) and isinstance(source, Sweep | str | Path):
+        runs = tables.runs(source)
+        keys = group_columns(runs, by)
+        others = runs.merge(table[keys].drop_duplicates(), how="left", indicator=True).query(
+            "_merge != 'both'"
+        )
+        absent = {label(keys, key): Distribution(metric, "seconds") for key, _ in grouped(others, keys)}
     if by is None and table["fault"].nunique(dropna=False) > 1:
         keys += ["cause", *["fault"] * bool(table.groupby("cause")["fault"].nunique().max() > 1)]
     curves = {}
     for key, rows in grouped(table, keys):
         observed = map(Observed, rows["value_s"].fillna(rows["at_least_s"]), rows["value_s"].isna())
         curves[label(keys, key)] = Distribution(metric, "seconds", {i: [o] for i, o in enumerate(observed)})
-    return curves
+    return curves | absent
 
 
 @styled
@@ -341,7 +351,9 @@ def cdf(
     left = min(value for values in ended for value in values if value) / 1.5 if is_log else 0
     right = longest * (1.5 if is_log else 1.05) or 1
     for number, ((name, row), values) in enumerate(zip(curves.items(), ended, strict=True)):
-        count = len(row.observations)
+        if not (count := len(row.observations)):
+            ax.plot([], [], " ", label=f"{name}: none in any run")
+            continue
         y = np.append(np.arange(len(values) + 1), len(values)) / count
         median, most = (row.format(row.percentile(percentile)) for percentile in ("p50", "max"))
         counted = (

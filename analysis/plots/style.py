@@ -11,6 +11,7 @@ import os
 import re
 from collections.abc import Callable, Sequence
 from functools import wraps
+from textwrap import fill
 from typing import Any, ParamSpec
 
 import matplotlib
@@ -170,7 +171,7 @@ def label(columns: Sequence[str], values: Sequence[Any]) -> str:
     texts = (
         str(v) if c in named else f"{c.rpartition('.')[2]}={v}" for c, v in zip(columns, values, strict=True)
     )
-    return truncated(", ".join(texts) or "all", 70)
+    return truncated(", ".join(texts) or "all", 160)
 
 
 # Drawing helpers ---------------------------------------------------------------------------------
@@ -183,13 +184,13 @@ def line_style(number: int) -> dict[str, Any]:
 
 def bar(ax: Axes, y: int, left: float, width: float, style: tuple[str, str]) -> None:
     """Draw one segment of a horizontal bar. `style` is (fill, hatch)."""
-    fill, hatch = style
-    ax.barh(y, width, 0.65, left=left, color=fill, hatch=hatch, edgecolor="white", linewidth=0.4)
+    color, hatch = style
+    ax.barh(y, width, 0.65, left=left, color=color, hatch=hatch, edgecolor="white", linewidth=0.4)
 
 
 def label_rows(ax: Axes, names: Sequence[str]) -> None:
     """Label the rows of a plot from top to bottom."""
-    ax.set_yticks(range(len(names)), names)
+    ax.set_yticks(range(len(names)), [fill(name, 32) for name in names])
     ax.set_ylim(len(names) - 0.5, -0.5)
     ax.grid(axis="y", visible=False)
 
@@ -199,15 +200,17 @@ def annotate_row(ax: Axes, y: float, text: str) -> None:
     ax.text(1.01, y, text, transform=ax.get_yaxis_transform(), va="center", fontsize=8)
 
 
-def swatch(name: str, fill: str, hatch: str = "") -> Patch:
+def swatch(name: str, color: str, hatch: str = "") -> Patch:
     """Return an entry of a legend. Its edge is as in `bar`, since an SVG stores a pattern per colour."""
-    return Patch(facecolor=fill, hatch=hatch, edgecolor="white", linewidth=0.4, label=name)
+    return Patch(facecolor=color, hatch=hatch, edgecolor="white", linewidth=0.4, label=name)
 
 
 def legend_below(ax: Axes, handles: Sequence[Any], columns: int = 1, title: str = "") -> None:
     """Add a legend below the label of the x axis, where it covers no data."""
     if not handles:
         return
+    for handle in handles:
+        handle.set_label(fill(handle.get_label(), 100))
     figure = figure_of(ax)
     below = ax.transAxes + ScaledTranslation(0, -0.45, figure.dpi_scale_trans)
     ax.legend(

@@ -84,7 +84,7 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[dict[str, str]]:
     """Yield the CDFs of the outages: one of all faults, or in a comparison one for each fault."""
     figures: dict[str, dict[str, Any]] = {}
     for summary, name in names.items():
-        for row in (row for row in summary.by_fault if row.runs):
+        for row in summary.by_fault:
             cause = row.label.partition(" ")[2] if name else "in each outage"
             title = f"Time without an effective leader {cause}"
             curves = figures.setdefault(title, {})

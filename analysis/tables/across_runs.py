@@ -20,17 +20,17 @@ By = str | Sequence[str] | None
 
 
 def configuration_columns(table: pd.DataFrame) -> list[str]:
-    """Return the columns in which the configurations of a table differ, or else `protocol`."""
+    """Return the columns in which the configurations of a table differ."""
     names = [name for name in run_columns(table) if name != "seed"]
-    return [name for name in names if table[name].nunique(dropna=False) > 1] or ["protocol"] * (
-        "protocol" in names
-    )
+    return [name for name in names if table[name].nunique(dropna=False) > 1]
 
 
 def group_columns(table: pd.DataFrame, by: By) -> list[str]:
     """Return the columns that `by` stands for. Raise UserError if the table lacks one."""
     if by is None:
-        return configuration_columns(table)
+        # A configuration may have no rows, so a column with a single value can still tell two apart.
+        constant = ("seed", *["scenario"] * ("scenario" not in configuration_columns(table)))
+        return [name for name in run_columns(table) if name not in constant]
     keys: list[Any] = list(by) if isinstance(by, list | tuple) else [by]
     require(table, keys)
     return keys

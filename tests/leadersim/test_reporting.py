@@ -131,3 +131,12 @@ def test_every_plot_accepts_a_sweep(name: str) -> None:
     vary = {} if name == "lanes" else {"protocol.nodes": [3, 5]}
 
     assert getattr(plots, name)(leadersim.sweep(SCENARIO, seeds=1, vary=vary, jobs=1)).has_data()
+
+
+def test_cdf_names_a_configuration_without_failovers() -> None:
+    """With a timeout longer than the run, there is no leader to crash."""
+    vary = {"protocol.election_timeout": ["[150ms, 300ms]", "[5s, 9s]"]}
+    lines = plots.failover_cdf(leadersim.sweep(SCENARIO, seeds=1, vary=vary, jobs=1)).get_lines()
+
+    assert str(lines[0].get_label()).startswith("raft, election_timeout=[150ms, 300ms]: median")
+    assert lines[1].get_label() == "raft, election_timeout=[5s, 9s]: none in any run"
