@@ -226,7 +226,7 @@ def _over_time(
         return placeholder(axes_or_new(ax), "no runs")
     keys, of_run = group_columns(runs, by), run_columns(changes)
     groups = list(grouped(runs, keys))
-    ax = axes_or_new(ax, 3.0 + 0.18 * len(groups))
+    ax = axes_or_new(ax, 3.0 + 0.3 * len(groups))
     for number, (key, rows) in enumerate(groups):
         steps = (
             changes[[*of_run, "at_s", "step"]].merge(rows[run_columns(rows)]).groupby("at_s")["step"].sum()
@@ -342,7 +342,7 @@ def cdf(
     curves: Mapping[str, Distribution], quantity: str, ax: Axes | None = None, tail: bool = False
 ) -> Axes:
     """Draw the CDF, or its complement, of each distribution of durations. The keys are their labels."""
-    ax = axes_or_new(ax, 3.0 + 0.18 * len(curves))
+    ax = axes_or_new(ax, 3.0 + 0.3 * len(curves))
     if not curves:
         return placeholder(ax, f"no {quantity} was measured")
     ended = [[value for value, censored in row.observations if not censored] for row in curves.values()]
@@ -420,7 +420,7 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
         table, keys = table.head(MAX_FAILOVERS), ["cause"]
         table = table.assign(cause=[f"{row['cause']} at {row['fault_at_s']:.4g} s" for row in rows_of(table)])
     groups = list(grouped(tables.phases(table, keys), keys))
-    ax = axes_or_new(ax, 1.5 + 0.34 * len(groups))
+    ax = axes_or_new(ax, 1.5 + 0.42 * len(groups))
     drawn = set()
     for y, (_, phases) in enumerate(groups):
         left, count, lost = 0.0, phases["failovers"].max(), phases["not_recovered"].max()
@@ -479,7 +479,7 @@ def comparison_forest(source: Source, by: str | None = None, ax: Axes | None = N
     table = source if isinstance(source, pd.DataFrame) and is_table else tables.differences(source, by=by)
     require(table, tables.differences([]).columns)
     table = table[(table["pairs"] > 0) | (table["censored"] > 0)]
-    ax = axes_or_new(ax, 1.2 + 0.3 * max(2, len(table)))
+    ax = axes_or_new(ax, 1.2 + 0.4 * max(2, len(table)))
     if not len(table):
         return placeholder(ax, "nothing to compare: one configuration, or no common seeds")
     others = list(dict.fromkeys(table["other"]))
@@ -498,7 +498,8 @@ def comparison_forest(source: Source, by: str | None = None, ax: Axes | None = N
     ax.axvline(0, color=INK, linewidth=0.8)
     ax.set_xscale("symlog", linthresh=LINEAR_PERCENT, linscale=0.8)  # keeps outliers in check
     ax.xaxis.set_major_formatter(lambda value, _: f"{value:+,.0f}" if value else "0")
-    label_rows(ax, [f"{row['metric'].replace('_', ' ')}: {row['other']}" for row in rows])
+    names = [f"{row['metric'].replace('_', ' ')}: {row['other']}, {row['within']}" for row in rows]
+    label_rows(ax, [name.removesuffix(", ") for name in names])
     ax.margins(x=0.1)
     baseline = table["baseline"].iloc[0]
     interval = ", with 95% confidence interval" * bool(table["low"].notna().any())

@@ -263,11 +263,12 @@ COMPARED = (
     "failed_writes",
     "messages_per_second",
 )
-_DIFFERENCES = {
-    "metric": "string", "unit": "string", "other": "string", "baseline": "string", "pairs": "int64",
-    "unpaired": "int64", "censored": "int64", "baseline_mean": "float64", "other_mean": "float64",
-    "difference": "float64", "low": "float64", "high": "float64", "ratio": "float64", "lower_fraction":
-    "float64", }  # fmt: skip
+_DIFFERENCES = (
+    dict.fromkeys(("metric", "unit", "other", "baseline", "within"), "string")
+    | dict.fromkeys(("pairs", "unpaired", "censored"), "int64")
+    | dict.fromkeys(("baseline_mean", "other_mean", "difference", "low", "high"), "float64")
+    | dict.fromkeys(("ratio", "lower_fraction"), "float64")
+)
 
 
 def differences(
@@ -293,6 +294,7 @@ def differences(
 
         - `metric`, `unit` (string): the metric and its unit.
         - `other`, `baseline` (string): the two values of `by`.
+        - `within` (string): the other settings, if they vary. Each combination has its own rows.
         - `pairs` (integer): pairs in which both runs measured the metric.
         - `unpaired` (integer): pairs in which only one did.
         - `censored` (integer): pairs in which a run ended before the measured duration did. If there are
@@ -330,13 +332,16 @@ def differences(
     if baseline is not None and baseline not in values:
         raise UserError(f"baseline {baseline!r} is not one of {', '.join(values)}")
     shared = [name for name in run_columns(rows) if name != by]
-    sides = {value: _side(rows, by, value, shared) for value in values}
-    differences = [
-        {"other": other, "baseline": first} | _difference(sides[first], sides[other], metric)
-        for other in values
-        if other != first
-        for metric in metrics
-    ]
+    differences = []
+    for within, group in grouped(rows, [name for name in configuration_columns(rows) if name != by]):
+        sides = {value: _side(group, by, value, shared) for value in values}
+        differences += [
+            {"other": other, "baseline": first, "within": ", ".join(map(str, within))}
+            | _difference(sides[first], sides[other], metric)
+            for other in values
+            if other != first
+            for metric in metrics
+        ]
     if not differences:
         return empty(_DIFFERENCES)
     return pd.DataFrame(differences)[[*_DIFFERENCES]].astype(_DIFFERENCES)

@@ -157,11 +157,13 @@ def test_heat_map_does_not_average_around_a_censored_run() -> None:
 def test_forest_has_no_percentage_of_zero() -> None:
     """zab's downtime is 10 s and 20 s below raft's 100 s, or -15 %. Only zab has stale writes."""
     runs = table(downtime=[100, 100, 100, 100, 90, 80, 90, 80.0], stale_writes=[0] * 4 + [3] * 4)
-    ax = plots.comparison_forest(tables.differences(runs, "protocol", metrics=["downtime", "stale_writes"]))
+    ax = plots.comparison_forest(
+        tables.differences(runs[runs["vary.network.loss"] == "0%"], metrics=["downtime", "stale_writes"])
+    )
 
     markers: list[Any] = [each for each in ax.get_lines() if each.get_marker() == "o"]
     assert [marker.get_xydata().tolist() for marker in markers] == [[[-15, 0]]]
-    assert {"-15.0 s (n = 4)", "+3 from 0 (n = 4)"} <= set(texts(ax))
+    assert {"-15.0 s (n = 2)", "+3 from 0 (n = 2)"} <= set(texts(ax))
 
 
 @pytest.mark.parametrize("kind", plots.KINDS)

@@ -43,11 +43,14 @@ def test_run_that_measured_nothing_is_counted_not_averaged() -> None:
 
 
 def test_settings_are_compared_within_each_protocol() -> None:
-    """Varied values other than the one compared belong to what a pair has in common."""
+    """The protocols are not pooled, because their pairs share seeds and are not independent."""
     runs = table(**{"vary.x": ["1", "2", "1", "2"], "seed": 1, "failover_time": [1.0, 4.0, 2.0, 5.0]})
-    found = tables.differences(runs, by="vary.x", baseline="2", metrics=["failover_time"]).iloc[0]
+    found = tables.differences(runs, by="vary.x", baseline="2", metrics=["failover_time"])
 
-    assert (found["other"], found["baseline"], found["pairs"], found["difference"]) == ("1", "2", 2, -3)
+    assert found[["other", "baseline", "within", "pairs", "difference"]].values.tolist() == [
+        ["1", "2", "a", 1, -3],
+        ["1", "2", "b", 1, -3],
+    ]
 
 
 def test_what_cannot_be_compared_is_refused() -> None:
