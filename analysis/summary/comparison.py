@@ -173,7 +173,9 @@ class Comparison:
                 if len(names) <= 4
                 else f"{len(names)} of {len(self.summaries)} configurations"
             )
-            by_names.setdefault("all" if len(names) == len(self.summaries) > 1 else listed, []).append(topic)
+            by_names.setdefault(
+                "every configuration" if len(names) == len(self.summaries) > 1 else listed, []
+            ).append(topic)
         problems = " ".join(f"{_and(topics).capitalize()}: {names}." for names, topics in by_names.items())
         if self.purpose == "sweep":
             return [*filter(None, [problems]), self._range()]

@@ -47,7 +47,7 @@ def events(facts: Facts) -> list[Event]:
 
 
 def _outage(outage: Transition, crashed: bool, is_first: bool) -> Event:
-    """Describe an outage. A fault's first is dated from the fault, which the leader may survive for a time."""
+    """Describe an outage. The first of a fault is dated from the fault, which the leader may outlive."""
     effect, old, fault = f"no leader for {format_duration(outage.duration_ns)}", outage.old.node, outage.fault
     if outage.new is None:
         effect = "no leader again until the run ended"

@@ -55,7 +55,7 @@ class Finding:
         disqualifies: Whether it keeps a configuration from being ranked or recommended.
         topics: For a serious finding, its subjects in a few words each, such as "stale writes".
         detail: Further lines, such as a traceback.
-        metric: For a serious finding, the metric that is above zero in the runs that have it, if there is one.
+        metric: For a serious finding, the metric that is above zero in the runs that have it, if any.
     """
 
     kind: Kind
@@ -231,8 +231,9 @@ class _Writer:
             if timeouts:
                 is_all = timeouts.keys() >= lost.keys()
                 text += f" No fault prevented a leader{'' if is_all else self._in(timeouts)}."
+            worst = max(timeouts or lost or sorted(never), key=lambda s: summary.values("downtime").get(s, 0))
             metric = "not_recovered" if lost else "recovery_timeouts" if timeouts else ""
-            yield Finding("no_leader", text, min(timeouts or lost or never), True, (*sentences,), "", metric)
+            yield Finding("no_leader", text, worst, True, (*sentences,), "", metric)
 
     def untested(self) -> Iterator[Finding]:
         summary = self._summary
@@ -268,7 +269,12 @@ class _Writer:
         if not longest:
             if self._above_zero("not_recovered"):
                 return
-            text = f"the run was stopped during an outage{self._in_rows(rows)}"
+            text = f"the run was stopped during a failover{self._in_rows(rows)}"
+            if self._summary.values("election_time"):
+                row = self._summary.distribution("election_time")
+                p50, most = (row.format(row.percentile(name)) for name in ("p50", "max"))
+                elected = most if self._is_one else f"median {p50}, maximum {most}"
+                text = f"election time: {elected}. The run was stopped before the new leader served"
         elif not self._is_one:
             p50, most = (worst.format(worst.percentile(name)) for name in ("p50", "max"))
             per_run = len(worst.observations) / worst.runs
@@ -308,7 +314,8 @@ class _Writer:
             )
             sentences.append(
                 f"Downtime {_seconds(downtime)} {'in' if self._is_one else 'per run of'} {_seconds(period)} "
-                f"(availability {format_value(fraction, 'fraction')})."
+                f"(availability {format_value(fraction, 'fraction')}"
+                f"{', which counts split brain as available' * bool(self._split_brain)})."
             )
         if failed:
             percentage = format_value(fmean(summary.values("failed_writes").values()), "fraction")
@@ -356,7 +363,7 @@ class _Writer:
                 )
                 yield Finding("margin", text, worst["seed"])
             elif worst["bound"] != "delay" or worst["measured"] >= assumed / 10:  # every run has some delay
-                used.append(f"{name} {measured} of {limit}")
+                used.append(f"{name} {measured} (limit {limit})")
         if used:
             yield Finding("margin", f"Safety margins used: {', '.join(used)}.")
         yield from self._exceptions(fatal=False)

@@ -190,6 +190,7 @@ class Summary:
             self.distribution(m, noun[1], True) for m, noun in ANOMALY_NOUNS.items() if m != "stale_writes"
         ]
         others += [
+            self.distribution("election_time", "election time, longest of each run"),
             self.distribution("acquire_time", "longest wait for a released lock"),
             self.distribution("downtime", "downtime per run"),
             self.distribution("failed_writes", "failed writes"),
@@ -319,11 +320,10 @@ class Summary:
             notes.append(
                 "No workload: only leadership was measured, not service, stale writes or lost writes."
             )
-        missing = [
-            f"{name} needs {needed}" for name, (_, needed) in PERCENTILES.items() if self.runs < needed
-        ]
+        fewest = min((row.runs for row in self.distributions if row.runs), default=self.runs)
+        missing = [f"{name} needs {needed}" for name, (_, needed) in PERCENTILES.items() if fewest < needed]
         if missing and self.runs > 1:
-            notes.append(f"{' runs and '.join(missing)} runs.")
+            notes.append(f"{' runs and '.join(missing)} runs in its row.")
         return notes
 
     def as_dict(self) -> dict[str, Any]:

@@ -160,7 +160,7 @@ class Explanation:
 
         with chdir(self._folder):
             shrunk = Result(**vars(full_trace(diagnosis.minimal, diagnosis.signature)))
-        write_text(path, report([shrunk]))
+        write_text(path, report(self.incident, {"The shrunk test case, whose times differ": shrunk}))
 
     def __str__(self) -> str:
         if self._text is None:

@@ -107,7 +107,8 @@ class Topology:
     def _fault_names(self) -> tuple[str, ...]:
         """Return a distinct phrase for each entry of `faults:`, such as "crash of the leader"."""
         entries = self.scenario.written.get("faults", ())
-        names = [fault.describe(entry) for fault, entry in zip(self.scenario.faults, entries, strict=False)]
+        pairs = zip(self.scenario.faults, entries, strict=False)
+        names = [fault.describe(entry).replace(" | ", " and ") for fault, entry in pairs]
         return tuple(
             name if names.count(name) == 1 else f"{name} (fault {index})" for index, name in enumerate(names)
         )

@@ -133,7 +133,7 @@ def test_a_stale_raft_leader_is_not_split_brain() -> None:
 
     assert (summary.status, summary.runs_with("split_brain_incidents")) == ("pass", 0)
     assert "for 3.0 s (stale leader)" in summary.lines[-2]
-    assert summary.lines[-1] == "Safety margins used: pause 3.0 s of 4.0 s."
+    assert summary.lines[-1] == "Safety margins used: pause 3.0 s (limit 4.0 s)."
 
 
 @pytest.mark.parametrize(
