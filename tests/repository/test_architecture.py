@@ -18,7 +18,14 @@ from tests.support.repository_rules import Source, parse, sources
 PYPROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
 OWN = {"leadersim", "sim", "protocols", "analysis"}
 # Modules that are not named like the distribution that brings them.
-DISTRIBUTIONS = {"yaml": "pyyaml", "pydantic_core": "pydantic", "pytest": "pytest"}
+DISTRIBUTIONS = {
+    "dotenv": "python-dotenv",
+    "hcl": "pyhcl",
+    "prometheus_client": "prometheus-client",
+    "yaml": "pyyaml",
+    "pydantic_core": "pydantic",
+    "pytest": "pytest",
+}
 EXPENSIVE = {"matplotlib", "pandas", "pyarrow", "scipy"}
 
 

@@ -15,9 +15,9 @@ from pathlib import Path
 
 from leadersim.checking.election import Configuration, Location, Metrics
 from leadersim.checking.readers import etcd, hashicorp, kubernetes, unsupported, zookeeper
-from leadersim.checking.readers.documents import RENDER, Budget, Document, Unreadable, parse
+from leadersim.checking.readers.documents import RENDER, UNKNOWN, Budget, Document, Unreadable, parse
 from leadersim.checking.readers.draft import merged
-from leadersim.checking.readers.processes import Process, processes
+from leadersim.checking.readers.processes import processes
 from sim.files import read_file
 
 READERS = (etcd.read, kubernetes.read, zookeeper.read, hashicorp.read, unsupported.read)
@@ -34,7 +34,7 @@ def read(paths: Iterable[str | os.PathLike[str]]) -> Configuration:
     errors: dict[str, list[str]] = {}
     documents: list[Document] = []
     metrics: list[Metrics] = []
-    for path in dict.fromkeys(map(os.fspath, paths)):
+    for path in dict.fromkeys(os.fspath(path) for path in paths):
         file = STDIN if path == "-" else path
         errors[file] = []
         try:
@@ -46,17 +46,12 @@ def read(paths: Iterable[str | os.PathLike[str]]) -> Configuration:
                 documents += parse(whole, errors[file])
         except Unreadable as error:
             errors[file].append(str(error))
-    started: list[Process] = []
-    for document in documents:
-        try:
-            started += processes(document, documents)
-        except Unreadable as error:
-            errors[document.location.file].append(str(error))
-    started = [process for process in started if not process.document.used]
+    started = processes(documents, errors)
     drafts = [draft for reader in READERS for draft in reader(documents, started)]
     files = list(errors)
     drafts.sort(key=lambda draft: (files.index(draft.location.file), draft.location.line))
-    useful = {found.location.file for found in (*drafts, *metrics, *(d for d in documents if d.used))}
+    useful = {draft.location.file for draft in drafts} | {found.location.file for found in metrics}
+    useful |= {document.location.file for document in documents if document.used}
     for file in files:
         if file not in useful and not errors[file]:
             errors[file].append(_nothing_in(file, documents))
@@ -86,9 +81,9 @@ def _text(path: str, file: str) -> str:
 
 
 def _nothing_in(file: str, documents: list[Document]) -> str:
-    lines = (line for document in documents if document.location.file == file for line in document.lines)
-    if any(re.search(r"\{\{-? *(\.Values|include|template)|^__unknown__$", line) for line in lines):
-        return f"{file}: this is an unrendered template; {RENDER}"
+    files = (document for document in documents if document.location.file == file and not document.outer)
+    if any(UNKNOWN in line for document in files for line in document.lines):
+        return f"{file}: found no election in this template; {RENDER}"
     return (
         f"{file}: found no election; pass a manifest or configuration of a Kubernetes controller, etcd, "
         "ZooKeeper, Consul, Vault or Nomad"

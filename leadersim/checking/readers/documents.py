@@ -18,22 +18,27 @@ import yaml
 from leadersim.checking.election import Location
 
 DEPTH_MAX = 100
-STEPS_MAX = 1_000_000
+STEPS_MAX = 600_000
+"""The work for one file: about 200,000 YAML values, 3,000 documents, or 150 KB of other text."""
 UNKNOWN = "__unknown__"
 """What replaces a template expression. It is an ordinary word in every format."""
-RENDER = "render it first, for example with `helm template`"
+RENDER = "render it first (for a chart, with `helm template`)"
 
 _EXPRESSION = re.compile(r"\{\{[^{\n]{0,500}?\}\}|<%=[^<\n]{0,500}?%>")
-_STATEMENT = re.compile(r"(?:\{%|<%(?!=)|%\{|\{\{(?=-? *(?:if|range|else|end)\b))[-~+ ]*(\w*)[^{}<>\n]*[}>]+")
+_STATEMENT = re.compile(
+    r"(?:\{%|<%(?!=)|%\{|\{\{(?=-? *(?:if|range|else|end)\b))[-~+ ]*+(\w*+)[^{}<>\n]*[}>]+"
+)
+_VARIABLE = re.compile(r"\$\{[^{}\n]*\}|\$\w+")
 _YAML = re.compile(r"""---|%YAML|- |\{\s*($|["}])|\[\s*($|\{)|["']?[\w./-]+["']?:(\s|$)""")
 _HCL = re.compile(
-    r'^[ \t]*"?((storage|ha_storage|backend) +"?\w+"?\s*\{|(server|performance)"? *=? *(\{|true|false)'
+    r'^[ \t]*"?((storage|ha_storage|backend) +"?\w+"?\s*\{|(server|performance)"?[ =]*(\{|true|false)'
     r"|(bootstrap_expect|raft_multiplier)\b)",
     re.MULTILINE,
 )
 _RELEVANT = re.compile(
     r"(?i)leader.?elect|lease.?duration|election.timeout|heartbeat.interval|initial.cluster|tickTime|server\.\d"
     r'|ClusterConfiguration|_multiplier|bootstrap_expect|storage"?[ :{]+"|"server"|ExecStart|sentinel monitor'
+    r"|containers:|ETCD_"
 )
 _OPENING = re.compile(r"^ *(```)|^[^#<]*<<-? *['\"]?([A-Z]\w*)")
 
@@ -173,7 +178,7 @@ def parse(document: Document, errors: list[str], depth: int = 0) -> Iterator[Doc
     is_yaml = _YAML.match(next(significant, "")) and not any(x.startswith("```") for x in document.lines)
     starts = [n for n, line in enumerate(document.lines) if is_yaml and n and re.match(r"---(\s|$)", line)]
     for start, end in zip([0, *starts], [*starts, None], strict=True):
-        document.budget.spend(10)
+        document.budget.spend(200)
         part = replace(document, location=document.at(start), lines=document.lines[start:end], trails=[])
         if "kind: CustomResourceDefinition" in part.lines:  # most of a bundle, and never a setting
             continue
@@ -206,8 +211,8 @@ def _masked(lines: list[str]) -> list[str]:
 
 def _as_text(document: Document) -> list[Document]:
     """Parse HCL. From other text, cut out the here-documents and code fences, and return them."""
-    document.budget.spend(sum(map(len, document.lines)) // 2)
-    lines, inner, end = document.lines, [], ""
+    document.budget.spend(4 * sum(len(line) + 1 for line in document.lines))
+    lines, inner, end = document.lines, list[Document](), ""
     for index, line in enumerate(lines):
         if end:
             lines[index] = ""
@@ -231,30 +236,34 @@ def _as_yaml(document: Document) -> list[Document]:
     document.syntax = "tree"
     try:
         document.root = _yaml(document)
-    except Unreadable:
+    except Unreadable as error:
         masked = _masked(document.lines)
-        if masked == document.lines:
+        if masked != document.lines:
+            error.args = (f"{document.location.file}: this is an unrendered template; {RENDER}",)
+        if any(line.strip() == UNKNOWN for line in masked):  # such an expression can add any setting
             raise
-        # An expression on a line of its own can add any setting.
-        template = Unreadable(f"{document.location.file}: this is an unrendered template; {RENDER}")
-        if any(line.strip() == UNKNOWN for line in masked):
-            raise template from None
-        document.lines = masked
+        document.lines = [_VARIABLE.sub(UNKNOWN, line) for line in masked]
         try:
             document.root = _yaml(document)
         except Unreadable:
-            raise template from None
+            raise error from None
     inner = []
     for trail in _walk((("", document.root),), set()):
         key, node = trail[-1]
         text = re.sub(r"^\w+=(?=\{)", "", node.text)  # NAME={...} in a list of variables
         if node.keys:
             document.trails.append(trail)
-        elif ("\n" in text or text.startswith("{")) and key not in ("command", "args", "entrypoint"):
+        elif (node.source or "\n" in text or text.startswith("{")) and key not in (
+            "command",
+            "args",
+            "entrypoint",
+        ):
             is_block = bool(node.source) and "|" in node.source[0] and document.has_lines
             location = replace(node.location, line=node.location.line + is_block)
-            child = Document(key, location, text.split("\n"), document.budget, has_lines=is_block)
-            if trail[max(0, len(trail) - 2)][1]["enabled"].text != "false":
+            parent = trail[max(0, len(trail) - 2)][1]
+            name = parent["path"].text.rpartition("/")[2] or key  # cloud-init's write_files
+            child = Document(name, location, text.split("\n"), document.budget, has_lines=is_block)
+            if parent["enabled"].text != "false":
                 inner.append(replace(child, outer=document.outer + trail))
     return inner
 
@@ -275,16 +284,19 @@ def _walk(trail: Trail, seen: set[Node]) -> Iterator[Trail]:
 def _yaml(document: Document) -> Node:
     """Build the tree from events, because PyYAML's own composer overflows the stack on deep nesting."""
     events = yaml.parse("\n".join(document.lines), Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader))
-    anchors: dict[str, Node] = {}
+    anchors: dict[str | None, tuple[Node, int]] = {}  # each with the steps that it took
 
     def build(event: Any, depth: int) -> Node:
-        document.budget.spend(2)
+        before = document.budget.steps
+        document.budget.spend(2 + depth // 8 + len(getattr(event, "value", "")) // 16)
         first, last = event.start_mark.line, event.end_mark.line
         node = Node(location=document.at(first))
         if depth > DEPTH_MAX:
             raise Unreadable(f"{node.location}: nested too deeply to be a configuration file")
         if isinstance(event, yaml.AliasEvent):
-            return anchors.get(event.anchor) or node.saying(UNKNOWN)
+            node, steps = anchors.get(event.anchor, (node.saying(UNKNOWN), 0))
+            document.budget.spend(steps)
+            return node
         if isinstance(event, yaml.ScalarEvent):
             is_null = event.implicit[0] and event.value in ("~", "null")
             node.text = UNKNOWN if re.match(r"![^!]", event.tag or "") else "" if is_null else event.value
@@ -293,8 +305,8 @@ def _yaml(document: Document) -> Node:
             while not isinstance(child := next(events), yaml.CollectionEndEvent):
                 node.items.append(build(child, depth + 1))
             if isinstance(event, yaml.MappingStartEvent):
-                _pair_up(node, document.budget)
-        anchors[event.anchor] = node
+                _pair_up(node)
+        anchors[event.anchor] = node, before - document.budget.steps
         return node
 
     try:
@@ -305,7 +317,7 @@ def _yaml(document: Document) -> Node:
     return roots[0] if roots else Node()
 
 
-def _pair_up(node: Node, budget: Budget) -> None:
+def _pair_up(node: Node) -> None:
     """Turn alternating keys and values into a mapping."""
     items, node.items = node.items, []
     for key, value in zip(items[::2], items[1::2], strict=True):
@@ -314,8 +326,8 @@ def _pair_up(node: Node, budget: Budget) -> None:
         if key.text != "<<":
             node.keys[key.text] = value
         for merged in value.each if key.text == "<<" else ():
-            budget.spend(len(merged.keys) + len(node.keys) + 1)
-            node.keys = merged.keys | node.keys
+            for name, inherited in merged.keys.items():
+                node.keys.setdefault(name, inherited)
 
 
 def _hcl(document: Document) -> Node:
@@ -326,38 +338,39 @@ def _hcl(document: Document) -> Node:
     from hcl.lexer import Lexer  # imported late: few files need it
 
     lexer = Lexer()
-    lexer.input(re.sub(r"\$\{[^{}\n]*\}|\$\w+", UNKNOWN, "\n".join(document.lines)))
+    lexer.input(_VARIABLE.sub(UNKNOWN, "\n".join(document.lines)))
     tokens = (token for token in iter(lexer.token, None) if token.type != "COMMA")
-
-    def value(token: Any, depth: int) -> Node:
-        node = Node(location=document.at(token.lineno - 1))
-        if depth > DEPTH_MAX:
-            raise ValueError
-        if token.type == "LEFTBRACE":
-            while (key := next(tokens)).type != "RIGHTBRACE":
-                attribute(node, key, depth + 1)
-        elif token.type == "LEFTBRACKET":
-            while (item := next(tokens)).type != "RIGHTBRACKET":
-                node.items.append(value(item, depth + 1))
-        else:
-            node.text = str(token.value).lower() if token.type == "BOOL" else str(token.value)
-        return node
-
-    def attribute(block: Node, key: Any, depth: int) -> None:
-        token = next(tokens)
-        if key.type not in ("IDENTIFIER", "STRING") or depth > DEPTH_MAX:
-            raise ValueError
-        if token.type in ("IDENTIFIER", "STRING"):  # the label of a block
-            attribute(child := Node(location=document.at(key.lineno - 1)), token, depth + 1)
-        else:
-            child = value(next(tokens) if token.type == "EQUAL" else token, depth)
-        block.keys.setdefault(key.value, Node(location=child.location)).items.extend(child.items or [child])
 
     root = Node(location=document.location)
     try:
         for key in tokens:
-            attribute(root, key, 0)
-    except (ValueError, StopIteration, IndexError):
+            _hcl_attribute(root, key, tokens, document)
+    except (ValueError, StopIteration, IndexError, RecursionError):
         remedy = RENDER if UNKNOWN in "".join(document.lines) else "correct this line"
         raise Unreadable(f"{document.at(lexer.lex.lineno - 1)}: not valid HCL; {remedy}") from None
     return root
+
+
+def _hcl_attribute(block: Node, key: Any, tokens: Iterator[Any], document: Document) -> None:
+    """Add `key = value` or `key "label" { ... }` to a block. A key may repeat, so each has a list."""
+    token = next(tokens)
+    if key.type not in ("IDENTIFIER", "STRING"):
+        raise ValueError
+    if token.type in ("IDENTIFIER", "STRING"):
+        _hcl_attribute(child := Node(location=document.at(key.lineno - 1)), token, tokens, document)
+    else:
+        child = _hcl_value(next(tokens) if token.type == "EQUAL" else token, tokens, document)
+    block.keys.setdefault(key.value, Node(location=child.location)).items.extend(child.items or [child])
+
+
+def _hcl_value(token: Any, tokens: Iterator[Any], document: Document) -> Node:
+    node = Node(location=document.at(token.lineno - 1))
+    if token.type == "LEFTBRACE":
+        while (key := next(tokens)).type != "RIGHTBRACE":
+            _hcl_attribute(node, key, tokens, document)
+    elif token.type == "LEFTBRACKET":
+        while (item := next(tokens)).type != "RIGHTBRACKET":
+            node.items.append(_hcl_value(item, tokens, document))
+    else:
+        node.text = str(token.value).lower() if token.type == "BOOL" else str(token.value)
+    return node

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
+from typing import Any
 
 from leadersim.checking.election import Election, Location, Origin, Setting, Status, Unit
 from leadersim.checking.readers.documents import RENDER, printable
@@ -66,6 +67,11 @@ class Draft:
     status: Status = "ok"
     reason: str = ""
 
+    @property
+    def values(self) -> dict[str, Any]:
+        """The values so far, as arguments for the protocol's parameters."""
+        return {key: setting.value for key, setting in self.settings.items()}
+
     def refuse(self, status: Status, reason: str) -> Draft:
         """Record why it cannot be simulated. The first reason stands."""
         if self.status == "ok":
@@ -107,17 +113,17 @@ class Draft:
 
     def validate(self, check: Callable[..., Iterable[str]]) -> Draft:
         """Apply the protocol's rules to the values, and report the first broken one in the file's names."""
-        values = {key: setting.value for key, setting in self.settings.items()}
-        for problem in check(**values) if self.status == "ok" else ():
+        for problem in check(**self.values) if self.status == "ok" else ():
             named = [setting for key, setting in self.settings.items() if key in problem]
             for key, setting in self.settings.items():
-                problem = re.sub(rf"(?<![\w.]){key}\b", setting.name, problem)
+                problem = problem.replace(key, setting.name)
             if guessed := [setting.spelled() for setting in named if setting.origin == "guessed"]:
                 why = f"the usual {' and '.join(guessed)} does not fit the other timers"
-                return self.refuse("unresolved", f"{why}; add the program's real value to the file")
+                return self.refuse("unresolved", f"{why}; pass a file with the real value")
             timers = named or [setting for setting in self.settings.values() if setting.unit != "flag"]
+            problem = re.sub(r"^etcd requires", "it requires", re.split(", or |; ", problem)[0])
             names = " or ".join(f"{setting.name} ({setting.source})" for setting in timers)
-            return self.refuse("invalid", f"{problem.partition(', or ')[0]}; change {names}")
+            return self.refuse("invalid", f"{problem}; change {names}")
         return self
 
     def adjust(self, key: str, used: int) -> None:
@@ -149,6 +155,6 @@ def merged(drafts: Iterable[Draft]) -> Iterator[Election]:
                 notes.append(f"{member.name or member.location} differs, which is not simulated: {listed}")
         names = list(dict.fromkeys(member.name for member in members if member.name))
         yield Election(
-            usual.system, ", ".join(names[:5]), members[0].location, usual.program, usual.variant, usual.settings,
-            usual.members, usual.members_at_least, usual.status, usual.reason, tuple(notes),
+            usual.system, ", ".join(names[:5]), members[0].location, usual.program, usual.variant,
+            usual.settings, usual.members, usual.members_at_least, usual.status, usual.reason, tuple(notes),
         )  # fmt: skip

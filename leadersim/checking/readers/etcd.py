@@ -29,7 +29,7 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
     """Yield a draft for each member of an etcd cluster."""
     files = [document for document in documents if document.root.keys.keys() & _FILE_KEYS]
     for process in processes:
-        if process.runs(r"etcd(-v?[\d.]+|-amd64|-arm64)?|\w+-(coreos-)?etcd") and not process.flag("version"):
+        if _is_member(process):
             yield _of_process(process, files)
     for document in files:
         if not document.used:
@@ -39,6 +39,13 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
             if entries := _ansible(trail[-1][1].keys):
                 draft = Draft("etcd", document.label, trail[-1][1].location, "ansible")
                 yield _read(draft, entries, "etcd_{}", KEYED)
+
+
+def _is_member(process: Process) -> bool:
+    if process.flag("listen-peer-urls") or process.runs(r"(coreos-)?etcd(-v?[\d.]+|-amd64|-arm64)?"):
+        return not process.flag("version", "help", "h")
+    is_configured = any(process.variable(_variable(name)) for name in (*NAMES[:-1], "listen-peer-urls"))
+    return bool(is_configured or process.flag("election-timeout")) and not process.executable
 
 
 def _ansible(keys: dict[str, Node]) -> dict[str, Entry]:
@@ -71,15 +78,19 @@ def _of_process(process: Process, files: list[Document]) -> Draft:
             return _read(draft, _keys(document), "{}", KEYED, process)
         return _read(draft, {}, "{}", KEYED, process, in_file(config.node.text))
     for name in filter(variables.__contains__, flags):
-        # `--name=${ETCD_NAME}` is the usual way to write a unit for etcd 3.2 and earlier, which allowed both.
-        if (process.version or (0, 0)) >= (3, 3) or flags[name].node.text != variables[name].node.text:
-            both = " and ".join(f"{e.name} (line {place(e).line})" for e in (flags[name], variables[name]))
+        both = " and ".join(f"{e.name} (line {place(e).line})" for e in (flags[name], variables[name]))
+        # Units for older releases have `--initial-cluster=${ETCD_INITIAL_CLUSTER}`, and
+        # a script may not export its variables.
+        is_certain = process.version >= (3, 4) if process.version else name in UNITS
+        if is_certain and not process.is_in_script:
             draft.refuse("invalid", f"both {both} are set; remove one")
         else:
-            draft.notes.append(f"etcd 3.4 and later do not start with both --{name} and {_variable(name)}")
+            draft.notes.append(f"etcd 3.4 and later do not start with both {both}")
     prefix, template = process.flag_style
     pattern = f"{prefix}{{}}"
-    if not flags.keys() & UNITS.keys() and (variables or process.installer == "environment"):
+    if not flags.keys() & UNITS.keys() and (
+        variables or process.installer == "environment" or (process.variables and not process.flags)
+    ):
         pattern, template = "ETCD_{}", process.variable_template
     elsewhere = process.more_flags or process.more_variables
     return _read(draft, variables | flags, pattern, template, process, elsewhere)
@@ -118,7 +129,7 @@ def _read(
     _count_members(draft, entries, process)
     draft.validate(lambda **values: SPEC.check(ClusterParameters(**values)))
     if draft.status == "ok":
-        raft = ClusterParameters(**{key: setting.value for key, setting in draft.settings.items()}).raft
+        raft = ClusterParameters(**draft.values).raft
         draft.adjust("election_timeout", raft.election_ticks * raft.tick)
     return draft
 
@@ -137,7 +148,7 @@ def _count_members(draft: Draft, entries: dict[str, Entry], process: Process | N
     if len(pairs) > 1:
         draft.cluster = frozenset(pairs)
     if names and is_plain and (state == "existing" or is_static_pod):
-        draft.members_at_least = len(names)
+        draft.members, draft.members_at_least = process.replicas if process else None, len(names)
     elif names and is_plain:
         draft.members = len(names)
     elif process:

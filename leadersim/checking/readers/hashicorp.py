@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import PurePath
 
 from leadersim.checking.readers.documents import Document, replicas
@@ -16,12 +18,29 @@ OTHER_LOCKS = ("consul", "dynamodb", "etcd", "gcs", "mysql", "postgresql", "span
 """Vault's storage backends other than Raft."""
 
 
+_HCL = "{name} = {value}"
+_CLIENT = "this agent is not a server; pass the configuration of a server"
+
+
 def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
     """Yield a draft for each server's configuration."""
-    # Other YAML uses the same common words, so only HCL and JSON count.
-    files = [d for d in documents if d.syntax == "hcl" or (d.root and "".join(d.lines).lstrip()[:1] == "{")]
+    files = [document for document in documents if document.syntax == "hcl" or _is_json(document)]
+    # Operators take the same in YAML, where a common word such as `server` does not identify it.
+    files += [
+        replace(document, root=node, outer=document.outer + trail)
+        for document in documents
+        for trail in document.trails[_is_json(document) :]
+        if (node := trail[-1][1]).all("storage", "raft") or node.all("performance", "raft_multiplier")
+    ]
+    charts = {
+        document.location.file
+        for document in files
+        if document.outer and document.root.all("storage", "raft")
+    }
     for document in files:
-        yield from _vault(document)
+        # Vault's chart has a configuration for each mode, and uses that of Raft if it is enabled.
+        if document.location.file not in charts or document.root.all("storage", "raft"):
+            yield from _vault(document)
         if any(block["enabled"] or block["raft_multiplier"] for block in document.root.all("server")):
             yield _nomad(document)
     yield from _consul(files, processes)
@@ -33,8 +52,12 @@ def _last(documents: list[Document], *path: str) -> Entry | None:
     return Entry(path[-1], found[-1][1], _template(found[-1][0])) if found else None
 
 
+def _is_json(document: Document) -> bool:
+    return document.syntax == "tree" and "".join(document.lines[:100]).lstrip().startswith("{")
+
+
 def _template(document: Document) -> str:
-    return {"hcl": "{name} = {value}", "tree": '"{name}": {value}'}.get(document.syntax, KEYED)
+    return _HCL if document.syntax == "hcl" else '"{name}": {value}' if _is_json(document) else KEYED
 
 
 def _read(draft: Draft, documents: list[Document], *block: str, elsewhere: str = "") -> Draft:
@@ -43,11 +66,15 @@ def _read(draft: Draft, documents: list[Document], *block: str, elsewhere: str =
     entry = _last(documents, *block, key)
     if entry and entry.node.text == "0" and draft.system == "nomad":
         entry = None
-    template = _template(documents[0]) if documents else "{name} = {value}"
+    template = _template(documents[0]) if documents else _HCL
     draft.take(key, entry, unwritten(key, getattr(spec.parameters(), key), "count", template), elsewhere)
     if misplaced := _last(documents, key):
         draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
-    draft.cluster = (draft.members, draft.members_at_least, _folder(documents[0]) if documents else None)
+    draft.cluster = (
+        draft.members,
+        draft.members_at_least,
+        _folder(documents[0]) if documents else draft.location.file,
+    )
     return draft.validate(lambda **values: spec.check(spec.parameters(**values)))
 
 
@@ -74,67 +101,58 @@ def _vault(document: Document) -> Iterator[Draft]:
 
 def _nomad(document: Document) -> Draft:
     expected, enabled = (_last([document], "server", key) for key in ("bootstrap_expect", "enabled"))
-    draft = Draft(
-        "nomad", document.label, document.location, "Nomad", members=expected and expected.node.count or None
-    )
+    draft = Draft("nomad", document.label, document.location, "Nomad", members=_count(expected))
     if enabled and enabled.node.text == "false":
-        return draft.refuse("disabled", "this agent is not a server; pass the configuration of a server")
+        return draft.refuse("disabled", _CLIENT)
     return _read(draft, [document], "server")
 
 
 def _consul(files: list[Document], processes: list[Process]) -> Iterator[Draft]:
     """Yield the servers. Consul merges the files of a folder, so those without `server` apply to all."""
-    paths = ("bootstrap_expect",), ("performance", "raft_multiplier")
-    agents = {document: entry for document in files if (entry := _last([document], "server"))}
-    parts = [d for d in files if d not in agents and any(_last([d], *path) for path in paths)]
-
-    def server(draft: Draft, documents: list[Document], expected: Entry | None, elsewhere: str = "") -> Draft:
-        for document in documents:
-            document.used = True
-        expected = expected or _last(documents, "bootstrap_expect")
-        draft.members = (expected.node.count if expected else None) or None
-        return _read(draft, documents, "performance", elsewhere=elsewhere)
-
+    paths = ("server",), ("bootstrap_expect",), ("performance", "raft_multiplier")
+    files = [document for document in files if any(_last([document], *path) for path in paths)]
+    parts = [document for document in files if not _last([document], "server")]
     for process in processes:
-        if (process.runs("consul") or (process.executable == "agent" and "consul" in process.image)) and (
-            process.flag("server") or process.flag("config-file", "config-dir")
-        ):
-            config = process.flag("config-file", "config-dir")
-            path = config.node.text if config else ""
-            inline = [
-                d
-                for d in [*agents, *parts]
-                if _folder(d) in (_folder(process.document), process.location.file)
-            ]
-            documents = process.files([*agents, *parts], path) or inline
-            if process.flag("server") and not any(d in agents for d in documents):
-                elsewhere = (
-                    in_file(path)
-                    if config and not documents
-                    else "may be set by -hcl; pass it as a file" * bool(process.flag("hcl"))
-                )
-                yield server(
-                    Draft("consul", process.name, process.location),
-                    documents,
-                    process.flag("bootstrap-expect"),
-                    elsewhere,
-                )
-            elif not documents:
-                yield Draft("consul", process.name, process.location, "Consul").refuse(
-                    "unresolved", f"raft_multiplier {in_file(path)}"
-                )
-    for document, entry in agents.items():
+        if process.runs("consul") or (process.executable == "agent" and "consul" in process.image):
+            yield from _consul_process(process, files)
+    for document in sorted(files, key=parts.__contains__):
         draft = Draft("consul", document.label, document.location, "Consul")
-        if entry.node.text == "false":
-            yield draft.refuse("disabled", "this agent is not a server; pass the configuration of a server")
-        else:
-            yield server(
-                draft,
-                [d for d in files if d is document or (d in parts and _folder(d) == _folder(document))],
-                None,
-            )
-    for document in parts:
-        if not document.used:
-            draft = Draft("consul", document.label, document.location)
-            draft.notes.append("the file does not say `server = true`; it is read as that of a server")
-            yield server(draft, [d for d in parts if _folder(d) == _folder(document)], None)
+        role = _last([document], "server")
+        if role and role.node.text == "false" and not document.used:
+            yield draft.refuse("disabled", _CLIENT)
+        elif not document.used:
+            draft.notes += [] if role else ["the file does not say `server = true`; it is read as a server's"]
+            beside = [d for d in files if d is document or (d in parts and _folder(d) == _folder(document))]
+            yield _consul_server(draft, beside)
+
+
+def _consul_process(process: Process, files: list[Document]) -> Iterator[Draft]:
+    config = process.flag("config-file", "config-dir")
+    mounted = (name for name in process.mounts if re.search(r"\.(json|hcl)$|^config$", name))
+    path = config.node.text if config else next(mounted, "")
+    places = [node.location for node in process.variables.values()]
+    inline = [file for file in files if any(node.location in places for _, node in file.outer[-1:])]
+    beside = [
+        file for file in files if path and _folder(file) in (_folder(process.document), process.location.file)
+    ]
+    documents = process.files(files, path) + inline or beside
+    role, expected = _last(documents, "server"), process.flag("bootstrap-expect")
+    elsewhere = in_file(path) if path and not documents else ""
+    if any(flag.name.endswith("-hcl") and "raft_multiplier" in flag.node.text for flag in process.flags):
+        elsewhere = "is set by -hcl; pass that text as a file"
+    is_server = process.flag("server") or expected or (role and role.node.text != "false")
+    if is_server or (elsewhere and not process.image):
+        yield _consul_server(Draft("consul", process.name, process.location), documents, expected, elsewhere)
+
+
+def _consul_server(
+    draft: Draft, documents: list[Document], expected: Entry | None = None, elsewhere: str = ""
+) -> Draft:
+    for document in documents:
+        document.used = True
+    draft.members = _count(expected or _last(documents, "bootstrap_expect"))
+    return _read(draft, documents, "performance", elsewhere=elsewhere)
+
+
+def _count(entry: Entry | None) -> int | None:
+    return entry.node.count or None if entry else None

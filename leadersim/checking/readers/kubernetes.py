@@ -3,20 +3,22 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from leadersim.checking.election import Unit
 from leadersim.checking.readers.documents import Document, Node, Trail, dotted, printable, replicas
 from leadersim.checking.readers.draft import Draft, unwritten, value_of
-from leadersim.checking.readers.processes import KEYED, Entry, Process, basename, in_file
+from leadersim.checking.readers.processes import KEYED, Entry, Process, basename, image_of, in_file
 from protocols.api import SECOND
 from protocols.lease.kubernetes import PRESETS, KubernetesParameters, check
 
 TIMERS = ("lease_duration", "renew_deadline", "retry_period")
 _ELECT = tuple(f"leader-elect-{key.replace('_', '-')}" for key in TIMERS)
 _ELECTION = tuple(name.replace("elect", "election") for name in _ELECT)
-_FIELDS = ("leaseDuration", "renewDeadline", "retryPeriod")
+_KEYS = (("leaseDuration", KEYED), ("renewDeadline", KEYED), ("retryPeriod", KEYED))
+_WRITE_OUT = "pass a file with a leaderElection block that has leaseDuration, renewDeadline and retryPeriod"
+
+Blocks = dict[Document, list[tuple[Trail, str, list[Entry]]]]
 
 
 class Program(NamedTuple):
@@ -35,20 +37,26 @@ class Program(NamedTuple):
 PROGRAMS = (
     Program("kube-scheduler", r"kube.?scheduler", "kube-scheduler"),
     Program("kube-controller-manager", r"kube.?controller.?manager", "kube-controller-manager"),
-    Program("cloud-controller-manager", r"cloud-controller-manager", "kube-controller-manager"),
+    Program("cloud-controller-manager", r"cloud-controller-manager|cloud-provider-\w+(:|$)",
+            "kube-controller-manager"),
     # cert-manager: internal/apis/config/shared/v1alpha1/defaults.go and cmd/*/app/controller.go
-    Program("cert-manager", r"cert-manager-controller|controller\.config\.cert-manager", "client-go",
-            flags=_ELECTION, timers=(60, 40, 15)),
-    Program("cainjector", r"cainjector", "controller-runtime", flags=_ELECTION, timers=(60, 40, 15), releases=True),
+    Program("cert-manager", r"cert-manager-controller|controller\.config\.cert-manager",
+            "client-go", flags=_ELECTION, timers=(60, 40, 15)),
+    Program("cainjector", r"cainjector",
+            "controller-runtime", flags=_ELECTION, timers=(60, 40, 15), releases=True),
     # kubernetes-csi/csi-lib-utils: standardflags/flags.go and leaderelection/leader_election.go
     Program("CSI sidecar", r"(csi|external)-(provisioner|attacher|resizer|snapshotter)|snapshot-controller"
-            r"|external-health-monitor-controller", "client-go", "leader-election", False, _ELECTION, (15, 10, 5), False),
+            r"|external-health-monitor-controller",
+            "client-go", "leader-election", False, _ELECTION, (15, 10, 5), False),
     # fluxcd/pkg: runtime/leaderelection/leaderelection.go
-    Program("Flux", r"fluxcd/([\w-]+-controller|source-watcher)", "controller-runtime",
-            "enable-leader-election", False, _ELECTION, (35, 30, 5), True),
+    Program("Flux", r"fluxcd/([\w-]+-controller|source-watcher)",
+            "controller-runtime", "enable-leader-election", False, _ELECTION, (35, 30, 5), True),
+    # kubernetes/ingress-nginx: pkg/flags/flags.go and internal/ingress/controller/status.go
+    Program("ingress-nginx", r"ingress-nginx/controller",
+            "client-go", flags=("election-ttl",), timers=(30,), releases=False),
     # kube-vip: cmd/kube-vip.go and pkg/election/election.go
     Program("kube-vip", r"kube-vip(-iptables)?($|[:@])", "client-go", "leaderElection", False,
-            ("leaseDuration", "leaseRenewDuration", "leaseRetry"), (15, 10, 2)),
+            timers=(15, 10, 2)),
 )  # fmt: skip
 _OTHER = Program("", "", "controller-runtime", flags=())
 _VIP_BEFORE_1_1 = (5, 3, 1)
@@ -57,13 +65,14 @@ _VIP_VARIABLES = ("vip_leaseduration", "vip_renewdeadline", "vip_retryperiod")
 # Authors name these freely, so the patterns apply to names in lower case and without separators.
 _START = r"(.*(leader|elect|election)|vip)?"
 _NAMES = {
-    "lease_duration": rf"{_START}leaseduration(seconds)?|.*leaderelect(ion)?(duration|lease)",
+    "lease_duration": rf"{_START}leaseduration(seconds)?|.*leaderelect(ion)?(duration|lease)|electionttl",
     "renew_deadline": rf"{_START}(lease)?renew(deadline|duration)(duration|seconds)?",
     "retry_period": rf"{_START}((lease)?retryperiod(duration|seconds)?|leaseretry)",
     "release_on_cancel": rf"{_START}releaseoncancel",
     "switch": r"(.*enable|use)?leaderelect(ion)?(enabled?)?|.*leaderelect(ion)?enabled?|vipleaderelection",
     "off": r"(disable|no)leaderelect(ion)?",
 }
+_READ_AS_PROCESSES = ("extraArgs", "extra_args", "args", "environment", "env", "extraEnv", "containers")
 _ABOUT_ELECTION = re.compile("leaderelect|renewdeadline")
 
 
@@ -72,35 +81,33 @@ def _plain(name: str) -> str:
 
 
 def _known(text: str) -> Program:
-    return next((program for program in PROGRAMS if re.search(program.pattern, text, re.IGNORECASE)), _OTHER)
+    return next(
+        (program for program in PROGRAMS if re.search(program.pattern, text[:1000], re.IGNORECASE)), _OTHER
+    )
 
 
 def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
     """Yield the elections of processes, then those of the blocks that no process reads, and of Leases."""
-    blocks = {document: list(_blocks(document)) for document in documents if document.trails}
+    blocks = {document: found for document in documents if (found := list(_blocks(document)))}
     for process in processes:
-        yield from _of_process(process, {document: found for document, found in blocks.items() if found})
+        yield from _of_process(process, blocks)
     for document, found in blocks.items():
         for trail, prefix, entries in () if document.used else found:
             root = trail[0][1]
-            program = _known(f"{prefix} {root['apiVersion'].text} {root['kind'].text} {_image(trail)}")
+            image = next(filter(None, (image_of(node) for _, node in reversed(trail))), "")
+            program = _known(f"{prefix} {root['apiVersion'].text} {root['kind'].text} {image}")
             name = document.owner or printable(root["metadata"]["name"].text) or dotted(trail) or program.name
             draft = Draft("kubernetes", name, trail[-1][1].location, members=replicas(document.outer + trail))
-            yield _read(draft, program._replace(is_on=True), entries, _FIELDS, KEYED)
+            yield _read(draft, program._replace(is_on=True), entries)
+    for document in documents:
         yield from _leases(document)
-
-
-def _image(trail: Trail) -> str:
-    """Return the image that is nearest to a block of Helm values."""
-    image = next(filter(None, (node["image"] for _, node in reversed(trail))), Node())
-    return image.text or image["repository"].text
 
 
 def _blocks(document: Document) -> Iterator[tuple[Trail, str, list[Entry]]]:
     """Yield the mappings with settings. Ansible variables are grouped by what precedes `leader_elect`."""
     for trail in document.trails:
         key, node = trail[-1]
-        if any(name in ("extraArgs", "extra_args", "args", "environment", "containers") for name, _ in trail):
+        if any(name in _READ_AS_PROCESSES for name, _ in trail):
             continue
         is_block = bool(re.fullmatch(r"leaderelect(ion)?(config|configuration)?", _plain(key)))
         groups: dict[str, list[Entry]] = {}
@@ -111,11 +118,16 @@ def _blocks(document: Document) -> Iterator[tuple[Trail, str, list[Entry]]]:
                 groups.setdefault(prefix, []).append(Entry(name, value, KEYED))
         for prefix, entries in groups.items():
             timers = [entry for key in TIMERS if (entry := _last(entries, key))]
-            is_switched = is_block and (_last(entries, "switch") or node["resourceName"])
+            is_switched = is_block and (_last(entries, "switch") or node["resourceName"] or node["namespace"])
             if is_switched or any(is_block or _ABOUT_ELECTION.search(_plain(timer.name)) for timer in timers):
                 yield trail, prefix, entries
     root = document.root
-    if root["kind"].text == "KubeSchedulerConfiguration" and not root["leaderElection"]:
+    is_known = _known(f"{root['apiVersion'].text} {root['kind'].text}") is not _OTHER
+    if (
+        is_known
+        and root["kind"].text.endswith("Configuration")
+        and not any("leaderElect" in key and root[key] for key in root.keys)
+    ):
         yield (("", root),), "", []
 
 
@@ -125,106 +137,108 @@ def _last(entries: list[Entry], key: str) -> Entry | None:
     return max(reversed(found), key=lambda entry: "leader" in entry.name.lower(), default=None)
 
 
-def _of_process(
-    process: Process, blocks: dict[Document, list[tuple[Trail, str, list[Entry]]]]
-) -> Iterator[Draft]:
+def _of_process(process: Process, blocks: Blocks) -> Iterator[Draft]:
     program = _known(process.executable)
     is_helper = process.is_in_script and not basename(process.image).startswith(f"{process.executable}:")
     if program is _OTHER and (not is_helper or any("leader" in flag.name for flag in process.flags)):
         program = _known(process.image)
     config = process.flag("config", "config-file")
     path = config.node.text if config else ""
-    entries: list[Entry] = []
-    files = process.files(list(blocks), path) if config or program is _OTHER else []
+    files = process.files(list(blocks), path) if config or (program is _OTHER and not is_helper) else []
+    entries = [entry for document in files for entry in blocks[document][0][2]]
     for document in files:
-        document.used, entries = True, entries + blocks[document][0][2]
+        document.used = True
         program = _known(document.root["kind"].text) if program is _OTHER else program
     variables = [entry for name in process.variables if (entry := process.variable(name))]
+    entries += (variables if program is _OTHER else []) + process.flags
+    if program is _OTHER and not files and not any(_ABOUT_ELECTION.search(_plain(e.name)) for e in entries):
+        return
     prefix, template = process.flag_style
-    names = [prefix + name for name in program.flags]
-    elsewhere = process.more_flags if program.name else ""
-    if program is _OTHER:
-        entries += variables + process.flags
-        if not files and not any(_ABOUT_ELECTION.search(_plain(entry.name)) for entry in entries):
-            return
-    elif program.name == "kube-vip":  # its variables override its flags
-        entries += process.flags + variables
-        names, template = list(_VIP_VARIABLES), process.variable_template
+    names = _KEYS if files or program is _OTHER else [(prefix + name, template) for name in program.flags]
+    elsewhere = process.more_flags
+    if program.name == "kube-vip":
+        program, entries = _kube_vip(program, process, entries + variables)
+        names = [(name, process.variable_template) for name in _VIP_VARIABLES]
         elsewhere = elsewhere or process.more_variables
-        modes = (process.variable(name) for name in ("svc_election", "vip_arp"))
-        if any(mode and value_of(mode, "flag") for mode in modes):  # these elect without the switch
-            program, entries = (
-                program._replace(is_on=True),
-                [e for e in entries if e != _last(entries, "switch")],
-            )
-        if process.version and process.version < (1, 1):
-            program = program._replace(timers=_VIP_BEFORE_1_1)
-    else:
-        entries += process.flags
-    if files and not any(_last(process.flags, key) for key in TIMERS):
-        names, template = list(_FIELDS), KEYED
     draft = Draft("kubernetes", process.name, process.location, members=process.replicas)
+    # The pods of one ReplicaSet have the same name here.
     draft.cluster = (
         process.name,
         process.location.file,
         program.name,
-        *(flag.name for flag in process.flags),
+        *(entry.node.text for entry in entries),
     )
     if config and not files and program.name:
         elsewhere = in_file(path)
     elif config and not files:
-        draft.notes.append(f"the timers that are guessed {in_file(basename(path))}")
-    yield _read(draft, program, entries, tuple(names), template, elsewhere or process.more_flags)
+        draft.notes.append(f"any timer that is guessed {in_file(path)}")
+    yield _read(draft, program, entries, names, elsewhere)
+
+
+def _kube_vip(program: Program, process: Process, entries: list[Entry]) -> tuple[Program, list[Entry]]:
+    """Apply the defaults of old releases, and the modes that elect without the switch."""
+    if process.version and process.version < (1, 1):
+        program = program._replace(timers=_VIP_BEFORE_1_1)
+    modes = (process.variable(name) for name in ("svc_election", "vip_arp"))
+    if any(mode and value_of(mode, "flag") for mode in modes):
+        return program._replace(is_on=True), [entry for entry in entries if not _last([entry], "switch")]
+    return program, entries
 
 
 def _read(
     draft: Draft,
     program: Program,
     entries: list[Entry],
-    names: tuple[str, ...],
-    template: str,
+    names: Sequence[tuple[str, str]] = _KEYS,
     elsewhere: str = "",
 ) -> Draft:
+    """Read the entries. `names` has the name and template of each timer, for those that are not written."""
     draft.program, draft.variant = program.name, program.preset
     switch, off = _last(entries, "switch"), _last(entries, "off")
     is_off = draft.parsed(switch, "flag") == 0 if switch else not program.is_on and not elsewhere
     if is_off or (off and draft.parsed(off, "flag")):
         name = printable((off or switch or Entry(f"--{program.switch}", Node())).name)
-        return draft.refuse(
-            "disabled", f"leader election is off; see {name} if you run more than one replica"
-        )
-    written = {key: _last(entries, key) for key in TIMERS}
-    preset = next(preset for preset in PRESETS if preset.name == program.preset).values()
-    for number, (key, entry) in enumerate(written.items()):
-        unit: Unit = "s" if program.name == "kube-vip" else "duration"
-        if entry and (not program.name or "Seconds" in entry.name) and value_of(entry, "s"):
-            unit = "s"
-        value = program.timers[number] * SECOND if program.timers else preset[key]
-        name, spelling = _name_like(written, key) or (
-            (names[number], template) if names else (_FIELDS[number], KEYED)
-        )
-        if program.name == "kube-vip" and name.startswith("--"):
-            name = f"--{program.flags[number]}"
-        draft.take(key, entry, unwritten(name, value, unit, spelling, bool(program.name)), elsewhere)
+        return draft.refuse("disabled", f"leader election is off; change {name} to run more than one replica")
+    _read_timers(draft, program, entries, [*names, *_KEYS[len(names) :]], elsewhere)
     release = _last(entries, "release_on_cancel")
     if release or program.releases is not None:
-        draft.take(
-            "release_on_cancel", release, unwritten("ReleaseOnCancel", bool(program.releases), "flag", KEYED)
-        )
-    for entry in entries:
-        is_timer = "leaderelect" in _plain(entry.name) and not entry.is_bare and value_of(entry, "duration")
-        if is_timer and not any(_last([entry], key) for key in TIMERS) and not all(written.values()):
-            draft.refuse(
-                "unsupported", f"the meaning of {printable(entry.name)} is not known; write a scenario"
-            )
+        default = unwritten("ReleaseOnCancel", bool(program.releases), "flag", KEYED)
+        draft.take("release_on_cancel", release, default)
     if any(setting.origin == "guessed" for setting in draft.settings.values()):
-        draft.notes.append(
-            "the guessed timers are controller-runtime's defaults; the program's code may set others"
-        )
+        draft.notes.append("the guessed timers are the usual defaults; the program's code may set others")
+        for entry in entries:
+            is_timer = "leaderelect" in _plain(entry.name) and value_of(entry, "duration")
+            if is_timer and not any(_last([entry], key) for key in TIMERS):
+                draft.refuse(
+                    "unresolved", f"the meaning of {printable(entry.name)} is not known; {_WRITE_OUT}"
+                )
     draft.validate(lambda **values: check(KubernetesParameters(**values)))
     if draft.status == "ok":
         draft.adjust("lease_duration", draft.settings["lease_duration"].value // SECOND * SECOND)
     return draft
+
+
+def _read_timers(
+    draft: Draft, program: Program, entries: list[Entry], names: list[tuple[str, str]], elsewhere: str
+) -> None:
+    written = {key: _last(entries, key) for key in TIMERS}
+    preset = next(preset for preset in PRESETS if preset.name == program.preset).values()
+    defaults = [length * SECOND for length in program.timers] or [preset[key] for key in TIMERS]
+    if program.name == "ingress-nginx":
+        ttl = next(
+            filter(None, (value_of(entry, "duration") for entry in written.values() if entry)), defaults[0]
+        )
+        defaults = [ttl, ttl // 2, ttl // 4]
+        draft.notes.append(
+            "ingress-nginx has only --election-ttl; the other timers are a half and a quarter of it"
+        )
+    for number, (key, entry) in enumerate(written.items()):
+        is_seconds = program.name == "kube-vip" or (not program.name and entry and value_of(entry, "s"))
+        name, template = (program.name != "kube-vip" and _name_like(written, key)) or names[number]
+        default = unwritten(
+            name, defaults[number], "s" if is_seconds else "duration", template, bool(program.name)
+        )
+        draft.take(key, entry, default, elsewhere)
 
 
 def _name_like(written: dict[str, Entry | None], key: str) -> tuple[str, str] | None:
@@ -232,15 +246,11 @@ def _name_like(written: dict[str, Entry | None], key: str) -> tuple[str, str] | 
     for other, entry in written.items():
         match = entry and re.fullmatch(rf"(.*)({other.replace('_', ')([-_]?)(')})", entry.name, re.IGNORECASE)
         if entry and match:
-            words = key.split("_")
-            for number, model in enumerate((match[2], match[4])):
-                words[number] = (
-                    words[number].upper()
-                    if model.isupper()
-                    else words[number].title()
-                    if model.istitle()
-                    else words[number]
-                )
+            cases = [
+                next(case for case in (str.upper, str.title, str.lower, str) if case(word) == word)
+                for word in (match[2], match[4])
+            ]
+            words = (case(word) for case, word in zip(cases, key.split("_"), strict=True))
             return printable(match[1] + match[3].join(words)), entry.template
     return None
 
@@ -256,4 +266,4 @@ def _leases(document: Document) -> Iterator[Draft]:
             draft = Draft("kubernetes", printable(f"{namespace}/{name}".lstrip("/")), node.location)
             known = _known(name)
             entries = [Entry("leaseDurationSeconds", duration, KEYED)]
-            yield _read(draft, known._replace(name="", is_on=True), entries, _FIELDS, KEYED)
+            yield _read(draft, known._replace(name="", is_on=True), entries)

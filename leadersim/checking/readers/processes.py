@@ -12,16 +12,28 @@ import re
 import shlex
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
+from itertools import dropwhile
 from typing import NamedTuple
 
 from leadersim.checking.election import Location
-from leadersim.checking.readers.documents import UNKNOWN, Document, Node, Trail, dotted, printable, replicas
+from leadersim.checking.readers.documents import (
+    UNKNOWN,
+    Budget,
+    Document,
+    Node,
+    Trail,
+    Unreadable,
+    dotted,
+    printable,
+    replicas,
+)
 
 ASSIGNED, KEYED = "{name}={value}", "{name}: {value}"
 QUOTED, LISTED = '{name}: "{value}"', '{{name: {name}, value: "{value}"}}'
 
 _SHELL_VARIABLE = re.compile(r"\$\{(\w+)(?::?[-=?][^{}]*)?\}|\$(\w+)")
 _POD_VARIABLE = re.compile(r"\$\((\w+)\)")
+_WHOLE_VARIABLE = re.compile(rf"\$[{{(]?[A-Za-z_]\w*[}})]?|{UNKNOWN}")
 _ASSIGNMENT = re.compile(r"([A-Za-z_]\w*)=(.*)", re.DOTALL)
 _WRAPPER = re.compile(
     r"exec|env|ENV|export|sudo|nohup|then|else|do|\$|--|dumb-init|tini|.*go-runner|hyperkube"
@@ -35,6 +47,10 @@ _COMPONENTS = {
     "kube-scheduler": ("scheduler", "kube-scheduler-arg"),
 }  # fmt: skip
 """The keys under which kubeadm, Talos, RKE and k3s configure the control plane."""
+
+
+Objects = dict[tuple[str, str], Node]
+"""Kubernetes objects by kind and name."""
 
 
 class Entry(NamedTuple):
@@ -60,7 +76,8 @@ class Process:
         variables: Its environment.
         replicas: How many of it run, if the file says.
         mounts: The names of the ConfigMaps and files that it mounts.
-        installer: `kubeadm`, `k3s`, `rke` or `talos`, if that starts it.
+        installer: `kubeadm`, `k3s`, `rke` or `talos`, if that starts it. It is `environment` if only
+            an environment file is known.
         is_in_script: Whether it is one command of a script, which may be a mere helper.
         flag_style: The prefix and template of a flag in this file.
         variable_template: The template of a variable in this file.
@@ -87,7 +104,7 @@ class Process:
     @property
     def version(self) -> tuple[int, int] | None:
         """The major and minor version in the tag of the image."""
-        tag = re.search(r":v?(\d{1,4})\.(\d{1,4})[^/]*$", self.image)
+        tag = re.search(r":v?(\d{1,4})\.(\d{1,4})", basename(self.image))
         return (int(tag[1]), int(tag[2])) if tag else None
 
     def runs(self, program: str) -> bool:
@@ -120,42 +137,74 @@ def in_file(path: str) -> str:
     return f"may be set in {printable(path)}; pass that file too"
 
 
-def processes(document: Document, documents: list[Document]) -> Iterator[Process]:
-    """Yield the processes that a document starts. It may refer to the other documents."""
-    base = Process(document.label, document, document.location)
-    if document.syntax == "text":
-        is_unit = any(line.strip() == "[Service]" or line.startswith("ExecStart=") for line in document.lines)
-        if is_unit:
-            yield from _unit(base, documents)
-        elif (variables := _dotenv(document)) is None:
-            yield from _script(base, _logical_lines(document), documents, is_file=True)
-        else:
-            yield from _environment(replace(base, variables=variables))
-    for trail in document.trails:
+def processes(documents: list[Document], errors: dict[str, list[str]]) -> list[Process]:
+    """Return the processes that the documents start. A file that is too complex adds to its `errors`."""
+    roots = [node for document in documents for node in (document.root, *document.root["items"].items)]
+    objects = {(node["kind"].text, node["metadata"]["name"].text): node for node in roots}
+    found: list[Process] = []
+    for document in documents:
+        base, file = Process(document.label, document, document.location), document.location.file
+        try:
+            found += (
+                _of_text(base, documents) if document.syntax == "text" else _of_tree(base, documents, objects)
+            )
+        except Unreadable as error:
+            errors[file].append(str(error))
+        except RecursionError:
+            errors[file].append(f"{file}: its commands are nested too deeply; pass only the innermost")
+    return [process for process in found if not process.document.used]
+
+
+def _of_text(base: Process, documents: list[Document]) -> Iterator[Process]:
+    if any(line.strip() == "[Service]" or line.startswith("ExecStart=") for line in base.document.lines):
+        return _unit(base, documents)
+    if all(line.strip()[:2] in ("--", "") for line in base.document.lines):  # flags alone
+        words = [word for line in _logical_lines(base.document) for word in _words(line)]
+        return iter([_with_flags(base, words)])
+    if (variables := _dotenv(base.document)) is not None:
+        return _environment(replace(base, variables=variables))
+    return _script(base, _logical_lines(base.document), documents, is_file=True)
+
+
+def _of_tree(base: Process, documents: list[Document], objects: Objects) -> Iterator[Process]:
+    # A list of flags alone, or the JSON patch with which Kustomize adds them.
+    listed = [word for item in base.document.root.items for word in (item["value"] or item).each]
+    if any(word.text.startswith("--") for word in listed):
+        yield _with_flags(replace(base), listed)
+    done: set[Node] = set()
+    for trail in base.document.trails:
+        if any(node in done for _, node in trail):
+            continue
         key, node = trail[-1]
-        if node["containers"].items:
-            yield from _pod(base, trail, documents)
-        elif (
-            [key for key, _ in trail[:-1]] in (["", "services"], [""])
-            and not key.startswith("x-")
+        here = replace(base, location=node.location, variables={})
+        is_service = (
+            len(trail) == 3
+            and trail[1][0] == "services"
             and (node["image"].text or node["build"] or node["environment"])
-        ):
-            yield from _service(replace(base, name=printable(key), location=node.location), node, documents)
+        )
+        if node["containers"].items:
+            yield from _pod(here, trail, documents, objects)
+        elif is_service:
+            yield from _service(replace(here, name=printable(key)), node, documents)
+        elif installer := _installer(trail):
+            yield from _control_plane(replace(here, installer=installer, replicas=replicas(trail)), node)
         else:
-            yield from _extra_arguments(replace(base, location=node.location), trail)
+            yield from _helm_values(here, trail)
+            continue
+        done.add(node)
 
 
 # Commands ---------------------------------------------------------------------------------------
 
 
-def _expanded(node: Node, variables: dict[str, Node], pattern: re.Pattern[str] = _SHELL_VARIABLE) -> Node:
-    result, room = node.saying(node.text), 100_000  # variables that refer to each other grow exponentially
+def _expanded(
+    node: Node, variables: dict[str, Node], budget: Budget, pattern: re.Pattern[str] = _SHELL_VARIABLE
+) -> Node:
+    result = node.saying(node.text)
 
     def value(match: re.Match[str]) -> str:
-        nonlocal room
-        found = variables.get(match[match.lastindex or 0])
-        if found is None or (room := room - len(found.text)) < 0:
-            return match[0]
+        found = variables.get(match[match.lastindex or 0], Node(match[0]))
+        budget.spend(len(found.text))  # variables that refer to each other grow exponentially
         result.problem = found.problem or result.problem
         return found.text
 
@@ -201,7 +250,7 @@ def _script(
     base, has_etcd = replace(base, variables=dict(base.variables), is_in_script=True), False
     for line in lines:
         command: list[Node] = []
-        for word in [*_words(_expanded(line, base.variables)), Node(";")]:
+        for word in [*_words(_expanded(line, base.variables, base.document.budget)), Node(";")]:
             if word.text.strip(";&|") or not word.text:
                 if not command and (assignment := _ASSIGNMENT.fullmatch(word.text)):
                     base.variables[assignment[1]] = word.saying(assignment[2])
@@ -214,7 +263,8 @@ def _script(
                 here = replace(base, location=line.location if is_file else base.location)
                 for process in _command(replace(here, variables=dict(base.variables)), command, documents):
                     has_etcd |= process.runs("etcd")
-                    yield process
+                    is_prose = is_file and len(command) > 1 and not process.flags and not process.image
+                    yield from [] if is_prose else [process]
             command = []
     if is_file and not has_etcd:
         yield from _environment(base)
@@ -222,18 +272,18 @@ def _script(
 
 def _command(base: Process, words: list[Node], documents: list[Document]) -> Iterator[Process]:
     """Yield the process of a command line, or those of the script or container that it runs."""
-    base.document.budget.spend(len(base.variables) + sum(1 + len(word.text) // 2 for word in words))
-    while words and _WRAPPER.fullmatch(basename(words[0].text)):
-        words = words[1:]
+    base.document.budget.spend(100 + len(base.variables) + sum(1 + len(word.text) // 2 for word in words))
+    words = list(dropwhile(lambda word: _WRAPPER.fullmatch(basename(word.text)), words))
     texts = [word.text for word in words]
     executable = basename(texts[0]) if texts and not texts[0].startswith("-") else ""
     option = next((n for n, text in enumerate(texts[:-1]) if re.fullmatch(r"-[a-z]*c[a-z]*", text)), None)
     if option is not None and re.fullmatch(r"(ba|a|da)?sh|", executable):
+        base.document.budget.spend(2 * len(words[option + 1].text))
         yield from _script(base, _logical_lines(words[option + 1]), documents)
     elif executable in ("docker", "podman") and "run" in texts:
         yield from _container(base, words[texts.index("run") + 1 :], documents)
     else:
-        yield _with_flags(replace(base, executable=executable), words)
+        yield _with_flags(replace(base, executable=executable), words[bool(executable) :])
 
 
 def _container(base: Process, words: list[Node], documents: list[Document]) -> Iterator[Process]:
@@ -259,10 +309,9 @@ def _with_flags(process: Process, words: list[Node]) -> Process:
             node = word.saying(value if equals else following.text)
             node.problem = node.problem if equals else following.problem
             process.flags.append(Entry(name, node, process.flag_style[1], is_bare=not equals))
-        elif word is not words[0] and re.fullmatch(rf"\$[{{(]?[A-Za-z_]\w*[}})]?|{UNKNOWN}", word.text):
-            if not is_value or _OPTIONS.search(word.text):
-                remedy = process.more_variables or "may be set by a variable; write the flags out"
-                process.more_flags = word.problem or remedy
+        elif _WHOLE_VARIABLE.fullmatch(word.text) and (not is_value or _OPTIONS.search(word.text[:100])):
+            remedy = process.more_variables or "may be set by a variable; write the flags out"
+            process.more_flags = word.problem or remedy
         is_value = name.startswith("-") and not equals
     return process
 
@@ -284,18 +333,17 @@ def _dotenv(document: Document) -> dict[str, Node] | None:
             location = document.at(binding.original.line - 1 + blank)
             text = re.sub(r"\\+\n", " ", binding.value or "")
             node = Node(text, location, source=written.strip().split("\n") * document.has_lines)
-            variables[binding.key] = _expanded(node, variables)
-            document.budget.spend(len(variables[binding.key].text) // 10)
+            variables[binding.key] = _expanded(node, variables, document.budget)
     return variables
 
 
 def _environment(base: Process) -> Iterator[Process]:
-    """Yield the programs that variables such as `ETCD_NAME` or `KUBE_SCHEDULER_OPTS` are meant for."""
+    """Yield the programs that variables such as `ETCD_DATA_DIR` or `KUBE_SCHEDULER_OPTS` are meant for."""
     options: dict[str, list[Node]] = {}
     for name, node in base.variables.items():
         if match := _OPTIONS.fullmatch(name):
             options.setdefault(match[1].lower().replace("_", "-"), []).extend(_words(node))
-        elif re.match("ETCD_(NAME|DATA_DIR|LISTEN_|INITIAL_|HEARTBEAT_|ELECTION_|PRE_VOTE)", name):
+        elif re.match("ETCD_(DATA_DIR|LISTEN_|INITIAL_|HEARTBEAT_|ELECTION_|PRE_VOTE)", name):
             options.setdefault("etcd", [])
     for executable, words in options.items():
         yield _with_flags(replace(base, executable=executable, installer="environment"), words)
@@ -325,7 +373,7 @@ def _unit(base: Process, documents: list[Document]) -> Iterator[Process]:
         _include(base, path, documents)
     if command:
         base.location = command.location
-        yield from _command(base, _words(_expanded(command, base.variables)), documents)
+        yield from _command(base, _words(_expanded(command, base.variables, base.document.budget)), documents)
     else:  # a drop-in
         yield from _environment(
             replace(base, more_flags="may be set in the unit; pass the output of `systemctl cat`")
@@ -341,21 +389,15 @@ def _pairs(node: Node) -> dict[str, Node]:
     for item in [] if node.keys else node.each:
         name, equals, value = item.text.partition("=")
         if item.keys:
-            pairs[item["name"].text] = item["value"]
+            pairs[item["name"].text] = item.saying(UNKNOWN) if item["valueFrom"] else item["value"]
         else:
             pairs[name] = item.saying(value if equals else UNKNOWN if name.isupper() else "true")
     return pairs
 
 
-def _pod(base: Process, trail: Trail, documents: list[Document]) -> Iterator[Process]:
+def _pod(base: Process, trail: Trail, documents: list[Document], objects: Objects) -> Iterator[Process]:
     spec = trail[-1][1]
     owner = next((node for _, node in reversed(trail) if node["metadata"]["name"]), Node())
-    objects = {
-        (node["kind"].text, node["metadata"]["name"].text): node
-        for document in documents
-        for node in [document.root, *document.root["items"].items]
-    }
-    base.document.budget.spend(len(objects) // 10)
     metadata = owner["metadata"]
     if any((by["kind"].text, by["name"].text) in objects for by in metadata["ownerReferences"].items):
         return  # a copy of its owner's template
@@ -373,14 +415,15 @@ def _pod(base: Process, trail: Trail, documents: list[Document]) -> Iterator[Pro
         _pod_variables(process, container, objects)
         command = container["command"].each or [Node("-")]
         words = [
-            _expanded(word, process.variables, _POD_VARIABLE) for word in command + container["args"].each
+            _expanded(word, process.variables, base.document.budget, _POD_VARIABLE)
+            for word in command + container["args"].each
         ]
         if not container["command"] and words[1:] and re.search(r"/|^(etcd|kube-.*|sh|bash)$", words[1].text):
             words = words[1:]
         yield from _command(process, words, documents)
 
 
-def _pod_variables(process: Process, container: Node, objects: dict[tuple[str, str], Node]) -> None:
+def _pod_variables(process: Process, container: Node, objects: Objects) -> None:
     def referenced(source: Node, suffix: str) -> tuple[dict[str, Node] | None, str]:
         """Return the data of the ConfigMap or Secret, and the remedy if a value is not there."""
         if name := source[f"configMap{suffix}"]["name"].text:
@@ -404,8 +447,7 @@ def _pod_variables(process: Process, container: Node, objects: dict[tuple[str, s
         if data is None:
             process.more_variables = f"may be set in {where}"
     for variable in container["env"].items:
-        node = _expanded(variable["value"], process.variables, _POD_VARIABLE)
-        process.document.budget.spend(len(node.text) // 10 + 1)
+        node = _expanded(variable["value"], process.variables, process.document.budget, _POD_VARIABLE)
         if source := variable["valueFrom"]:
             data, where = referenced(source, "KeyRef")
             key = (source["configMapKeyRef"] or source["secretKeyRef"])["key"].text
@@ -440,55 +482,64 @@ def _service(process: Process, service: Node, documents: list[Document]) -> Iter
     yield from _command(process, words(service["entrypoint"]) + words(service["command"]), documents)
 
 
-def _extra_arguments(base: Process, trail: Trail) -> Iterator[Process]:
-    """Yield the control plane of an installer, or the program whose flags are in Helm values."""
+def _installer(trail: Trail) -> str:
+    """Return the installer whose control plane this mapping configures, if any."""
     (key, node), root = trail[-1], trail[0][1]
     if node["kind"].text == "ClusterConfiguration" or key == "clusterConfiguration":
-        base.installer = "kubeadm"
-    elif (
+        return "kubeadm"
+    if (
         len(trail) == 2
         and key == "cluster"
-        and (root["machine"] or node.keys.keys() & {"etcd", "controllerManager"})
+        and (node["etcd"] or node["controllerManager"] or node["scheduler"]["extraArgs"])
     ):
-        base.installer = "talos"
-    elif (
-        len(trail) == 2
-        and key == "services"
-        and (root["nodes"] or any(x["extra_args"] for x in node.keys.values()))
-    ):
-        base.installer = "rke"
-    elif any(
+        return "talos"
+    if key == "services" and not node.keys.keys().isdisjoint(("kube-api", "kube-controller", "kubelet")):
+        return "rke"
+    if key == "services" and node["etcd"] and (root["nodes"] or node["etcd"]["extra_args"]):
+        return "rke"
+    is_k3s = any(
         re.fullmatch(r"(etcd|kube-[a-z-]+|kubelet)-arg\+?|cluster-init|tls-san", name) for name in node.keys
-    ):
-        base.installer = "k3s"
-    elif not any(
-        name in ("containers", "clusterConfiguration") or name in sum(_COMPONENTS.values(), ())
-        for name, _ in trail
-    ):
-        for name in ("args", "extraArgs"):
-            if node[name]:
-                process = replace(base, name=dotted((*trail, (name, node))), replicas=replicas(trail))
-                process.image = node["image"].text or node["image"]["repository"].text
-                yield _with_arguments(process, node[name])
-    for executable, names in _COMPONENTS.items() if base.installer else ():
+    )
+    return "k3s" if is_k3s else ""
+
+
+def _control_plane(base: Process, node: Node) -> Iterator[Process]:
+    has_lists = "v1beta4" in node["apiVersion"].text or any(
+        block["extraArgs"].items for block in node.keys.values()
+    )
+    base.flag_style = ("", ASSIGNED if base.installer == "k3s" else LISTED if has_lists else QUOTED)
+    for executable, names in _COMPONENTS.items():
         block = next(filter(None, (node[name + plus] for name in names for plus in ("", "+"))), Node())
-        process = replace(base, name=executable, executable=executable, replicas=replicas(trail))
-        process.location = block.location if block else base.location
-        if (
-            block["external"]
-            or block["external_urls"]
-            or (executable == "etcd" and node["datastore-endpoint"])
-        ):
-            continue
+        process = replace(base, name=executable, executable=executable, location=(block or node).location)
         block = block["local"] or block
         process.image = f":{block['imageTag'].text}" if block["imageTag"] else block["image"].text
-        if base.installer == "k3s":
-            process.flag_style = ("", ASSIGNED)
-            if block or executable != "etcd" or node["cluster-init"]:  # otherwise it may run on SQLite
-                yield _with_arguments(process, block)
-        else:
-            process.flag_style = ("", LISTED if "v1beta4" in node["apiVersion"].text else QUOTED)
+        if base.installer != "k3s" and not (block["external"] or block["external_urls"]):
             yield _with_arguments(process, block["extraArgs"] or block["extra_args"])
+        elif base.installer == "k3s" and (
+            block or executable != "etcd" or node["cluster-init"]
+        ):  # else SQLite
+            yield _with_arguments(process, block)
+
+
+def _helm_values(process: Process, trail: Trail) -> Iterator[Process]:
+    """Yield the program whose flags or variables are in this mapping."""
+    node = trail[-1][1]
+    arguments, variables = (
+        node["extraArgs"] or node["args"],
+        node["extraEnvVars"] or node["extraEnv"] or node["env"],
+    )
+    if arguments or variables:
+        process.name, process.replicas, process.image = dotted(trail), replicas(trail), image_of(node)
+        process.variables, process.variable_template = _pairs(variables), QUOTED if variables.keys else LISTED
+        yield _with_arguments(process, arguments)
+
+
+def image_of(values: Node) -> str:
+    """Return the image in Helm values, which is one string or has parts."""
+    image = values["image"]
+    return image.text or (
+        f"{(image['repository'] or image['name']).text}:{image['tag'].text}" if image else ""
+    )
 
 
 def _with_arguments(process: Process, arguments: Node) -> Process:

@@ -13,7 +13,7 @@ SYSTEMS = {
     ("patroni", "Patroni"): r'[ "-]*(name: )?(patroni"?:|patroni_\w+"?[:=]|loop_wait"?:|dcs:|restapi:)'
     r"|apiVersion: (acid\.zalan\.do|postgres-operator\.crunchydata\.com|pgv2\.percona\.com)",
     ("sentinel", "Redis Sentinel"): r"\s*(sentinel (monitor|down-after)|sentinel:|min-(replicas|slaves)-"
-    r"|(replicaof|slaveof|masterauth|appendonly) )",
+    r"|(replicaof|slaveof) )",
 }
 """The start of a line that only the files of each system have."""
 

@@ -9,11 +9,11 @@ import re
 from collections.abc import Iterator
 
 from leadersim.checking.election import Unit
-from leadersim.checking.readers.documents import UNKNOWN, Document, Node, printable
+from leadersim.checking.readers.documents import UNKNOWN, Document, Node, Trail, dotted, printable, replicas
 from leadersim.checking.readers.draft import Draft, unwritten
-from leadersim.checking.readers.processes import ASSIGNED, Entry, Process, basename, in_file
+from leadersim.checking.readers.processes import ASSIGNED, KEYED, Entry, Process, basename, in_file
 from protocols.api import MS
-from protocols.zookeeper.parameters import ZooKeeperParameters, check
+from protocols.zookeeper.parameters import ENSEMBLE_PRESETS, ZooKeeperParameters, check
 
 SETTINGS: dict[str, tuple[str, Unit]] = {
     "tick_time": ("tickTime", "ms"),
@@ -23,12 +23,22 @@ SETTINGS: dict[str, tuple[str, Unit]] = {
     "max_session_timeout": ("maxSessionTimeout", "ms"),
 }
 IMAGES = {
-    r"bitnami\w*/zookeeper": ("ZOO_", {"tick_time": 2000 * MS, "init_limit": 10, "sync_limit": 5, "max_session_timeout": 40_000 * MS}),
+    r"bitnami\w*/zookeeper": (
+        "ZOO_",
+        {"tick_time": 2000 * MS, "init_limit": 10, "sync_limit": 5, "max_session_timeout": 40_000 * MS},
+    ),
     r"cp-zookeeper": ("ZOOKEEPER_", {"init_limit": 10, "sync_limit": 5}),
-    r"^(docker.io/)?(library/)?zookeeper($|[:@])": ("ZOO_", {"tick_time": 2000 * MS, "init_limit": 5, "sync_limit": 2}),
-}  # fmt: skip
-"""The prefix of each image's variables, and the defaults of its entry point."""
+    r"^(docker.io/)?(library/)?zookeeper($|[:@])": (
+        "ZOO_",
+        {"tick_time": 2000 * MS, "init_limit": 5, "sync_limit": 2},
+    ),
+}
+"""The prefix of each image's variables, and the defaults of its entry point.
 
+Sources: Bitnami's `zookeeper-env.sh`, confluentinc/kafka-images 7.9, and 31z4/zookeeper-docker 3.9.
+"""
+
+_PROPERTIES = {key: name for key, (name, _) in SETTINGS.items()}
 _PROPERTY = re.compile(r"\s*([^#!\s=:][^\s=:]*)\s*[=:]?\s*(.*)")
 
 
@@ -54,17 +64,16 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
         if any(re.match(r"(group|weight)\.", key) for key in found):
             draft.refuse("unsupported", "quorums of groups or weights are not simulated; only majorities are")
         entries = {key: Entry(name, found[name]) for key, (name, _) in SETTINGS.items() if name in found}
-        names = {key: name for key, (name, _) in SETTINGS.items()}
-        is_ensemble = found.get("standaloneEnabled", Node()).text == "false"
-        yield _read(draft, entries, servers, names, is_ensemble=is_ensemble)
+        yield _read(draft, entries, servers, _PROPERTIES, ASSIGNED, {})
     for document in dynamic:
         if not document.used:
             draft = Draft("zookeeper", document.label, document.location, "ZooKeeper")
             _count(draft, _servers(files[document]))
             yield draft.refuse("unresolved", "this file lists only the servers; pass zoo.cfg too")
     for process in processes:
-        if process.runs(r"(cp-)?zookeeper") and not process.files(static):
+        if process.runs(r"(cp-|start-)?zookeeper") and not process.files(static):
             yield _of_container(process)
+    yield from filter(None, (_of_values(trail) for document in documents for trail in document.trails))
 
 
 def _properties(document: Document) -> dict[str, Node]:
@@ -77,25 +86,40 @@ def _servers(properties: dict[str, Node]) -> list[str]:
     return [f"{key}={node.text}" for key, node in properties.items() if re.match(r"server\.[\d$_{%]", key)]
 
 
+def _of_values(trail: Trail) -> Draft | None:
+    """Read the same keys in YAML, as charts and operators take them. Their defaults are not known."""
+    node = trail[-1][1]
+    entries = {key: Entry(name, node[name], KEYED) for key, (name, _) in SETTINGS.items() if node[name].text}
+    if not entries.keys() & {"tick_time", "init_limit", "sync_limit"}:
+        return None
+    draft = Draft("zookeeper", dotted(trail), node.location, members=replicas(trail))
+    return _read(draft, entries, [UNKNOWN], _PROPERTIES, KEYED, ENSEMBLE_PRESETS[0].values(), is_known=False)
+
+
 def _of_container(process: Process) -> Draft:
     draft = Draft("zookeeper", process.name, process.location)
-    image = next((found for pattern, found in IMAGES.items() if re.search(pattern, process.image)), None)
-    prefix, defaults = image or ("ZOO_", {})
+    image = next(
+        (found for pattern, found in IMAGES.items() if re.search(pattern, process.image[:500])), None
+    )
+    prefix, defaults = image or ("ZOO_", ENSEMBLE_PRESETS[0].values())
     names = {key: prefix + key.upper() for key in SETTINGS}
-    entries = {key: entry for key, name in names.items() if (entry := process.variable(name))}
+    entries = {
+        key: entry for key, name in names.items() if (entry := process.flag(key) or process.variable(name))
+    }
     extra = process.variables.get("ZOO_CFG_EXTRA", Node())
-    for key, (name, _) in SETTINGS.items():
+    for key, name in _PROPERTIES.items():
         for value in re.findall(rf"\b{name}=(\S+)", extra.text):
             entries[key] = Entry(name, extra.saying(value))
     listed = process.variables.get(f"{prefix}SERVERS", Node()).text
-    servers = re.findall(r"[^\s,;]+:\d+:\d+[^\s,;]*", listed) or [UNKNOWN] * bool(
-        listed or (process.replicas or 0) > 1
-    )
+    servers = [word for word in re.split(r"[\s,;]", listed) if word.count(":") > 1]
     if len(servers) > 1:  # each container may list itself under another address
         draft.cluster = (process.location.file, len(servers))
-    if "zoo.cfg" in process.mounts or not (image or "tick_time" in entries):
+    elif (listed and not servers) or (process.replicas or 0) > 1 or process.flag("servers"):
+        servers, draft.members = [UNKNOWN], process.replicas
+    if "zoo.cfg" in process.mounts or not (image or entries):
         return draft.refuse("unresolved", f"tickTime {in_file('zoo.cfg')}")
-    return _read(draft, entries, servers, names, defaults, process)
+    template = process.variable_template
+    return _read(draft, entries, servers, names, template, defaults, bool(image), process.more_variables)
 
 
 def _count(draft: Draft, servers: list[str]) -> None:
@@ -117,26 +141,27 @@ def _read(
     entries: dict[str, Entry],
     servers: list[str],
     names: dict[str, str],
-    defaults: dict[str, int] | None = None,
-    process: Process | None = None,
-    is_ensemble: bool = False,
+    template: str,
+    defaults: dict[str, int],
+    is_known: bool = True,
+    elsewhere: str = "",
 ) -> Draft:
-    draft.program, defaults = "ZooKeeper", defaults or {}
+    draft.program = "ZooKeeper"
     _count(draft, servers)
-    template = process.variable_template if process else ASSIGNED
     for key, (_, unit) in SETTINGS.items():
         entry = entries.get(key)
-        stock = ZooKeeperParameters(**{key: setting.value for key, setting in draft.settings.items()})
-        value = getattr(stock, key) or stock.session_bounds[key.startswith("max")]
+        stock = ZooKeeperParameters(**draft.values)
+        value = defaults.get(key) or getattr(stock, key) or stock.session_bounds[key.startswith("max")]
         is_missing = unit == "count" and key not in defaults and not entry  # the limits have no default
-        if is_missing and (is_ensemble or len(servers) > 1):
+        if is_missing and len(servers) > 1:
             draft.refuse("invalid", f"an ensemble needs {names[key]}; add it")
         if entry and entry.node.text == "-1" and "session" in key:
             entry = None
-        default = unwritten(names[key], defaults.get(key, value), unit, template, not is_missing)
-        draft.take(key, entry, default, process.more_variables if process else "")
+        draft.take(
+            key, entry, unwritten(names[key], value, unit, template, is_known and not is_missing), elsewhere
+        )
     if draft.status == "ok":
-        for problem in check(ZooKeeperParameters(**{key: s.value for key, s in draft.settings.items()})):
+        for problem in check(ZooKeeperParameters(**draft.values)):
             if "session_timeout" not in problem:  # a limit of the model, and not of ZooKeeper
                 draft.refuse("unsupported", f"{names['tick_time']} is too short to be simulated; raise it")
     return draft.validate(lambda **values: check(ZooKeeperParameters(**values)))

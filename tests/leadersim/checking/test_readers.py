@@ -1,0 +1,386 @@
+"""The readers of configuration files: the samples, the forms seen in public files, and bad input."""
+
+from __future__ import annotations
+
+import io
+import re
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from textwrap import dedent
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from leadersim.checking.election import Configuration, Election, Setting
+from leadersim.checking.readers import read
+from protocols.api import MS
+from tests.support.paths import ROOT
+
+SAMPLES = ROOT / "tests" / "data" / "configs"
+SECRET = "hunter2"
+
+
+def brief(election: Election) -> str:
+    """Return the system, members (`2+`: at least), status and values.
+
+    A default is in parentheses, a guess ends in `?`, and `>` precedes an adjusted value. Durations are ms.
+    """
+
+    def shown(setting: Setting) -> str:
+        scale = 1 if setting.unit in ("count", "flag") else MS
+        text = f"{setting.value // scale}" + (f">{setting.adjusted // scale}" if setting.adjusted else "")
+        return {"written": text, "default": f"({text})", "guessed": f"{text}?"}[setting.origin]
+
+    members = election.members or (f"{election.members_at_least}+" if election.members_at_least else "-")
+    values = [shown(setting) for key, setting in election.settings.items() if key != "release_on_cancel"]
+    status = [election.status] * (election.status != "ok")
+    return " ".join(
+        [election.system, str(members), *status, *values * (election.status in ("ok", "invalid"))]
+    )
+
+
+def summary(found: Configuration) -> list[str]:
+    assert SECRET not in repr(found)
+    assert not any("\n" in line for line in (*found.errors, *(e.reason for e in found.elections)))
+    return [*map(brief, found.elections), *("error" for _ in found.errors)]
+
+
+def sample(*names: str) -> Configuration:
+    return read(SAMPLES / name for name in names)
+
+
+def written(folder: Path, *texts: str, **files: str) -> Configuration:
+    """Read these texts. A keyword names its file, with `_` for `.`."""
+    named = {f"file{n}": text for n, text in enumerate(texts)} | files
+    for name, text in named.items():
+        (folder / name.replace("_", ".")).write_text(dedent(text), "utf-8")
+    return read(folder / name.replace("_", ".") for name in named)
+
+
+def pod(container: str, kind: str = "Deployment") -> str:
+    return f"kind: {kind}\nmetadata: {{name: a}}\nspec: {{containers: [{{{container}}}]}}"
+
+
+EXPECTED = {
+    "ansible-vars.yml": ["patroni - unsupported", "etcd - unresolved"],
+    "broken-secret.yml": ["error"],
+    "consul.hcl": ["consul 5 2"],
+    "etcd-compose.yml": ["etcd 3 120 1200 (1)"],
+    "etcd-elsewhere.service": ["etcd - unresolved"],
+    "etcd-metrics.txt": [],
+    "etcd-static-pod.yaml": ["etcd 2+ (100) (1000) (0)"],
+    "etcd.conf.yml": ["etcd 3 150 1600>1500 0"],
+    "etcd.env": ["etcd 3 invalid 500 (1000) 1?"],
+    "etcd.service": ["etcd 5 200 2400 1?"],
+    "helm-template.yaml": ["kubernetes - unresolved"],
+    "helm-values.yaml": ["kubernetes 2 70000 10000? 8000"],
+    "k3s-config.yaml": [
+        "kubernetes - (15000) (10000) (2000)", "etcd - (500) 8000 1?", "kubernetes - 45000 30000 (2000)",
+    ],
+    "k8s-csi-sidecars.yaml": [
+        "kubernetes 1 80000 50000 12500", "kubernetes 1 (15000) (10000) (5000)",
+        "kubernetes 1 disabled", "kubernetes 1 unresolved",
+    ],
+    "k8s-manager-config.yaml": ["kubernetes - invalid 8000 6000 5000"],
+    "k8s-operator-bundle.yaml": ["kubernetes 2 90000 45000 2000?"],
+    "k8s-scheduler-configmap.yaml": ["kubernetes 3 24500>24000 16000 (2000)"],
+    "k8s-static-pod-shell.yaml": ["kubernetes - 50000 35000 7000"],
+    "kubeadm-v1beta3.yaml": [
+        "etcd - 300 2500>2400 1?", "kubernetes - 40000 25000 (2000)", "kubernetes - disabled",
+    ],
+    "kubeadm-v1beta4.yaml": ["kubernetes - invalid (15000) 30000 (2000)", "kubernetes - 120000 70000 11000"],
+    "kubectl-list.json": ["kubernetes 3 9000 6000 (1000)", "kubernetes - 45000 10000? 2000?"],
+    "patroni-operators.yaml": ["patroni - unsupported"],
+    "patroni.yml": ["patroni - unsupported"],
+    "patronictl-show-config.txt": ["patroni - unsupported"],
+    "redis.conf": ["sentinel - unsupported"],
+    "sentinel.conf": ["sentinel - unsupported"],
+    "vault-consul.json": ["vault - unsupported"],
+    "vault-raft.hcl": ["vault 2+ (5)"],
+    "zoo.cfg": ["zookeeper 3 1500 12 4 (3000) 45000"],
+    "zoo.cfg.dynamic.200000004": ["zookeeper 4 unresolved"],
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("name", sorted(path.name for path in SAMPLES.iterdir()))
+def test_samples_give_their_values(name: str) -> None:
+    assert summary(sample(name)) == EXPECTED[name]
+
+
+@pytest.mark.parametrize(
+    ("name", "said"),
+    [
+        ("broken-secret.yml", "broken-secret.yml:7: not valid YAML"),
+        ("etcd-compose.yml", "kv3 differs, which is not simulated: --election-timeout=3600 (line 21)"),
+        ("etcd-elsewhere.service", "/etc/sysconfig/kvstore; pass that file too"),
+        ("etcd.env", "change ETCD_HEARTBEAT_INTERVAL (line 3) or ETCD_ELECTION_TIMEOUT (default)"),
+        ("helm-template.yaml", "`helm template`"),
+        ("k8s-csi-sidecars.yaml", "comes from the ConfigMap quarry-timing"),
+        ("k8s-manager-config.yaml", "renewDeadline (6 s) must be greater than retryPeriod x 1.2"),
+        ("vault-raft.hcl", "performance_multiplier (line 1) has no effect"),
+        ("zoo.cfg", "observers do not vote"),
+    ],
+)
+def test_reasons_and_notes_use_the_names_of_the_file(name: str, said: str) -> None:
+    assert said in repr(sample(name))
+
+
+@pytest.mark.parametrize("name", [name for name, found in EXPECTED.items() if re.search(r"\d\d", str(found))])
+def test_a_written_setting_is_on_its_line(name: str) -> None:
+    lines = (SAMPLES / name).read_text("utf-8").split("\n")
+    for election in sample(name).elections:
+        for setting in election.settings.values():
+            assert (setting.origin == "written") == (setting.location is not None)
+            if setting.location:
+                line = lines[setting.location.line - 1].partition("#")[0]
+                assert setting.name in line or line.strip() == f"value: {setting.text()}"
+
+
+@pytest.mark.parametrize(
+    ("name", "key", "spelled"),
+    [
+        ("etcd.env", "election_timeout", "ETCD_ELECTION_TIMEOUT=4000"),
+        ("etcd.conf.yml", "election_timeout", "election-timeout: 4000"),
+        ("helm-values.yaml", "renew_deadline", "renewDeadline: 4s"),
+        ("k8s-operator-bundle.yaml", "retry_period", "--leader-elect-retry-period=4s"),
+        ("kubeadm-v1beta4.yaml", "retry_period", '{name: leader-elect-retry-period, value: "4s"}'),
+        ("kubectl-list.json", "retry_period", '{name: vip_retryperiod, value: "4"}'),
+        ("zoo.cfg", "min_session_timeout", "minSessionTimeout=4000"),
+    ],
+)
+def test_another_value_is_spelled_as_the_file_would(name: str, key: str, spelled: str) -> None:
+    assert sample(name).elections[0].settings[key].spelled(4000 * MS) == spelled
+
+
+def test_metrics() -> None:
+    (metrics,) = sample("etcd-metrics.txt").metrics
+    assert metrics.members == 3
+    assert metrics.fsync
+    counts = dict(zip(metrics.fsync.edges[:-1], metrics.fsync.counts, strict=False))
+    assert metrics.fsync.counts[-1] == 2_000_000
+    assert counts[2 * MS] < 1_000_000 <= counts[4 * MS]
+    assert (counts[1024 * MS], counts[8192 * MS]) == (2_000_000 - 40, 2_000_000 - 3)
+    assert 0.8 * MS < metrics.round_trip_ns["a1" * 8] < 1.6 * MS
+    assert 25.6 * MS < metrics.round_trip_ns["b2" * 8] < 51.2 * MS
+
+
+FSYNC = "etcd_disk_wal_fsync_duration_seconds_bucket"
+ETCD_IMAGE = "image: quay.io/coreos/etcd:v3.5.9"
+FORMS = {
+    "flux": (
+        pod("image: ghcr.io/fluxcd/helm-controller:v1, args: [--enable-leader-election]"),
+        "kubernetes 1 (35000) (30000) (5000)",
+    ),
+    "cert-manager": (
+        pod("image: quay.io/jetstack/cert-manager-controller:v1"),
+        "kubernetes 1 (60000) (40000) (15000)",
+    ),
+    "ingress-nginx": (
+        pod("image: k8s.io/ingress-nginx/controller:v1, args: [--election-ttl=40s]"),
+        "kubernetes 1 40000 (20000) (10000)",
+    ),
+    "cloud provider": (
+        pod("image: a/cloud-provider-x:v1", "DaemonSet"),
+        "kubernetes - (15000) (10000) (2000)",
+    ),
+    "timer in a variable": (
+        pod("image: a, env: [{name: X_LEADER_ELECTION_LEASE_DURATION, value: '30'}]"),
+        "kubernetes 1 30000 10000? 2000?",
+    ),
+    "another lease": (
+        pod("image: a, args: [--leader-elect, --cluster-lease-duration=40s]"),
+        "kubernetes 1 15000? 10000? 2000?",
+    ),
+    "unknown timer": (pod("image: a, args: [--leader-election-ttl=40s]"), "kubernetes 1 unresolved"),
+    "a guess that does not fit": (
+        pod("image: a, args: [--leader-elect-lease-duration=8s]"),
+        "kubernetes 1 unresolved",
+    ),
+    "no unit": ("kube-scheduler --leader-elect-lease-duration=30", "kubernetes - invalid (10000) (2000)"),
+    "missing config": ("kube-scheduler --config /etc/a.yaml", "kubernetes - unresolved"),
+    "options file": (
+        'KUBE_SCHEDULER_OPTS="--v=2 \\\n --leader-elect-retry-period=3s"',
+        "kubernetes - (15000) (10000) 3000",
+    ),
+    "flags alone": (
+        "--leader-elect-lease-duration=60s\n--leader-elect-renew-deadline=40s",
+        "kubernetes - 60000 40000 2000?",
+    ),
+    "kustomize": (
+        "patches:\n- patch: |\n    - {op: add, path: /a, value: --leader-elect-lease-duration=1m}",
+        "kubernetes - 60000 10000? 2000?",
+    ),
+    "chart values": (
+        "image: {name: cert-manager-controller}\nglobal: {leaderElection: {namespace: a}}",
+        "kubernetes - (60000) (40000) (15000)",
+    ),
+    "kubespray": ("kube_scheduler_leader_elect_lease_duration: 20s", "kubernetes - 20000 (10000) (2000)"),
+    "docker run": (
+        "sudo docker run -d --name a -e ETCD_ELECTION_TIMEOUT=3000 a/etcd:v3.4.1 etcd",
+        "etcd - (100) 3000 (0)",
+    ),
+    "own etcd image": (
+        "services: {a: {image: a, environment: {ETCD_INITIAL_CLUSTER: 'a=x,b=y'}}}",
+        "etcd 2 (100) (1000) 1?",
+    ),
+    "compose variable": (
+        f"services:\n a:\n  {ETCD_IMAGE}\n  command: etcd --election-timeout ${{T:-900}}",
+        "etcd - unresolved",
+    ),
+    "hidden variables": (pod(f"{ETCD_IMAGE}, envFrom: [{{configMapRef: {{name: b}}}}]"), "etcd 1 unresolved"),
+    "flag and variable": (
+        pod(f"{ETCD_IMAGE}, args: [--pre-vote], env: [{{name: ETCD_PRE_VOTE, value: 'true'}}]"),
+        "etcd 1 invalid (100) (1000) 1",
+    ),
+    "etcdctl": (pod(f"{ETCD_IMAGE}, command: [sh, -c, 'etcdctl defrag --cluster']"), "error"),
+    "client variables": ("ETCDCTL_API=3\nETCD_NAME=a\nETCD_ENDPOINTS=a", "error"),
+    "notes": (
+        "etcd is a store\n```\ncat >a <<EOF\n"
+        "[Service]\nExecStart=etcd \\\\\n -election-timeout 2000\nEOF\n```",
+        "etcd - (100) 2000 1?",
+    ),
+    "conditional value": (
+        "ETCD_NAME=a\n{% if slow %}\nETCD_ELECTION_TIMEOUT=5000\n{% endif %}",
+        "etcd - unresolved",
+    ),
+    "harmless template": ("name: {{ host }}-a\nelection-timeout: 2000", "etcd - (100) 2000 1?"),
+    "empty metrics": (f'{FSYNC}{{le="0.1"}} 0\n{FSYNC}{{le="+Inf"}} 0', "error"),
+    "cut metrics": (f'{FSYNC}{{le="0.1"}} 7', "error"),
+    "no limits": (
+        "tickTime=2000\nserver.1=a:1:2\nserver.2=b:1:2",
+        "zookeeper 2 invalid 2000 10? 5? (4000) (40000)",
+    ),
+    "no tick": ("initLimit=5\nsyncLimit=2\nminSessionTimeout=-1", "zookeeper 1 (3000) 5 2 (6000) (60000)"),
+    "comment after a value": ("tickTime=2000 # ms", "zookeeper 1 invalid 10? 5? (6000) (60000)"),
+    "groups": ("tickTime=2000\ngroup.1=1:2:3", "zookeeper 1 unsupported"),
+    "servers in a loop": (
+        "tickTime=900\ninitLimit=5\nsyncLimit=2\n{% for a in b %}\nserver.{{ a }}=c:1:2\n{% endfor %}",
+        "zookeeper - 900 5 2 (1800) (18000)",
+    ),
+    "official image": (
+        "services: {a: {image: 'zookeeper:3.9', "
+        "environment: ['ZOO_SERVERS=server.1=a:1:2;9 server.2=b:1:2;9']}}",
+        "zookeeper 2 (2000) (5) (2) (4000) (40000)",
+    ),
+    "zookeeper values": ("replicaCount: 5\ntickTime: 1000", "zookeeper 5 1000 10? 5? 2000? 20000?"),
+    "nomad": ("server {\n enabled = true, bootstrap_expect = 3\n}", "nomad 3 (1)"),
+    "multiplier too large": (
+        '{"server": true, "performance": {"raft_multiplier": 11}}',
+        "consul - invalid 11",
+    ),
+    "terraform variable": ('{\n"server": true,\n"bootstrap_expect": ${count}\n}', "consul - (5)"),
+    "consul client": ("server = false", "consul - disabled"),
+    "consul's files": (
+        "services: {a: {image: consul, command: agent -bootstrap-expect=3, volumes: ['./a.json:/b/a.json']}}",
+        "consul 3 unresolved",
+    ),
+    "consul inline": (
+        "services:\n a:\n  image: consul\n  command: agent -server\n"
+        '  environment:\n  - \'CONSUL_LOCAL_CONFIG={"performance": {"raft_multiplier": 2}}\'',
+        "consul - 2",
+    ),
+    "vault chart": (
+        'ha:\n replicas: 5\n config: |\n  storage "consul" {}\n raft:\n  config: |\n   storage "raft" {}',
+        "vault 5 (5)",
+    ),
+    "vault operator": ("spec: {config: {storage: {raft: {performance_multiplier: 20}}}}", "vault - 20"),
+    "vault on files": ('storage "file" {}', "vault - disabled"),
+}
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_forms(form: str, tmp_path: Path) -> None:
+    text, expected = FORMS[form]
+    assert summary(written(tmp_path, text)) == [expected]
+
+
+def test_files_complete_each_other(tmp_path: Path) -> None:
+    unit = (SAMPLES / "etcd-elsewhere.service").read_text("utf-8")
+    assert summary(written(tmp_path, unit, kvstore="ETCD_ELECTION_TIMEOUT=2000")) == ["etcd - (100) 2000 1?"]
+    found = written(
+        tmp_path, "etcd --config-file=/b/a.yml --election-timeout=700", a_yml="election-timeout: 900"
+    )
+    assert summary(found) == ["etcd - (100) 900 1?"]
+    assert "--election-timeout (line 1) has no effect" in found.elections[0].notes[0]
+    found = written(tmp_path, "server = true\nbootstrap_expect = 3", "performance { raft_multiplier = 1 }")
+    assert summary(found) == ["consul 3 1"]
+    servers = (SAMPLES / "zoo.cfg.dynamic.200000004").read_text("utf-8")
+    found = written(tmp_path, "initLimit=5\nsyncLimit=2\ndynamicConfigFile=/a/b", b=servers)
+    assert summary(found) == ["zookeeper 4 (3000) 5 2 (6000) (60000)"]
+
+
+def test_only_named_files_and_defined_variables_are_read(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "beside").write_text("T=2000", "utf-8")
+    monkeypatch.setenv("T", "2000")
+    unit = f"[Service]\nEnvironmentFile={tmp_path}/beside\n"
+    unit += "ExecStart=etcd --heartbeat-interval=9 --election-timeout=$T"
+    assert summary(written(tmp_path, unit)) == ["etcd - unresolved"]
+
+
+def test_a_broken_document_does_not_hide_the_others(tmp_path: Path) -> None:
+    text = f"a: b: {SECRET}\n---\nelection-timeout: 2000"
+    assert summary(written(tmp_path, text)) == ["etcd - (100) 2000 1?", "error"]
+
+
+def test_standard_input(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO("server = true\r\n".encode("utf-16"))))
+    assert str(read(["-"]).elections[0].location) == "<stdin>:1"
+
+
+def _doubling(line: str) -> str:
+    return "\n".join(line.format(new=n + 1, old=n) for n in range(60))
+
+
+HOSTILE: dict[str, tuple[Callable[[], str], str]] = {
+    "binary": (lambda: "\0\1", "binary"),
+    "huge": (lambda: "a" * (17 << 20), "too large"),
+    "empty": (lambda: "", "found no election"),
+    "deep YAML": (lambda: "a: " + "[" * 500 + "]" * 500, "nested too deeply"),
+    "deeper YAML": (lambda: "a: " + "[" * 100_000, "nested too deeply|not valid YAML"),
+    "deep HCL": (lambda: "performance {" * 10_000, "not valid HCL"),
+    "aliases": (lambda: "a0: &a0 [x]\n" + _doubling("a{new}: &a{new} [*a{old}, *a{old}]"), "too large"),
+    "variables": (lambda: "A0=x\n" + _doubling("A{new}=$A{old}$A{old}"), "too large"),
+    "commands": (lambda: "docker run a " * 2000, "too (large|deeply)"),
+    "code": (lambda: "a: !!python/object/apply:sys.exit [1]", "found no election"),
+    "secret in HCL": (lambda: f'server = true\nencrypt = "{SECRET}', ":2: not valid HCL"),
+    "template": (lambda: "args:\n- --leader-elect\n{{- toYaml .Values.args }}", "helm template"),
+}
+
+
+@pytest.mark.parametrize("kind", HOSTILE)
+def test_bad_input_is_one_line(kind: str, tmp_path: Path) -> None:
+    text, said = HOSTILE[kind]
+    found = written(tmp_path, text())
+    assert summary(found) == ["error"]
+    assert re.search(said, found.errors[0])
+
+
+def test_a_folder_or_missing_file_is_one_line(tmp_path: Path) -> None:
+    assert summary(read([tmp_path, tmp_path / "missing"])) == ["error", "error"]
+
+
+TEXTS = [
+    *(path.read_text("utf-8") for path in sorted(SAMPLES.iterdir())),
+    *(text for text, _ in FORMS.values()),
+]
+DAMAGE = ["", "0", "-1", "9" * 30, "{}", "[]", "[a]", "{a: b}", '"', "\n", "$A", "{{ a }}", "*a", "\x1b"]
+
+
+@settings(max_examples=300, deadline=None, derandomize=True)
+@given(st.sampled_from(TEXTS), st.sampled_from(DAMAGE), st.integers(0, 10_000))
+def test_damaged_files_raise_nothing_and_show_no_secret(text: str, damage: str, position: int) -> None:
+    words = re.split(r"([\w.-]+)", text)
+    words[position % len(words)] = damage
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO("".join(words).encode())))
+        summary(read(["-"]))
+
+
+@pytest.mark.parametrize("name", [name for name, found in EXPECTED.items() if re.search(r"\d\d", str(found))])
+def test_a_secret_in_place_of_a_value_is_not_shown(name: str, tmp_path: Path) -> None:
+    text = re.sub(r"""(?<=[=: "'])\d+(m?s)?(?=["'\s]|$)""", SECRET, (SAMPLES / name).read_text("utf-8"))
+    summary(written(tmp_path, text))
