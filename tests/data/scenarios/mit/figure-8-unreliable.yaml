@@ -10,7 +10,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {when: {event: leader_elected}, delay: 0ms, jitter: 300ms, times: 20, isolate: that node, for: 1s}
-preconditions: [detail.elections >= 4]
+preconditions: [leader_changes >= 4]
 expect:
   same_term: 0
 liveness: {heal_at: 12s, within: 10s}

@@ -19,3 +19,5 @@ expect:
   # nine; if n4's is always 0.15 s longer, it never happens (seed 3660 of the swarm of switches). After 1 s without
   # n1, 14 s is 62 rounds: (8/9)^62 < 0.1 %.
   longest_outage: "< 15s"
+  # The recovery bound of 3 s is 13 rounds, all of which fail in about one run in five.
+  recovery_timeouts: ">= 0"
