@@ -17,8 +17,8 @@ from analysis.result import Result
 from analysis.summary.comparison import Comparison
 from analysis.summary.events import events
 from analysis.summary.lanes.element import asset, element
-from analysis.summary.notebook_card import template
 from analysis.summary.summary import LABELS, Summary
+from analysis.summary.templates import template
 from analysis.sweep import Sweep
 from analysis.tables.per_run import Source, sweeps
 from sim.errors import UserError

@@ -14,6 +14,7 @@ from analysis.formatting import format_duration
 from analysis.measures.metrics import METRICS, format_metric, headlines
 from analysis.summary.findings import ANOMALY_NOUNS
 from analysis.summary.summary import LABELS, SUMMARY_METRICS, Summary, aligned, estimate_as_dict
+from analysis.summary.templates import template
 
 Purpose = Literal["sweep", "compare", "tune"]
 _OUTLASTING = "Caution: some outages outlast `duration`, and downtime counts only until then. Lengthen it."
@@ -369,8 +370,6 @@ class Comparison:
         return str(self)
 
     def _repr_html_(self) -> str:
-        from analysis.summary.notebook_card import template
-
         return template(Path(__file__).with_name("summary.html")).render(summary=self)
 
 

@@ -5,16 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from statistics import fmean, median
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal, Protocol
 
 from analysis.formatting import format_duration, format_value
 from analysis.measures.columns import Row
 from analysis.measures.metrics import anomaly_metric
+from analysis.summary.distribution import Distribution
 from sim.trace.expectation import VIOLATION_PREFIX
-
-if TYPE_CHECKING:
-    from analysis.summary.distribution import Distribution
-    from analysis.summary.summary import Summary
 
 Kind = Literal[
     "violation", "anomaly", "split_brain", "no_leader", "untested", "outage", "availability", "margin"
@@ -72,7 +69,22 @@ class Finding:
         return self.kind not in ("outage", "availability", "margin")
 
 
-def findings(summary: Summary) -> list[Finding]:
+class _Runs(Protocol):
+    """The part of `Summary` from which the findings are derived."""
+
+    protocol: str
+
+    @property
+    def runs(self) -> int: ...
+    @property
+    def by_fault(self) -> list[Distribution]: ...
+    def rows(self, table: str) -> Sequence[Row]: ...
+    def values(self, metric: str) -> dict[int, Any]: ...
+    def runs_with(self, metric: str) -> int | None: ...
+    def distribution(self, metric: str) -> Distribution: ...
+
+
+def findings(summary: _Runs) -> list[Finding]:
     """Return the findings about the runs of a summary. There is at least one."""
     writer = _Writer(summary)
     serious = [*writer.violations(), *writer.anomalies(), *writer.split_brain(), *writer.no_leader()]
@@ -114,7 +126,7 @@ def _longest_completed(row: Distribution) -> dict[int, float]:
 class _Writer:
     """Words the findings. The sentences differ between one run and many."""
 
-    def __init__(self, summary: Summary) -> None:
+    def __init__(self, summary: _Runs) -> None:
         self._summary = summary
         self._is_one = summary.runs == 1
         self._fencing = next(iter(summary.values("fencing").values()), "")

@@ -1,21 +1,17 @@
-"""The HTML summary that a notebook displays for a run, and the loading of HTML templates."""
+"""The HTML summary that a notebook displays for a run."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import cache
 from html import escape
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from analysis.measures.metrics import Metrics, headlines
 from analysis.measures.state_history import nodes_of
 from analysis.summary.lanes.element import asset, element
-
-if TYPE_CHECKING:
-    from jinja2 import Template
-
-    from analysis.summary.summary import Summary
+from analysis.summary.summary import Summary
+from analysis.summary.templates import template
 
 FITTED = """
 if (frameElement) {
@@ -56,17 +52,3 @@ def framed(metrics: Metrics, close_up: Sequence[Any]) -> str:
     )  # an estimate, for viewers that run no scripts
     style = f'title="Leadership over time" loading="lazy" style="width: 100%; height: {height}px; border: 0"'
     return f'<iframe {style} srcdoc="{escape("".join(page))}"></iframe>'
-
-
-@cache
-def template(path: Path) -> Template:
-    """Load a Jinja template that escapes every value."""
-    from jinja2 import Environment, StrictUndefined
-
-    environment = Environment(
-        autoescape=True,  # not the default of Jinja
-        undefined=StrictUndefined,
-        trim_blocks=True,
-        lstrip_blocks=True,
-    )
-    return environment.from_string(path.read_text("utf-8"))

@@ -15,6 +15,7 @@ from analysis.measures.metrics import METRICS, headlines
 from analysis.measures.verdict import Outcome, outcome_of
 from analysis.summary.distribution import Distribution, Observed
 from analysis.summary.findings import ANOMALY_NOUNS, Finding, findings
+from analysis.summary.templates import template
 from sim.trace.expectation import PERCENTILES, Condition
 
 TABLES = ("outages", "faults", "violations", "exceptions", "assumptions")
@@ -359,8 +360,6 @@ class Summary:
         return str(self)
 
     def _repr_html_(self) -> str:
-        from analysis.summary.notebook_card import template
-
         return template(Path(__file__).with_name("summary.html")).render(summary=self)
 
 
