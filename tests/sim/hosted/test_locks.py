@@ -51,7 +51,8 @@ def test_failover_follows_the_expiry_of_an_isolated_leaders_lease(lock: str) -> 
     successor = next(r.at_ns for r in result.records if type(r) is Led and r.at_ns > 20e9)
 
     assert 5 - 1.5 - 0.01 <= successor / 1e9 - 20 <= 5 + 1.5 + 0.01
-    assert failover.new_leader != failover.old_leader
+    assert failover.new is not None
+    assert failover.new.node != failover.old.node
 
 
 @pytest.mark.parametrize("lock", LOCKS)

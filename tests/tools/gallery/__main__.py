@@ -111,7 +111,7 @@ def cell(
 
 
 def _outage(runs: Sequence[leadersim.Result], fault: dict[str, str]) -> str:
-    """Describe the longest time without a working leader."""
+    """Describe the longest time without an effective leader."""
     if any(run.metrics["failover_time"] is None for run in runs):
         return "no leader until the run ends"
     losses = (loss for run in runs for loss in run.failovers.to_dict("records"))
