@@ -112,9 +112,9 @@ def cell(
 
 def _outage(runs: Sequence[leadersim.Result], fault: dict[str, str]) -> str:
     """Describe the longest time without an effective leader."""
-    if any(run.metrics["failover_time"] is None for run in runs):
+    losses = [loss for run in runs for loss in run.outages.to_dict("records")]
+    if not all(loss["recovered"] for loss in losses):
         return "no leader until the run ends"
-    losses = (loss for run in runs for loss in run.failovers.to_dict("records"))
     longest = max(losses, key=lambda loss: loss["duration_s"])
     away_s = float((fault.get("for") or fault["restart_after"]).removesuffix("s"))
     if longest["new_leader"] == longest["old_leader"] and abs(longest["duration_s"] - away_s) < 0.5:
