@@ -226,10 +226,10 @@ class _Placement:
 
     def storage(self) -> Any:
         """Return a disk image that works for every server: only an `Ensemble` saves records."""
-        kinds = {server.storage for server in self.programs.values() if isinstance(server, Ensemble)}
+        kinds = {server.storage: None for server in self.programs.values() if isinstance(server, Ensemble)}
         if len(kinds) > 1:
             raise UserError("a service cannot have both etcd and ZooKeeper as servers; test them separately")
-        return kinds.pop()() if kinds else NoStorage()
+        return next(iter(kinds))() if kinds else NoStorage()
 
 
 def leading(is_leader: Callable[[], Any]) -> None:

@@ -116,8 +116,8 @@ def _load(spec: ModuleSpec, real: Any = _bootstrap._load_unlocked) -> ModuleType
         _share_references(module)
     for adapt in after_import.get(spec.name, ()):
         adapt(module)
-    if not stack and not isinstance(context, ImportContext | None):
-        stdlib_patches.install_stable_hashes()
+    if not isinstance(context, ImportContext | None):
+        stdlib_patches.install_stable_hashes()  # before the next module creates instances of its classes
     return module
 
 
@@ -210,7 +210,7 @@ class Namespace:
 def _export(variables: set[bytes]) -> None:
     """Show these variables of the active process to code written in C."""
     with running(None):
-        for name in variables:
+        for name in sorted(variables):
             if name in os.environb:
                 os.putenv(name, os.environb[name])
             else:
@@ -279,6 +279,8 @@ def install() -> None:
     weakref.finalize._registered_with_atexit = True  # type: ignore[attr-defined]  # it has those of all processes
     for event in ("os.putenv", "os.unsetenv"):
         stdlib_patches.audited[event] = lambda name, *_: Namespace.active.exported.add(os.fsencode(name))
+    # Celery names its reply queues after the address of an object.
+    after_import["kombu.common"] = [stdlib_patches.use_stable_ids]
     sys.stdout, sys.stderr = output(), output()
     Namespace._initial = [names[name] for names, name, _ in _GLOBALS]
     Namespace.active = Namespace({})

@@ -226,13 +226,14 @@ def patch_imported_names(excluded: tuple[str, ...]) -> None:
         for key, value in list(getattr(module, "__dict__", {}).items()):
             if replaced(value) is not value:
                 setattr(module, key, replaced(value))
-    for function in gc.get_objects():  # and as by `def close(self, unlink=os.unlink)`
-        if (
-            type(function) is FunctionType
-            and function.__defaults__
-            and not str(function.__module__).startswith(excluded)
-        ):
-            function.__defaults__ = tuple(map(replaced, function.__defaults__))
+    for obj in gc.get_objects():
+        if type(obj) is FunctionType and obj.__defaults__ and not str(obj.__module__).startswith(excluded):
+            obj.__defaults__ = tuple(map(replaced, obj.__defaults__))  # as by `def close(unlink=os.unlink)`
+        elif issubclass(type(obj), type) and not str(obj.__module__).startswith(excluded):
+            for key, value in list(vars(obj).items()):  # as by `scandir = staticmethod(os.scandir)`
+                function = value.__func__ if type(value) is staticmethod else value
+                if type(function) is BuiltinFunctionType and replaced(function) is not function:
+                    setattr(obj, key, replaced(function))
 
 
 def _clock(clock: int) -> int:
@@ -374,6 +375,12 @@ def _remember(obj: Any, hashed: int) -> int:
     except TypeError:  # objects with `__slots__` may not support weak references
         return object.__hash__(obj)
     return hashed
+
+
+def use_stable_ids(module: Any) -> None:
+    """Make `id` number objects by first use within one module, which must not pass the numbers to `copy`."""
+    seen: dict[int, tuple[int, Any]] = {}
+    module.id = lambda obj: seen.setdefault(id(obj), (len(seen), obj))[0]
 
 
 def install_stable_hashes() -> None:

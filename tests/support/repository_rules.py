@@ -90,7 +90,14 @@ BANNED = {
     **dict.fromkeys(("hash", "id"), IDENTITY),
 }
 # A progress bar shows real time, and fuzzing ends after so much of it; nothing of a result does.
-ALLOWED = {"leadersim/cli": {"time.monotonic"}, "sim/hosted/fork_server.py": {"time.process_time"}}
+ALLOWED = {
+    "leadersim/cli": {"time.monotonic"},
+    "sim/hosted/fork_server.py": {"time.process_time"},
+    # The time zone of a hosted process, and servers that run on its simulated clocks and randomness.
+    "sim/hosted/isolation.py": {"time.tzset"},
+    "sim/hosted/process.py": {"time.timezone", "time.altzone"},
+    "sim/hosted/servers": {"datetime.datetime.now", "time.monotonic", "uuid.uuid4"},
+}
 # It replaces all of them for the services that it runs, and has to name them.
 ANSWERS = "sim/hosted/stdlib_patches.py"
 
