@@ -26,7 +26,8 @@ SNIFFED = 1 << 20
 """The number of characters that are searched for scenario keys. No valid scenario is longer."""
 SCENARIO_KEYS = frozenset((
     "schema", "name", "description", "duration", "seed", "protocol", "workload", "network", "clocks", "disk",
-    "initial", "nodes", "liveness", "faults", "stop_when", "client_timeout", "tie_break", "must_tolerate",
+    "initial", "nodes", "liveness", "faults", "stop_when", "stop_after_faults", "client_timeout", "tie_break",
+    "must_tolerate",
     "preconditions", "expect",
 ))  # fmt: skip
 """The top-level keys of a scenario. They are repeated here so that collection need not import pydantic."""

@@ -226,6 +226,8 @@ def build(topology: Topology, seed: int, trace: Level = "digest", digest: bool =
     nemesis = Nemesis(cluster, topology.scenario.faults, liveness.heal_at_ns if liveness else None)
     if stop_when is not None:
         stop_when.watch(cluster, cluster.seed.stream("stop when"), lambda node: cluster.stop("stop_when"))
+    if (after_ns := topology.scenario.stop_after_faults_ns) is not None:
+        nemesis.when_done(lambda: cluster.kernel.call_at(cluster.now + after_ns, cluster.stop, "stop_when"))
     if liveness is not None:
         cluster.kernel.task(LivenessPhase(cluster, liveness).run(nemesis.heal))
     if trace != "off":

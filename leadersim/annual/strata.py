@@ -42,7 +42,7 @@ LONGER = 10
 IDLE_MIN = 0.001
 """The least fraction of time without a fault. An incident has 1 / fraction faults on average."""
 GOLDEN = 0.6180339887498949
-PLAIN_RUN = ("liveness", "stop_when", "preconditions", "expect", "faults")
+PLAIN_RUN = ("liveness", "stop_when", "stop_after_faults", "preconditions", "expect", "faults")
 """The scenario keys that apply only to an ordinary run, and are removed from incidents."""
 ANYONE = ("a contender", "each contender")
 AFTER_ANOMALIES = (

@@ -63,6 +63,7 @@ BLOCKS = (
     "workload",
     "liveness",
     "stop_when",
+    "stop_after_faults",
     "preconditions",
     "initial",
 )

@@ -29,8 +29,16 @@ class Nemesis:
         self._active: dict[ActiveFault, None] = {}  # in the order in which they began
         self._held: Held = {}
         self._durations: dict[int, Draws] = {}  # by index, for faults with a random duration
+        self._pending = 0  # occurrences that have yet to begin, or to reach the end of their duration
+        self._done: Callable[[], None] = lambda: None
         for index, fault in enumerate(faults):
             self._schedule(index, fault, world.seed.stream(f"fault {fault.stream_at(index)}"))
+
+    def when_done(self, callback: Callable[[], None]) -> None:
+        """Call `callback` once every occurrence has begun, and those with a duration have reached its end."""
+        self._done = callback
+        if not self._pending:
+            callback()
 
     def _schedule(self, index: int, fault: Fault, stream: Stream) -> None:
         begin = partial(self._begin, index, fault, stream)
@@ -38,10 +46,13 @@ class Nemesis:
             # Occurrences are queued one at a time, but their tie-breaking keys are reserved now. A fault thus
             # precedes the other events of its instant, and its times do not depend on its later draws.
             times = self._times(index, fault, stream.copy())
-            keys = self._world.reserve_keys(sum(1 for _ in self._times(index, fault, stream)))
+            count = sum(1 for _ in self._times(index, fault, stream))
+            self._pending += count
+            keys = self._world.reserve_keys(count)
             self._env.call_each(((time_ns, "") for time_ns in times), keys, begin, fault.jitter or 0)
             return
         remaining = fault.times or 1
+        self._pending += remaining
 
         def triggered(node: str) -> None:
             nonlocal remaining
@@ -94,6 +105,9 @@ class Nemesis:
         if fault.lasts and fault.duration_ns is not None:
             yield self._env.timeout(self._draw_duration_ns(on, fault.duration_ns))
             self._end(on)
+        self._pending -= 1
+        if not self._pending:
+            self._done()
 
     def _draw_duration_ns(self, on: ActiveFault, duration: int | Distribution) -> int:
         """Return the duration of this occurrence."""

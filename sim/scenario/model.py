@@ -112,6 +112,7 @@ class Scenario(Model):
         liveness: The liveness check at the end of the run, or None.
         faults: The faults, in the order of the file.
         stop_when: The event that ends the run early, or None.
+        stop_after_faults_ns: How long the run continues after its last fault, or None for its whole duration.
         client_timeout_ns: How long a write may wait before the cluster counts as unavailable.
         tie_break: The order of simultaneous events, "fifo" or "seeded".
         must_tolerate: Limits on clock error, pauses and delays within which the protocol must be safe.
@@ -170,6 +171,11 @@ class Scenario(Model):
         (), description="faults to inject; each has one timing and one action"
     )
     stop_when: Trigger | None = Field(None, description="event that ends the run early")
+    stop_after_faults_ns: PositiveDuration | None = Field(
+        None,
+        alias="stop_after_faults",
+        description="end the run this long after its last fault has ended (or begun, if it has no duration)",
+    )
     client_timeout_ns: PositiveDuration = Field(
         "1s",
         validate_default=True,
