@@ -65,6 +65,8 @@ if TYPE_CHECKING:
     from leadersim.annual import Year as Year
     from leadersim.annual import year as year
     from leadersim.annual.estimator import Yearly as Yearly
+    from leadersim.checking.results import Check as Check
+    from leadersim.checking.results import check as check
     from leadersim.config import Scenario as Scenario
     from leadersim.diagnosis.explanation import Explanation as Explanation
     from leadersim.diagnosis.explanation import explain as explain
@@ -100,6 +102,7 @@ _EXPORTS = {
     "leadersim.analysis.summary.comparison": ("Comparison",),
     "leadersim.analysis.summary.findings": ("Finding",),
     "leadersim.analysis.summary.distribution": ("Distribution",),
+    "leadersim.checking.results": ("check", "Check"),
     "leadersim.annual": ("year", "Year"),
     "leadersim.annual.estimator": ("Yearly",),
     "leadersim.diagnosis.explanation": ("explain", "Explanation"),

@@ -21,7 +21,7 @@ from sim.errors import UserError
 from sim.renames import current_name, rename_hint
 from sim.scenario.model import SEED_MAX, Scenario
 from sim.schema.base import keys_of, nearest
-from sim.schema.quantities import describe
+from sim.schema.quantities import describe, positive_duration
 from sim.schema.yaml_document import inline
 
 P = ParamSpec("P")
@@ -150,6 +150,20 @@ def sources(value: Any) -> list[Source]:
     return [source(item) for item in ([value] if is_one else _items(value, "scenarios"))]
 
 
+def _files(value: Any) -> list[str | Path]:
+    expected = "the path of a configuration file, or a list of them"
+    paths = [value] if isinstance(value, str | os.PathLike) else _items(value, expected)
+    return [_path(expected, path) for path in paths] or refuse(value, expected)
+
+
+def _duration(value: Any) -> str:
+    try:
+        positive_duration(value)
+    except ValueError as error:
+        raise UserError(str(error)) from None
+    return str(value)
+
+
 def seed_list(value: Any) -> Sequence[int]:
     """Return the seeds: `10` means 0 to 9, as `--seeds 10` does."""
     expected = "seeds, each once: a number of runs such as 10, or a list such as range(5, 10)"
@@ -223,6 +237,13 @@ CHECKS: dict[str, Callable[[Any], Any]] = {
     "ignore": partial(_names, "a list of properties such as ['exception']"),
     "relative_error": partial(_positive, 1, "a fraction between 0 and 1, such as 0.1"),
     "max_incidents": _count,
+    "files": _files,
+    "before": _files,
+    "require": lambda value: [value] if isinstance(value, str) else _names("a list of requirements", value),
+    "members": partial(_integer, 1, 1000),
+    "rtt": _duration,
+    "fsync": _duration,
+    "session_timeout": _duration,
     "watched": partial(_instance, FunctionType | MethodType | partial, "a function"),
 }
 """The check for each name of an argument. It returns the value, converted if necessary, or calls `refuse`."""

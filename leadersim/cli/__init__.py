@@ -26,6 +26,7 @@ from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError
 COMMANDS = {
     # Help section -> command -> summary. A command is the function of that name in commands/NAME.py.
     "Measure": {
+        "check": "Check your own configuration: Kubernetes, etcd, ZooKeeper, Consul.",
         "run": "Run a scenario: failover time, split brain, invariant violations.",
         "compare": "Compare protocols under the same faults and seeds.",
         "tune": "Search a grid of settings, such as timeouts, for the best one.",
@@ -62,7 +63,7 @@ Common options (all of them: leadersim help COMMAND)
 Exit codes: 0 passed, 1 failed, 2 invalid input, 3 inconclusive, 4 not finished,
 70 internal error, 130 interrupted. See also --version and --completion SHELL.
 
-Start here:  leadersim run leader-crash"""
+Start here:  leadersim check FILE, or leadersim run leader-crash"""
 
 
 class _Commands(click.Group):

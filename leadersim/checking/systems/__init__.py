@@ -1,0 +1,11 @@
+"""The systems that `check` can simulate, by the name that their reader gives them."""
+
+from leadersim.checking.systems.base import System
+from leadersim.checking.systems.etcd import Etcd
+from leadersim.checking.systems.hashicorp import Consul, Nomad, Vault
+from leadersim.checking.systems.kubernetes import Kubernetes
+from leadersim.checking.systems.zookeeper import ZooKeeper
+
+SYSTEMS: dict[str, type[System]] = {
+    system.__name__.lower(): system for system in (Kubernetes, Etcd, ZooKeeper, Consul, Nomad, Vault)
+}
