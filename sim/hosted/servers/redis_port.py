@@ -84,12 +84,23 @@ def _encoded(value: Any, protocol: int, aggregate: bytes = b"*") -> bytes:
     return head + b"".join(_encoded(item, protocol) for item in items)
 
 
+class _Waiters(list[Any]):
+    """Blocked clients, which Redis serves in order. The set of fakeredis is ordered by address."""
+
+    add = list.append
+
+
 class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
     """The fakeredis end of one connection. It parses commands and replies at once unless they block."""
 
     transport: asyncio.Transport
     _command = ""
     _waiting: asyncio.Task[Any] | None = None  # runs the last command that blocked
+
+    def _blocking(self, *args: Any, **kwargs: Any) -> Any:
+        if isinstance(self._db._change_callbacks, set):
+            self._db._change_callbacks = _Waiters()
+        return super()._blocking(*args, **kwargs)
 
     async def _async_blocking(self, *arguments: Any) -> None:
         self._waiting = asyncio.current_task()

@@ -212,6 +212,25 @@ def blocked_in_redis() -> Any:
     return redis.llen("list"), [client["addr"].partition(":")[0] for client in redis.client_list()]
 
 
+def queueing_in_redis() -> Any:
+    """Return which of twelve threads, which block one after the other, get three elements."""
+    from redis import Redis
+
+    redis: Any = Redis("redis")
+    served: list[int] = []
+
+    def wait(number: int) -> None:
+        redis.blpop(node())
+        served.append(number)
+
+    for number in range(12):
+        threading.Thread(target=wait, args=(number,), daemon=True).start()
+        time.sleep(0.1)
+    redis.rpush(node(), 1, 2, 3)
+    time.sleep(1)
+    return sorted(served)
+
+
 def writing() -> None:
     """Call a function three times."""
     from colorsys import rgb_to_hls

@@ -170,3 +170,12 @@ def test_writes_are_counted_however_the_function_was_imported() -> None:
     assert leadersim.run(scenario | {"protocol": protocol}).writes_accepted == 3
     with pytest.raises(NotSimulated, match="writes: colorsys:nothing does not exist"):
         leadersim.run(scenario | {"protocol": protocol | {"name": "tests.sim.hosted.machines:MISSPELT"}})
+
+
+def test_redis_serves_the_client_that_has_been_blocked_longest() -> None:
+    """As the documentation of BLPOP says. Any other order would depend on memory addresses."""
+    protocol = {"name": "tests.sim.hosted.machines:WITH_REDIS", "nodes": 1, "program": "queueing_in_redis"}
+    scenario = {"schema": 2, "name": "redis", "description": "One node.", "duration": "5s"}
+    result = leadersim.run(scenario | {"protocol": protocol, "nodes": {"restart": "never"}})
+
+    assert returned(result) == {"n1": [0, 1, 2]}
