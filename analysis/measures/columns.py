@@ -113,7 +113,8 @@ _DEFINITIONS = {
     name         text  the fault in words, such as "crash of the leader"
     action       text  its key, such as "crash"; empty if it never struck
     occurrences  int   how often it struck
-    hits         int   how often it hit a node""",
+    hits         int   how often it hit a node
+    last_s       float  when it last struck, counted from the start of the run; NaN if it never did""",
     "violations": """
     property           text   the violated invariant
     at_s               float  its first violation, counted from the start of the run
@@ -285,7 +286,12 @@ def _faults(facts: Facts) -> Iterator[SimpleNamespace]:
     for index, records in struck.items():
         name = facts.start.faults[index] if index < len(facts.start.faults) else records[0].noun
         action, hits = records[0].action if records else "", sum(not record.missed for record in records)
-        yield SimpleNamespace(fault=index, name=name, action=action, occurrences=len(records), hits=hits)
+        counts = {
+            "occurrences": len(records),
+            "hits": hits,
+            "last_ns": records[-1].at_ns if records else None,
+        }
+        yield SimpleNamespace(fault=index, name=name, action=action, **counts)
 
 
 def _distinct(records: Iterable[Record], key: Callable[[Record], Hashable]) -> Iterable[SimpleNamespace]:

@@ -414,6 +414,22 @@ def missed_faults(facts: Facts) -> Value:
     return len({fault.fault for fault in struck} - {fault.fault for fault in struck if not fault.missed})
 
 
+@metric("detail.at_end.paused_leaders", unit="count")
+def paused_leaders(facts: Facts) -> Value:
+    """Leaders that are still paused when the run ends, and could cause split brain when they resume."""
+    return 0 if facts.was_stopped else len(facts.timeline.paused_leaders)
+
+
+@metric("detail.at_end.without_majority", unit="count")
+def leaders_without_majority(facts: Facts) -> Value:
+    """1 if the run ends while its leader is cut off from the servers and may yet have to step down."""
+    lost_ns, start = facts.timeline.quorum_lost_ns, facts.start
+    if lost_ns is None or start.quorum == "none" or facts.was_stopped:
+        return 0
+    # A leader that has outlived the longest timer, a tenth of the recovery bound, does not depend on them.
+    return int(facts.duration_ns - lost_ns < start.recovery_bound_ns / 8)
+
+
 @metric("detail.early_faults", unit="count")
 def early_faults(facts: Facts) -> Value:
     """Faults that started before the first effective leader, except those at 0s."""
@@ -568,6 +584,18 @@ for _name, _counter, _doc in (
     ("detail.operations.attempts", "attempts", "client requests sent, including retries"),
 ):
     metric(_name, unit="count", doc=_doc)(partial(_tally, _counter))
+
+
+@metric("detail.operations.unexplained", unit="fraction")
+def unexplained_failures(facts: Facts) -> Value:
+    """Fraction of client commands that failed or timed out, beyond those that the outages account for."""
+    tally, start = facts.run.tally, facts.start
+    if not tally.ended or not (end_ns := min(start.duration_ns, facts.duration_ns)):
+        return None
+    # A command that is issued shortly before a gap, or while clients look for the new leader, fails too.
+    gaps = [(since, min(to, end_ns)) for since, to in facts.timeline.gaps if since < end_ns]
+    explained_ns = total_ns(gaps) + 2 * start.client_timeout_ns * len(gaps)
+    return max(0.0, 1 - tally.good / tally.ended - explained_ns / end_ns)
 
 
 def _latency(percent: int, facts: Facts) -> Value:

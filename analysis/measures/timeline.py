@@ -66,6 +66,8 @@ class Timeline:
         stale_leader: There was a stale leader.
         split_brain: There was split brain.
         rivals: The leaders that took part in each interval of `split_brain`, by its start.
+        quorum_lost_ns: When the last effective leader lost contact with a majority, unless it has one.
+        paused_leaders: The leaders that are paused at the end, if they can act alone when they resume.
     """
 
     to_ns: int
@@ -77,6 +79,8 @@ class Timeline:
     stale_leader: Spans = field(default_factory=Spans)
     split_brain: Spans = field(default_factory=Spans)
     rivals: dict[int, dict[tuple[int, str], None]] = field(default_factory=dict)
+    quorum_lost_ns: int | None = None
+    paused_leaders: tuple[str, ...] = ()
 
 
 def timeline(records: Sequence[Record]) -> Timeline:
@@ -86,7 +90,8 @@ def timeline(records: Sequence[Record]) -> Timeline:
         ValueError: The records do not begin with RunStarted.
     """
     line = Timeline(records[-1].at_ns)
-    scan = _Scan(State.of(started(records)), line)
+    cluster = State.of(started(records))
+    scan = _Scan(cluster, line)
     scan.evaluate(0)
     for at_ns, simultaneous in instants(_with_stalls(records)):
         if any([scan.apply(record) for record in simultaneous]):
@@ -95,6 +100,8 @@ def timeline(records: Sequence[Record]) -> Timeline:
         line.gaps, line.unclaimed, line.electable, line.unobstructed, line.stale_leader, line.split_brain
     ):  # fmt: skip
         spans.update(line.to_ns, False)
+    if cluster.leaders_act_alone:
+        line.paused_leaders = tuple(node for node in cluster.leader_terms if node not in cluster.running)
     return line
 
 
@@ -126,7 +133,6 @@ class _Scan:
         self._stalled: Counter[tuple[str, int]] = Counter()  # stalled writes by (node, term)
         self._led: dict[str, Led] = {}  # the event that began each current leadership
         self._replaced: set[str] = set()
-        self._quorum_lost_ns: int | None = None  # of the effective leader
 
     def apply(self, record: Record) -> bool:
         """Apply one event, and return whether it can change the timeline."""
@@ -166,13 +172,13 @@ class _Scan:
 
     def _set_leader(self, at_ns: int, leader: Led | None) -> None:
         if leader is not self._line.changes[-1].leader:
-            lost_ns = self._quorum_lost_ns
+            lost_ns = self._line.quorum_lost_ns
             self._line.changes.append(Change(at_ns, leader, at_ns if lost_ns is None else lost_ns))
-            self._quorum_lost_ns = None
+            self._line.quorum_lost_ns = None
         if leader is None or self._cluster.has_quorum(leader.node):
-            self._quorum_lost_ns = None
-        elif self._quorum_lost_ns is None:
-            self._quorum_lost_ns = at_ns
+            self._line.quorum_lost_ns = None
+        elif self._line.quorum_lost_ns is None:
+            self._line.quorum_lost_ns = at_ns
 
     def _is_obstructed(self, leaders: Sequence[tuple[int, str]]) -> bool:
         """Return whether something other than the protocol may be why there is no effective leader.

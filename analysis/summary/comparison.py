@@ -18,6 +18,7 @@ from analysis.summary.templates import template
 
 Purpose = Literal["sweep", "compare", "tune"]
 _OUTLASTING = "Caution: some outages outlast `duration`, and downtime counts only until then. Lengthen it."
+_GOALS = {"downtime": "downtime per run", "failed_writes": "fraction of failed requests"}
 _TIMER = re.compile(r"protocol\.(\w*(tick|multiplier|limit).*|.*=.*\d\s*(us|ms|s|min|h)\b.*)")
 
 
@@ -35,7 +36,8 @@ class Comparison:
         summaries: One summary for each configuration.
         purpose: "sweep" ranks nothing. "compare" ranks the protocols for each scenario and combination of
             varied settings. "tune" ranks all configurations, and recommends one given at least 100 runs.
-        goal: The metric whose mean is minimised.
+        goal: The metric whose mean is minimised. "downtime" is replaced by "failed_writes" if clients were
+            not served although there was a leader.
 
     Example:
         >>> import leadersim
@@ -48,6 +50,8 @@ class Comparison:
         self, summaries: Sequence[Summary], purpose: Purpose = "sweep", goal: str = "downtime"
     ) -> None:
         self.summaries, self.purpose, self.goal = list(summaries), purpose, goal
+        if goal == "downtime" and any("failed requests" in _topics(summary) for summary in summaries):
+            self.goal = "failed_writes"
         keys = [{"scenario": s.scenario, "protocol": s.protocol, **s.varied} for s in self.summaries]
         self._differing = [path for path in keys[0] if len({key[path] for key in keys}) > 1] or ["protocol"]
         if purpose == "tune":
@@ -101,7 +105,8 @@ class Comparison:
         for metric in (self.goal, *["longest_outage"] * (self.goal == "downtime" and self._outlasts)):
             best.sort(key=lambda summary: self._mean(summary, metric))
             best = [summary for summary in best if not self._is_worse(summary, best[0], metric)]
-        return best
+        # Of two that tie, one with further findings, such as missed jobs, is the worse.
+        return [s for s in best if not any({*_topics(other)} < {*_topics(s)} for other in best)]
 
     @cached_property
     def _outlasts(self) -> bool:
@@ -165,7 +170,7 @@ class Comparison:
         """The conclusions. The first three name every serious finding of any configuration."""
         affected: dict[str, list[str]] = {}
         for summary in self.summaries:
-            for topic in dict.fromkeys(t for finding in summary.findings for t in finding.topics):
+            for topic in _topics(summary):
                 affected.setdefault(topic, []).append(self.name(summary))
         by_names: dict[str, list[str]] = {}
         for topic, names in affected.items():
@@ -206,21 +211,28 @@ class Comparison:
             what = "No recommendation: no setting" if is_tune else f"No ranking{where}: no protocol"
             return f"{what} passes and recovers in every run."
         names = [self.name(summary) for summary in best]
-        goal = "downtime per run" if self.goal == "downtime" else f"mean {self.goal}"
-        value = _format(self.goal, self._mean(best[0], self.goal))
-        eligible = sum(not self.objection(summary) for summary in group)
-        among = "" if eligible == len(group) else " among those that pass"
+        goal = _GOALS.get(self.goal, f"mean {self.goal}")
+        value = " to ".join(
+            dict.fromkeys(_format(self.goal, self._mean(s, self.goal)) for s in (best[0], best[-1]))
+        )
+        others = [summary for summary in group if summary not in best and not self.objection(summary)]
+        among = "" if len(best) + len(others) == len(group) else " among those that pass"
         if is_tune and self._is_identical:
             return "No recommendation: these settings make no difference in this scenario."
         if is_tune and self._is_too_few:
             return f"No recommendation from {self._runs} runs; it needs {FEWEST_FOR_A_MEAN} (--seeds)."
         if len(best) > 1:
-            return f"{_and(names)} tie{among}: no significant difference in {goal} ({value})."
-        if eligible == 1:
-            only = f"the only one that passes and recovers in all {self._runs:,} runs"
-            return f"Use {names[0]}: {only}." if is_tune else f"{names[0]} is {only}; {goal} {value}."
-        least = f"the least {goal}{among}" if self.goal == "downtime" else f"the lowest {goal}{among}"
-        return f"Use {names[0]}: {least}, {value}." if is_tune else f"{names[0]} has {least}: {value}."
+            runs = f" over only {self._runs} runs" * self._is_too_few
+            return f"{_and(names)} tie{among}: no significant difference{runs} in {goal} ({value})."
+        equals = [other for other in others if not self._is_worse(other, best[0], self.goal)]
+        avoided = [t for other in equals for t in _topics(other) if t not in _topics(best[0])]
+        if not others:
+            why = f"is the only one that passes and recovers in all {self._runs:,} runs; {goal} {value}"
+        elif avoided and not (self.goal == "failed_writes" and avoided == ["failed requests"]):
+            why = f"ties in {goal} ({value}), but has no {avoided[0]}"
+        else:
+            why = f"has the lowest {goal}{among}: {value}"
+        return f"Use {names[0]}: it {why}." if is_tune else f"{names[0]} {why}."
 
     def _trade_off(self) -> Iterator[str]:
         """Yield what a short timeout costs, or that the scenario cannot show it."""
@@ -252,7 +264,9 @@ class Comparison:
         """A header and a row of text for each configuration. The last column marks the ranking."""
         summaries = self.summaries
         columns = {"downtime/run": [self._estimate(summary, "downtime") for summary in summaries]}
-        if self.goal != "downtime":
+        if any(summary.runs_with("failed_writes") for summary in summaries):
+            columns["failed requests"] = [self._estimate(summary, "failed_writes") for summary in summaries]
+        if self.goal not in _GOALS:
             columns = {self.goal: [self._estimate(summary, self.goal) for summary in summaries]} | columns
         longest = [summary.distribution("longest_outage") for summary in summaries]
         columns["max outage"] = [row.format(row.percentile("max")) for row in longest]
@@ -371,6 +385,10 @@ class Comparison:
 
     def _repr_html_(self) -> str:
         return template(Path(__file__).with_name("summary.html")).render(summary=self)
+
+
+def _topics(summary: Summary) -> list[str]:
+    return list(dict.fromkeys(topic for finding in summary.findings for topic in finding.topics))
 
 
 def _format(metric: str, value: float) -> str:

@@ -10,12 +10,14 @@ from typing import Any, Literal, Protocol
 from analysis.formatting import format_duration, format_value
 from analysis.measures.columns import Row
 from analysis.measures.metrics import anomaly_metric
+from analysis.measures.verdict import Outcome
 from analysis.summary.distribution import Distribution
 from sim.trace.expectation import VIOLATION_PREFIX
 
 Kind = Literal[
-    "violation", "anomaly", "split_brain", "no_leader", "untested", "outage", "availability", "margin"
-]
+    "violation", "anomaly", "split_brain", "no_leader", "clients", "untested", "expectation", "outage",
+    "availability", "margin",
+]  # fmt: skip
 
 _NOUNS = {
     "updates_lost": "lost write{s}",
@@ -35,8 +37,10 @@ ANOMALY_NOUNS = {
     anomaly_metric(name): (noun.format(s=""), noun.format(s="s")) for name, noun in _NOUNS.items()
 }
 """The metrics that count anomalies, the most severe first, with their nouns in singular and plural."""
-_DELAYS = ("detail.anomalies.late_starts", "detail.anomalies.refused_below_limit")
-"""Anomalies that any election causes, including the first. They are reported with the availability."""
+_DELAYS = tuple(map(anomaly_metric, ("waiters_never_told", "late_starts", "refused_below_limit")))
+"""Anomalies that merely reflect an outage or the first election. They are reported with the availability."""
+_UNEXPLAINED = 0.05
+"""From this fraction of failed requests beyond the outages on, downtime does not describe the service."""
 _BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
 
 
@@ -45,8 +49,9 @@ class Finding:
     """One conclusion of a `Summary`.
 
     Attributes:
-        kind: In order of severity: "violation", "anomaly", "split_brain", "no_leader", "untested" (the faults
-            did not test what they were meant to), "outage", "availability" or "margin".
+        kind: In order of severity: "violation", "anomaly", "split_brain", "no_leader", "clients" (they were
+            not served although there was a leader), "untested" (the faults did not test what they were meant
+            to), "expectation" (one of the scenario's is not met), "outage", "availability" or "margin".
         text: The conclusion, in one or two sentences.
         seed: The seed of the run that shows it best, or None.
         disqualifies: Whether it keeps a configuration from being ranked or recommended.
@@ -84,11 +89,12 @@ class _Runs(Protocol):
     def distribution(self, metric: str) -> Distribution: ...
 
 
-def findings(summary: _Runs) -> list[Finding]:
-    """Return the findings about the runs of a summary. There is at least one."""
+def findings(summary: _Runs, unmet: Sequence[Outcome]) -> list[Finding]:
+    """Return at least one finding about some runs. `unmet` are the percentiles that are not as expected."""
     writer = _Writer(summary)
     serious = [*writer.violations(), *writer.anomalies(), *writer.split_brain(), *writer.no_leader()]
-    serious += writer.untested()
+    serious += [*writer.clients(), *writer.untested(), *writer.unfinished()]
+    serious += writer.expectations(unmet, any(finding.disqualifies for finding in serious))
     if not summary.values("period_s"):
         return serious or [Finding("untested", "No run has finished.", disqualifies=True)]
     outages = writer.outages() if summary.rows("outages") else writer.no_outage(may_reassure=not serious)
@@ -229,13 +235,17 @@ class _Writer:
         lost, timeouts = self._above_zero("not_recovered"), self._above_zero("recovery_timeouts")
         sentences: dict[str, str] = {}  # by topic
         if never:
-            late = " The first came only after the end." * never.issubset(summary.values("startup_time"))
-            sentences["never had a leader"] = f"The cluster never had a leader{self._in(never)}.{late}"
+            why = ""
+            if never.issubset(summary.values("startup_time")):
+                why = " The first came only after the end."
+            elif never.issubset(self._above_zero("detail.leaderships")):
+                why = " One was elected, but it completed no write."
+            served = " that served" * why.endswith("write.")
+            sentences["never had a leader"] = f"The cluster never had a leader{served}{self._in(never)}.{why}"
         if rows := [row for row in summary.rows("outages") if not row["recovered"] and row["seed"] in lost]:
-            names = {row["fault"]: f" from {row['name']}" for row in summary.rows("faults")}
-            cause = names.get(rows[0]["fault"], "") if len(_grouped(rows, "fault")) == 1 else ""
-            since = f": no leader from {rows[0]['from_s']:.1f} s to the end" * self._is_one
-            sentences["did not recover"] = f"The cluster did not recover{cause}{self._in_rows(rows)}{since}."
+            since = f": no effective leader from {rows[0]['from_s']:.1f} s to the end" * self._is_one
+            text = f"The cluster did not recover{self._from(rows)}{self._in_rows(rows)}{since}."
+            sentences["did not recover"] = text
         if late_runs := timeouts.keys() - lost.keys():
             sentences["recovered too late"] = f"No leader within the recovery bound{self._in(late_runs)}."
         if sentences:
@@ -246,6 +256,52 @@ class _Writer:
             worst = max(timeouts or lost or sorted(never), key=lambda s: summary.values("downtime").get(s, 0))
             metric = "not_recovered" if lost else "recovery_timeouts" if timeouts else ""
             yield Finding("no_leader", text, worst, True, (*sentences,), "", metric)
+
+    def _from(self, outages: Sequence[Row]) -> str:
+        """Name the faults that began the outages, or struck during them and may be why they did not end."""
+        by_seed = {outage["seed"]: outage for outage in outages}
+        names = dict.fromkeys(
+            row["name"]
+            for row in self._summary.rows("faults")
+            if row["hits"] and (outage := by_seed.get(row["seed"]))
+            if row["fault"] == outage["fault"] or row["last_s"] >= outage["from_s"]
+        )
+        return f" from {' and '.join(names)}" if 0 < len(names) <= 2 else ""
+
+    def clients(self) -> Iterator[Finding]:
+        summary, metric = self._summary, "detail.operations.unexplained"
+        if worst := {seed: value for seed, value in summary.values(metric).items() if value >= _UNEXPLAINED}:
+            failed = format_value(fmean(summary.values("failed_writes")[seed] for seed in worst), "fraction")
+            text = (
+                f"{failed} of the clients' requests failed{self._in(worst)}, more than the outages explain."
+            )
+            yield Finding("clients", text, _highest(worst), topics=("failed requests",), metric=metric)
+        down, metric = summary.values("downtime"), "detail.anomalies.staleness.max"
+        if waits := {s: wait for s, wait in summary.values(metric).items() if wait > down.get(s, 0) + 2}:
+            text = f"A subscriber waited {self._up_to(waits)} for a new configuration{self._in(waits)}."
+            yield Finding("clients", text, _highest(waits), topics=("outdated subscribers",))
+
+    def unfinished(self) -> Iterator[Finding]:
+        for metric, state in (
+            ("paused_leaders", "an old leader was still paused, so split brain may follow"),
+            ("without_majority", "the leader was cut off from a majority, so an outage may follow"),
+        ):
+            if seeds := self._above_zero(f"detail.at_end.{metric}"):
+                text = f"The scenario ended too early{self._in(seeds)}: {state}. Lengthen its duration."
+                yield Finding("untested", text, min(seeds), True, ("ended too early",))
+
+    def expectations(self, unmet: Sequence[Outcome], is_explained: bool) -> Iterator[Finding]:
+        """Yield what keeps the runs from passing, unless a more serious finding `is_explained` already."""
+        runs = [run for run in self._summary.rows("runs") if run["verdict"] != "pass"]
+        topics = ("expectations not met",)
+        if runs and not is_explained:
+            first = min(runs, key=lambda run: run["verdict"] != "fail")
+            where = self._in_rows([run for run in runs if run["verdict"] == first["verdict"]])
+            text = f"{'Failed' if first['verdict'] == 'fail' else 'Inconclusive'}{where}: {first['reason']}."
+            yield Finding("expectation", text, first["seed"], True, topics)
+        for outcome in unmet:
+            text = f"{'Inconclusive' if outcome.ok is None else 'Failed'}: {outcome}."
+            yield Finding("expectation", text, None, True, topics)
 
     def untested(self) -> Iterator[Finding]:
         summary = self._summary
@@ -329,7 +385,7 @@ class _Writer:
                 f"(availability {format_value(fraction, 'fraction')}"
                 f"{', which counts split brain as available' * bool(self._split_brain)})."
             )
-        if failed:
+        if failed and not any(self.clients()):
             percentage = format_value(fmean(summary.values("failed_writes").values()), "fraction")
             sentences.insert(1 if down else 0, f"{percentage} of the clients' requests failed or timed out.")
         if sentences:

@@ -23,7 +23,9 @@ TABLES = ("outages", "faults", "violations", "exceptions", "assumptions")
 SUMMARY_METRICS = tuple(
     dict.fromkeys((
         *headlines(), *ANOMALY_NOUNS, "detail.anomalies", "detail.early_faults", "detail.missed_faults",
-        "detail.writes.refused", "detail.latency.p50", "detail.latency.p99",
+        "detail.writes.refused", "detail.latency.p50", "detail.latency.p99", "detail.leaderships",
+        "detail.at_end.paused_leaders", "detail.at_end.without_majority", "detail.operations.unexplained",
+        "detail.anomalies.staleness.max",
     ))
 )  # fmt: skip
 """The metrics that a summary needs of each run."""
@@ -204,7 +206,7 @@ class Summary:
     @cached_property
     def findings(self) -> list[Finding]:
         """What happened, as sentences in order of severity."""
-        return findings(self)
+        return findings(self, [outcome for outcome in self.expectations if not outcome.ok])
 
     @property
     def headline(self) -> str:
@@ -258,11 +260,6 @@ class Summary:
         Unlike the verdict, this holds even for a problem that the scenario expects.
         """
         texts = [finding.text for finding in self.findings if finding.disqualifies]
-        texts += [f"{outcome}." for outcome in self.expectations if not outcome.ok]
-        failed = self.runs - self.verdicts["pass"]
-        texts += [
-            f"{failed:,} of {self.runs:,} runs did not pass: {r['reason']}." for r in self.not_passed[:1]
-        ]
         return next(iter(texts), "")
 
     @property

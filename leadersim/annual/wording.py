@@ -70,6 +70,14 @@ def findings(year: Year) -> Iterator[Finding]:
     elif figure := seen.get(name := "recovery_timeouts"):
         text = f"No leader within the recovery bound {often(figure.mean)}{_mostly(figure)}."
         yield Finding("no_leader", text, example(name), True, ("recovered too late",), metric=name)
+    if unserved := [row for row in year.rows if any(f.kind == "clients" for f in row["findings"])]:
+        first = next(finding for finding in unserved[0]["findings"] if finding.kind == "clients")
+        causes = ", ".join(dict.fromkeys(row["cause"] for row in unserved))
+        text = (
+            f"Clients were not served although there was a leader in {len(unserved):,} of {len(year.rows):,} "
+            f"incidents ({causes}). The downtime does not include that."
+        )
+        yield Finding("clients", text, first.seed, topics=first.topics)
     if missed := [row for row in year.rows if row["missed"]]:
         causes = ", ".join(dict.fromkeys(row["cause"] for row in missed))
         text = f"The fault hit no node in {len(missed):,} of {len(year.rows):,} incidents ({causes})."

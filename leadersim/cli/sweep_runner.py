@@ -29,7 +29,7 @@ def measure(
     sweep = Sweep(request, refused, purpose, goal)
     summaries = {c.key: c.summary() for c in sweep.plan.configurations}
     if purpose == "tune":
-        sweep.plan.require_one_scenario()
+        sweep.plan.check_tunable(goal)
     sweep.run(sweep.plan.metrics(goal), lambda configuration, rows: summaries[configuration.key].add(rows))
     finished = [summary for summary in summaries.values() if summary.runs]
     # An unfinished sweep has different seeds for each configuration, so it is not ranked.

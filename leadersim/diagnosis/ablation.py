@@ -158,7 +158,7 @@ class _Trials:
         return len(self.failing) // RESIDUAL_RATIO + 1
 
     def prevented(self, case: Case, end: float) -> bool:
-        """Return whether every run of a variant is free of this failure, and of any finding that disqualifies it.
+        """Return whether every run of a variant is free of this failure and of disqualifying findings.
 
         Enough seeds are run that this is unlikely to be chance. The result is False if the budget ends first.
         """

@@ -147,7 +147,7 @@ class Explanation:
             path: A file name that ends with .yaml for the scenario, or with .html for the page.
 
         Raises:
-            UserError: There is nothing to explain, the name has another ending, or the file cannot be written.
+            UserError: There is nothing to explain, the name has another ending, or writing fails.
         """
         path = page_or_scenario(path).absolute()
         if self._text is None:
@@ -316,7 +316,7 @@ class _Text:
             self._faults[ablation.faults[0]] for ablation in diagnosis.ablations if ablation.irrelevant
         ]
         if irrelevant:
-            sentences.append(f"The {'; the '.join(irrelevant)} made no difference.")
+            sentences.append(f"The {'; the '.join(irrelevant)} played no part.")
         if not diagnosis.significant:
             sentences.append("These are too few failures to rule out chance.")
         sentences += map(_needs, diagnosis.fault_classes)

@@ -39,6 +39,7 @@ PHRASES = {
 _METRIC_PHRASES = {
     **{metric: plural for metric, (_, plural) in ANOMALY_NOUNS.items()},
     "detail.anomalies": "anomalies",
+    "detail.operations.unexplained": "failed requests",
     "split_brain_incidents": "split brain",
     "not_recovered": "a permanent outage",
     "recovery_timeouts": "a recovery beyond its bound",

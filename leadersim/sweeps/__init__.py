@@ -185,7 +185,7 @@ def tune(
     planned = plan(
         scenario, seeds=seeds, vary=vary, protocols=protocols, overrides=overrides, refused=refused
     )
-    planned.require_one_scenario()
+    planned.check_tunable(minimise)
     for _, values, reason in refused:
         logging.getLogger("leadersim").warning("refused %s: %s", ", ".join(settings(values)), reason)
     return _run(planned, out, jobs, scheduler, resume, "tune", minimise)
@@ -261,8 +261,10 @@ class SweepPlan:
         texts = {configuration.scenario: configuration.text for configuration in self.configurations}
         return {"leadersim": CODE, "arguments": self.arguments, "scenarios": texts}
 
-    def require_one_scenario(self) -> None:
-        """Raise UserError if there are several scenarios, which `tune` cannot rank against each other."""
+    def check_tunable(self, goal: str) -> None:
+        """Raise UserError for a goal that should be high, or for several scenarios."""
+        if goal == "availability":
+            raise UserError("the lowest availability is the worst; to maximise it, minimise downtime")
         if len(self.arguments["scenarios"]) > 1:
             raise UserError(f"expected one scenario to tune, found {len(self.arguments['scenarios'])}")
 

@@ -139,23 +139,24 @@ class LeaderEvents:
         if accepted and (node, term) not in self._served and self._nodes[node].leading_term == term:
             self._serve(node, term)
 
-    def store_requested(self, node: str, number: int) -> None:
-        """Track a request that a leader sent to a store."""
+    def store_requested(self, node: str, number: int, due_in_ns: int = 0) -> None:
+        """Track a request that a leader sent to a store, or is due to send."""
         if node in self._unconfirmed:
-            self._unconfirmed[node][1].append((number, self._trace.kernel._now))
+            self._unconfirmed[node][1].append((number, self._trace.kernel._now + due_in_ns))
 
     def store_confirmed(self, node: str, number: int) -> None:
         """End the wait for this request, and for all earlier ones, which may have been lost."""
         term, requests = self._unconfirmed.get(node, (0, None))
         if requests and requests[0][0] <= number:
-            self._stalled_since(node, term, requests[0][1])
+            since_ns = self._trace.now
             while requests and requests[0][0] <= number:
-                requests.popleft()
+                since_ns = min(since_ns, requests.popleft()[1])
+            self._stalled_since(node, term, since_ns)
 
     def _end_store_wait(self, node: str) -> None:
         term, requests = self._unconfirmed.pop(node, (0, None))
         if requests:
-            self._stalled_since(node, term, requests[0][1])
+            self._stalled_since(node, term, min(since_ns for _, since_ns in requests))
 
     def _serve(self, node: str, term: int) -> None:
         if (node, term) not in self._served:
@@ -177,7 +178,7 @@ class LeaderEvents:
         elif node in self._replaced:
             waits_since = self._replaced[node][1]
         elif node in self._unconfirmed and self._unconfirmed[node][1]:
-            waits_since = self._unconfirmed[node][1][0][1]
+            waits_since = min(since_ns for _, since_ns in self._unconfirmed[node][1])
         return self._is_overdue(waits_since)
 
     def answered(self, client: str, node: str, term: int) -> None:

@@ -94,7 +94,8 @@ class Nemesis:
         groups = resolve_all(fault.selectors, SelectorContext(world, stream, event_node))
         on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all)
         # A fault between groups of nodes needs two of them.
-        world.trace.add_event(replace(fault.record(on), missed=sum(map(bool, groups)) < min(2, len(groups))))
+        missed = sum(map(bool, groups)) < min(2, len(groups))
+        world.trace.add_event(replace(fault.record(on), missed=missed))
         if fault.lasts:
             self._active[on] = None
         steps = fault.begin(on)

@@ -111,6 +111,10 @@ class Calls:
         self._node.trace.emit("store_requested", self._node.name, self._number)
         self._host.send(to, Effect(term, self._number, action, expected))
 
+    def expect_next(self, within_ns: int) -> None:
+        """Declare that the leader counts as stalled if its next request is not sent within this true time."""
+        self._node.trace.emit("store_requested", self._node.name, self._number + 1, within_ns)
+
     def _expected_owner(self, term: int) -> int | None:
         return None if self._claim is None else self._claim.expected(term)
 

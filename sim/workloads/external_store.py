@@ -68,7 +68,11 @@ class Writer(Application):
         term = self.node.leads()
         if term is not None:
             self._next.set(self._rate)
-            self.work(lambda: self.calls.write_once(term, ()))
+            self.work(lambda: self._write(term))
+
+    def _write(self, term: int) -> None:
+        self.calls.write_once(term, ())
+        self.calls.expect_next(2 * self._rate)  # a leader whose clock stands still stops writing
 
 
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:

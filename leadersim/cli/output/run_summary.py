@@ -297,6 +297,8 @@ def _unplaced() -> list[str]:
     placed = {
         "early_faults",
         "missed_faults",
+        "at_end.paused_leaders",
+        "at_end.without_majority",
         "anomalies",
         "violations",
         "violations.assumptions_broken",

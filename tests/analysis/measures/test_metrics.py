@@ -144,7 +144,7 @@ def test_a_run_in_which_nothing_happened() -> None:
         "detail.bytes",  # nobody asked the messages for their sizes
         *(name for name in METRICS if name.startswith("detail.anomalies")),  # no workload
         *("failover_time", "election_time", "recovery_time", "handover_time", "startup_time"),
-        *("acquire_time", "longest_outage"),
+        *("acquire_time", "longest_outage", "detail.operations.unexplained"),
         *("stale_writes", "lost_writes", "failed_writes"),
     }
     assert (found["downtime"], found["availability"]) == (1e-7, 0)

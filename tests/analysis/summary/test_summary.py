@@ -235,3 +235,11 @@ def test_tune_shows_the_needless_failovers_of_a_short_timeout() -> None:
     assert Comparison([short, taking("protocol.ttl=2s", 2000)], "tune").lines[1] == (
         "It loses its leader 2 times per run, against 1 with ttl=2s."
     )
+
+
+def test_a_tie_goes_to_the_configuration_without_anomalies() -> None:
+    """Missed jobs do not fail a run."""
+    missing = summary_of(lambda seed: [AnomalyTotal(10 * S, "jobs_missed", 1)], 5, "a")
+    complete = summary_of(lambda seed: [AnomalyTotal(10 * S, "jobs_missed", 0)], 5, "b")
+
+    assert Comparison([missing, complete], "compare").headline.endswith("but has no missed jobs.")

@@ -247,3 +247,72 @@ def test_year_of_packet_loss() -> None:
     assert pytest.approx(4 * 60, rel=0.1) in durations(screen.head)
     assert "not measured" in screen.text
     assert "no stale write" not in screen.text
+
+
+def scenario(folder: Path, text: str) -> Path:
+    """Write a scenario, and return its file."""
+    (folder / "it.yaml").write_text(text)
+    return folder / "it.yaml"
+
+
+def test_clients_that_are_not_served_decide_a_comparison(tmp_path: Path) -> None:
+    """The lease holder keeps its lease without them, so there is no downtime to rank by."""
+    file = scenario(
+        tmp_path,
+        "duration: 20s\nprotocol: lock-server\nworkload: {name: database-primary, rate: 5/s}\n"
+        "faults: [{at: 5s, isolate: clients}]",
+    )
+    compared = command("compare", file, "--protocol", "lock-server,kubernetes", "--seeds", 2)
+
+    assert "of the clients' requests failed" in command("run", file).out.splitlines()[0]
+    assert "failed requests" in compared.out.splitlines()[0]
+
+
+@pytest.mark.parametrize(
+    ("fault", "may_follow"),
+    [
+        ("{at: 25s, crash: servers}", "an outage"),
+        ("{at: 5s, pause: leader, for: 1min}", "split brain"),
+        ("{at: 5s, crash: leader}", ""),
+    ],
+)
+def test_a_scenario_that_ends_before_its_faults_have_played_out(
+    tmp_path: Path, fault: str, may_follow: str
+) -> None:
+    """The lease outlasts the run, or its old holder has yet to resume. A dead one is harmless."""
+    summary = leadersim.run(
+        scenario(tmp_path, f"duration: 30s\nprotocol: kubernetes\nfaults: [{fault}]")
+    ).summary
+
+    assert (f"so {may_follow} may follow" in summary.headline) == bool(may_follow)
+    assert bool(summary.objection) == bool(may_follow)
+
+
+def test_every_fault_that_may_have_prevented_the_recovery_is_named(tmp_path: Path) -> None:
+    """The pause began the outage, but the crash is why it did not end."""
+    faults = "[{at: 2s, pause: leader, for: 100ms}, {at: 2050ms, crash: contenders}]"
+    headline = leadersim.run(
+        scenario(tmp_path, f"duration: 3s\nprotocol: raft\nfaults: {faults}")
+    ).summary.headline
+
+    assert "crash" in headline
+
+
+def test_a_failed_expectation_is_the_headline(tmp_path: Path) -> None:
+    """Raft cannot fail over within a millisecond."""
+    text = (
+        "duration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\nexpect: {failover_time.p50: < 1ms}"
+    )
+
+    for seeds in ((), ("--seeds", 3)):
+        assert command("run", scenario(tmp_path, text), *seeds).out.startswith("Failed: failover_time.p50 is")
+
+
+def test_a_leader_whose_clock_stands_still_does_not_serve(tmp_path: Path) -> None:
+    """Its timer for the next write never fires. A write is overdue after two intervals of 1 s."""
+    text = (
+        "duration: 30s\nprotocol: {name: raft, nodes: 1}\nworkload: {name: external-store, rate: 1/s}\n"
+        "faults: [{at: 5s, clock: {of: servers, freeze: true}, for: 20s}]"
+    )
+
+    assert 18 <= (leadersim.run(scenario(tmp_path, text)).metrics["downtime"] or 0) <= 20

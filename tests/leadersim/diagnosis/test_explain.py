@@ -186,7 +186,7 @@ def test_either_of_two_faults_is_enough(incident: str, capsys: pytest.CaptureFix
     assert screen.startswith("The process pause of the leader (for 40s, at 60s) or the process pause of")
     assert max(map(len, screen.splitlines()[2:])) <= 80
     assert "irrelevant" not in screen
-    assert "made no difference" not in " ".join(screen.split())
+    assert "played no part" not in " ".join(screen.split())
 
 
 def test_without_a_budget_each_fault_is_left_out_once_and_no_pair() -> None:
