@@ -7,6 +7,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass
 from functools import cached_property, partial
 from importlib.metadata import PackageNotFoundError, version
+from math import inf
 from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -22,7 +23,7 @@ from sim.errors import TraceError
 from sim.files import write_text
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Condition
-from sim.trace.records import TRACE_EVENTS, Operation, Record, RunStarted, Violated, WriteJudged
+from sim.trace.records import TRACE_EVENTS, Operation, Record, RunStarted, Served, Violated, WriteJudged
 from sim.trace.run_data import Run
 
 if TYPE_CHECKING:
@@ -421,7 +422,8 @@ def _level(details: Sequence[Record]) -> str:
 
 def tally_of(records: Sequence[Record], details: Sequence[Record]) -> OperationTally:
     """Compute the totals over the client commands in a trace, as the run itself would."""
-    tally = OperationTally(started(records).client_timeout_ns, until_ns=started(records).duration_ns)
+    start, first_ns = started(records), next((r.at_ns for r in records if type(r) is Served), inf)
+    tally = OperationTally(start.client_timeout_ns, from_ns=first_ns, until_ns=start.duration_ns)
     operations = sorted((r for r in details if type(r) is Operation), key=attrgetter("at_ns"))
     for operation, slot in [(operation, tally.invoked(operation.at_ns)) for operation in operations]:
         tally.attempts += operation.attempts

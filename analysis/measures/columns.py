@@ -65,6 +65,7 @@ _DEFINITIONS = {
     error       text   the exception of a crashed run
     system      text   the protocol, its main timers and the workload
     fencing     text   "fenced" or "unfenced" if leaders write to an external store, and otherwise empty
+    timeout_s   float  the scenario's `client_timeout`
     duration_s  float  simulated duration of the run, including any extension
     period_s    float  the period to which `downtime` and `availability` refer""",
     "elections": f"""
@@ -336,6 +337,7 @@ def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: It
         "error": "",
         "system": start.system or start.protocol,
         "fencing": ("fenced" if start.fenced else "unfenced") if start.resources else "",
+        "timeout_s": start.client_timeout_ns / 1e9,
         "duration_s": facts.duration_ns / 1e9,
         "period_s": facts.period_ns / 1e9,
     }

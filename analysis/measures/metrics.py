@@ -354,9 +354,8 @@ def same_term(facts: Facts) -> Value:
 
 @metric("failed_writes", unit="fraction")
 def failed_writes(facts: Facts) -> Value:
-    """Fraction of client commands that were not acknowledged within client_timeout, or were lost later."""
-    tally = facts.run.tally
-    return 1 - max(0, tally.good - (lost_writes(facts) or 0)) / tally.ended if tally.ended else None
+    """Fraction of commands since the first leader that failed, exceeded client_timeout, or were lost."""
+    return facts.run.tally.failed_fraction(int(lost_writes(facts) or 0))
 
 
 @metric("messages_per_second", unit="per_second")
@@ -589,13 +588,12 @@ for _name, _counter, _doc in (
 @metric("detail.operations.unexplained", unit="fraction")
 def unexplained_failures(facts: Facts) -> Value:
     """Fraction of client commands that failed or timed out, beyond those that the outages account for."""
-    tally, start = facts.run.tally, facts.start
-    if not tally.ended or not (end_ns := min(start.duration_ns, facts.duration_ns)):
+    failed = facts.run.tally.failed_fraction()
+    if failed is None or not facts.period_ns:
         return None
     # A command that is issued shortly before a gap, or while clients look for the new leader, fails too.
-    gaps = [(since, min(to, end_ns)) for since, to in facts.timeline.gaps if since < end_ns]
-    explained_ns = total_ns(gaps) + 2 * start.client_timeout_ns * len(gaps)
-    return max(0.0, 1 - tally.good / tally.ended - explained_ns / end_ns)
+    margins_ns = 2 * facts.start.client_timeout_ns * len(facts.timeline.gaps)
+    return max(0.0, failed - ((downtime(facts) or 0) * SECOND + margins_ns) / facts.period_ns)
 
 
 def _latency(percent: int, facts: Facts) -> Value:

@@ -136,6 +136,8 @@ class _Writer:
         self._summary = summary
         self._is_one = summary.runs == 1
         self._fencing = next(iter(summary.values("fencing").values()), "")
+        timeout = _seconds(next(iter(summary.values("timeout_s").values()), 0))
+        self._failed = f"failed or took over {timeout} (client_timeout)"
         self._split_brain = self._above_zero("split_brain_time")
         self._rejected = _count(sum(self._above_zero("detail.writes.refused").values()), "write")
         outages, availability = summary.values("outages"), summary.values("availability")
@@ -272,9 +274,8 @@ class _Writer:
         summary, metric = self._summary, "detail.operations.unexplained"
         if worst := {seed: value for seed, value in summary.values(metric).items() if value >= _UNEXPLAINED}:
             failed = format_value(fmean(summary.values("failed_writes")[seed] for seed in worst), "fraction")
-            text = (
-                f"{failed} of the clients' requests failed{self._in(worst)}, more than the outages explain."
-            )
+            text = f"{failed} of the clients' requests {self._failed}{self._in(worst)}"
+            text += ", more than the outages explain."
             yield Finding("clients", text, _highest(worst), topics=("failed requests",), metric=metric)
         down, metric = summary.values("downtime"), "detail.anomalies.staleness.max"
         if waits := {s: wait for s, wait in summary.values(metric).items() if wait > down.get(s, 0) + 2}:
@@ -387,7 +388,7 @@ class _Writer:
             )
         if failed and not any(self.clients()):
             percentage = format_value(fmean(summary.values("failed_writes").values()), "fraction")
-            sentences.insert(1 if down else 0, f"{percentage} of the clients' requests failed or timed out.")
+            sentences.insert(1 if down else 0, f"{percentage} of the clients' requests {self._failed}.")
         if sentences:
             yield Finding("availability", " ".join(sentences), _highest(down or failed))
 

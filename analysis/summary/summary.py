@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from analysis.confidence import Estimate, difference, mean
+from analysis.formatting import format_duration
 from analysis.measures.columns import AT_LEAST, Row, Rows
 from analysis.measures.metrics import METRICS, headlines
 from analysis.measures.verdict import Outcome, outcome_of
@@ -318,6 +319,9 @@ class Summary:
             notes.append(
                 "No workload: only leadership was measured, not service, stale writes or lost writes."
             )
+        elif any(row["kind"] == "interruption" for row in self._rows["outages"]):
+            timeout = format_duration(self._measured[0]["timeout_s"] * 1e9)
+            notes.append(f"A leader also counts as down while a write waits over {timeout} (client_timeout).")
         fewest = min((row.runs for row in self.distributions if row.runs), default=self.runs)
         missing = [f"{name} needs {needed}" for name, (_, needed) in PERCENTILES.items() if fewest < needed]
         if missing and self.runs > 1:

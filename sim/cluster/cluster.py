@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 from itertools import permutations
+from math import inf
 from typing import Any
 
 from protocols.api import ReplicatedLog, Storage
@@ -52,7 +53,8 @@ class Cluster:
         )
         self.costs = Costs(weigh=weighed or level in ("summary", "full"))
         self.trace = Trace(self.kernel, level, digest or self.costs.weigh)
-        self.tally = OperationTally(scenario.client_timeout_ns, until_ns=scenario.duration_ns)
+        self.tally = OperationTally(scenario.client_timeout_ns, from_ns=inf, until_ns=scenario.duration_ns)
+        self.trace.listen("served", lambda node, term: self.tally.served(self.now))
         self.nodes: dict[str, Node] = {}
         self.network: Network
         self.writes_accepted = 0

@@ -11,7 +11,7 @@ from typing import Any
 
 # Values below 1000 are rounded to units, values below 10,000 to tens, and so on.
 _THOUSANDS: list[int] = [10**digits for digits in range(3, 20)]
-_COUNTS = ("client_timeout_ns", "ok", "fail", "info", "good", "attempts")
+_COUNTS = ("client_timeout_ns", "ok", "fail", "info", "good", "attempts", "early", "early_good")
 _UNITS: list[int] = [10**digits for digits in range(18)]
 
 
@@ -32,6 +32,7 @@ class OperationTally:
     An operation is *good* if it succeeded within `client_timeout_ns`. With operations in order of
     invocation, an outage lasts from the invocation of a bad one to that of the next good one. Operations
     invoked after `until_ns` are not counted, so that the totals do not depend on how long a run is extended.
+    Those invoked before `from_ns`, when the first leader served, are `early`, and have no recorded latency.
     """
 
     client_timeout_ns: int
@@ -42,6 +43,9 @@ class OperationTally:
     attempts: int = 0
     latencies: dict[int, int] = field(default_factory=dict)
     outages: list[tuple[int, int]] = field(default_factory=list)
+    early: int = 0
+    early_good: int = 0
+    from_ns: float = field(default=0, compare=False)
     until_ns: float = field(default=inf, compare=False)
     _open_since: int = -1
     _pending: deque[list[int]] = field(default_factory=deque)
@@ -58,17 +62,21 @@ class OperationTally:
         if slot[0] > self.until_ns:
             return
         latency = at_ns - slot[0]
-        good = 0
+        good, is_early = 0, slot[0] < self.from_ns
         if outcome == "ok":
             self.ok += 1
-            rounded = three_digits(latency)
-            self.latencies[rounded] = self.latencies.get(rounded, 0) + 1
+            if not is_early:
+                rounded = three_digits(latency)
+                self.latencies[rounded] = self.latencies.get(rounded, 0) + 1
             good = latency <= self.client_timeout_ns
         elif outcome == "fail":
             self.fail += 1
         else:
             self.info += 1
         self.good += good
+        if is_early:
+            self.early += 1
+            self.early_good += good
         slot[1] = good
         if slot is self._pending[0]:
             self._settle()
@@ -88,6 +96,7 @@ class OperationTally:
         for slot in self._pending:
             if slot[1] < 0 and at_ns - slot[0] > self.client_timeout_ns:
                 self.info += 1
+                self.early += slot[0] < self.from_ns
                 slot[1] = 0
         # More recent pending operations are neither good nor bad, and must not hide later ones.
         self._pending = deque(slot for slot in self._pending if slot[1] >= 0)
@@ -110,8 +119,21 @@ class OperationTally:
         """
         latencies = {int(latency): int(count) for latency, count in data["latencies"]}
         outages = [(int(since), int(to)) for since, to in data["outages"]]
-        client_timeout_ns, ok, fail, info, good, attempts = (int(data[name]) for name in _COUNTS)
-        return cls(client_timeout_ns, ok, fail, info, good, attempts, latencies, outages)
+        return cls(**{name: int(data[name]) for name in _COUNTS}, latencies=latencies, outages=outages)
+
+    def served(self, at_ns: int) -> None:
+        """Record that a leader has served. Only the first time counts."""
+        self.from_ns = min(self.from_ns, at_ns)
+
+    def failed_fraction(self, lost: int = 0) -> float | None:
+        """Return the fraction of operations that were not good or were `lost`, or None if there were none.
+
+        As for availability, the time before the first leader is left out, unless there is no other.
+        """
+        good, ended = self.good, self.ended
+        if ended > self.early:
+            good, ended = good - self.early_good, ended - self.early
+        return 1 - max(0, good - lost) / ended if ended else None
 
     @property
     def ended(self) -> int:

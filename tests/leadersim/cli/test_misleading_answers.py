@@ -316,3 +316,11 @@ def test_a_leader_whose_clock_stands_still_does_not_serve(tmp_path: Path) -> Non
     )
 
     assert 18 <= (leadersim.run(scenario(tmp_path, text)).metrics["downtime"] or 0) <= 20
+
+
+def test_requests_before_the_first_leader_have_not_failed(tmp_path: Path) -> None:
+    """Like downtime, they count from the first leader on, which takes at least 3 s here."""
+    protocol = "{name: raft, election_timeout: [3s, 4s]}"
+    file = scenario(tmp_path, f"duration: 8s\nprotocol: {protocol}\nworkload: {{name: database-primary}}")
+
+    assert leadersim.run(file).metrics["failed_writes"] == 0

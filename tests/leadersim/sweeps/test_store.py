@@ -105,7 +105,16 @@ def test_row_has_only_the_metrics_that_are_asked_for() -> None:
     assert whole["digest"]
     assert row == {
         name: whole[name]
-        for name in ("seed", *OUTCOME, "system", "fencing", "duration_s", "period_s", "availability")
+        for name in (
+            "seed",
+            *OUTCOME,
+            "system",
+            "fencing",
+            "timeout_s",
+            "duration_s",
+            "period_s",
+            "availability",
+        )
     } | {"digest": ""}
 
 
