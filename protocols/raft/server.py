@@ -168,7 +168,9 @@ class Raft:
         self.pipeline = Pipeline(self) if parameters.pipeline > 1 or parameters.batch_delay else None
         self.idle = IdleConnections(self) if parameters.idle_timeout else None
         self.async_heartbeats = (
-            AsyncHeartbeats(self, timer, self.check_quorum) if parameters.async_heartbeat_interval else None
+            AsyncHeartbeats(self, timer, self.check_quorum, self._send_heartbeat)
+            if parameters.async_heartbeat_interval
+            else None
         )
         self.handlers: dict[type, Handler] = {
             AppendEntries: self.on_append_entries,
@@ -626,13 +628,12 @@ class Raft:
         self.host.note("leader_known", self.id, self.current_term)
         # A leader can commit entries of earlier terms only through one of its own term (§5.4.2, §8).
         self.replicate(NOOP)
-        self._heartbeat_timer.set(heartbeat(self.parameters))
+        if self.async_heartbeats is None or self.reads is not None:  # reads need rounds that reach everybody
+            self._heartbeat_timer.set(heartbeat(self.parameters))
         self._give_up_proposals(self.id)
         self.service.became_leader(self.current_term)
         if self.check_quorum is not None:
             self.check_quorum.became_leader()
-        if self.async_heartbeats is not None:
-            self.async_heartbeats.schedule()
 
     def begin_replication(self, peer: NodeId) -> None:
         """Initialize the replication state of a follower whose log is unknown."""
@@ -643,6 +644,8 @@ class Raft:
             self.pipeline.forget(peer)
         if self.check_quorum is not None:
             self.check_quorum.begin_with(peer)
+        if self.async_heartbeats is not None:
+            self.async_heartbeats.begin_with(peer)
 
     def on_request(self, source: NodeId, request: Request) -> None:
         """Append a client's command (leaders 2), unless it is a duplicate (§8) or a read without the log."""
@@ -695,6 +698,12 @@ class Raft:
             self.send_entries(self.peers, beat=True)
         else:
             self.reads.beat()
+
+    def _send_heartbeat(self, peer: NodeId) -> None:
+        """Send a heartbeat to one follower, which has a timer of its own; see `AsyncHeartbeats`."""
+        if self.pipeline is not None:
+            self.pipeline.forget(peer)
+        self.send_entries((peer,), beat=True)
 
     def send_entries(self, peers: Iterable[NodeId], beat: bool = False) -> None:
         """Send each follower the entries from its next_index on (leaders 3).

@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping
 from protocols.api import Handler, Host, NodeId, Timer
 from protocols.raft.interfaces import Owner
 from protocols.raft.messages import AsyncHeartbeat, AsyncHeartbeatReply
-from protocols.raft.parameters import NO_RANGE, is_plain, timeouts
+from protocols.raft.parameters import NO_RANGE, heartbeat, is_plain, timeouts
 
 NEVER = -(1 << 62)
 SLACK_NS = 1_000
@@ -204,33 +204,58 @@ class AsyncHeartbeats:
 
     They say nothing about the log. They only keep followers from campaigning and the leader from stepping
     down, so a leader whose disk has stalled stays in office although it commits nothing.
+
+    As in the library, each follower has its own random timers, for these and for the periodic AppendEntries
+    that `replicate` sends. With shared timers, a sudden delay would silence all followers at the same moment,
+    and cost the leader its lease far more often.
     """
 
-    __slots__ = ("_check_quorum", "_election_timer", "_server", "_timer", "handlers")
+    __slots__ = ("_check_quorum", "_election_timer", "_replicate", "_server", "_timers", "handlers")
 
     def __init__(
-        self, server: Owner, election_timer: ElectionTimer, check_quorum: CheckQuorum | None
+        self,
+        server: Owner,
+        election_timer: ElectionTimer,
+        check_quorum: CheckQuorum | None,
+        replicate: Callable[[NodeId], None],
     ) -> None:
         self._server, self._election_timer, self._check_quorum = server, election_timer, check_quorum
-        self._timer = server.host.timer("async heartbeat", self._beat)
+        self._replicate = replicate
+        self._timers: list[Timer] = []
         self.handlers: Mapping[type, Handler] = {
             AsyncHeartbeat: self._on_heartbeat,
             AsyncHeartbeatReply: self._on_reply,
         }
 
-    def schedule(self) -> None:
-        """Send the next heartbeats after one to two intervals."""
-        interval_ns = self._server.parameters.async_heartbeat_interval
-        self._timer.set(self._server.host.random.randrange(interval_ns, 2 * interval_ns))
+    def begin_with(self, peer: NodeId) -> None:
+        """Start the two timers of a follower."""
+        parameters = self._server.parameters
+        self._repeat(f"async heartbeat {peer}", parameters.async_heartbeat_interval, self._beat, peer)
+        self._repeat(f"heartbeat {peer}", (2 * heartbeat(parameters) + 1) // 3, self._replicate, peer)
 
     def stopped_leading(self) -> None:
         """Stop sending heartbeats."""
-        self._timer.cancel()
+        while self._timers:
+            self._timers.pop().cancel()
 
-    def _beat(self) -> None:
-        self.schedule()
-        for peer in self._server.peers:
-            self._server.host.send(peer, AsyncHeartbeat(self._server.current_term))
+    def _repeat(self, name: str, interval_ns: int, send: Callable[[NodeId], None], peer: NodeId) -> None:
+        """Call `send(peer)` every one to two intervals, while `peer` is a member."""
+        server = self._server
+
+        def schedule() -> None:
+            timer.set(server.host.random.randrange(interval_ns, 2 * interval_ns + 1))
+
+        def fire() -> None:
+            if peer in server.peers:
+                schedule()
+                send(peer)
+
+        timer = server.host.timer(name, fire)
+        self._timers.append(timer)
+        schedule()
+
+    def _beat(self, peer: NodeId) -> None:
+        self._server.host.send(peer, AsyncHeartbeat(self._server.current_term))
 
     def _on_heartbeat(self, source: NodeId, message: AsyncHeartbeat) -> None:
         if self._server.follow(source, message.term):
