@@ -11,10 +11,10 @@ BIN := .venv/bin
 PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 PYTEST := $(BIN)/python -m pytest
 
-.PHONY: help setup demo test lint verify fix browser notebook bench soak corpus alarms calibrate gallery servers matrix wheel page docs site clean
+.PHONY: help setup demo test lint verify fix browser notebook bench soak corpus alarms calibrate conformance gallery servers matrix wheel page docs site clean
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-9s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 setup: .venv/.installed-user ## create .venv with the command leadersim in .venv/bin
 
@@ -66,6 +66,12 @@ alarms: .venv/.installed-dev ## fuzz the correct protocols further, and add the 
 calibrate: .venv/.installed-dev ## compare with published and measured fail-overs, or with those of DATA=FILE (half an hour)
 	$(BIN)/python -m tests.tools.calibration --out out/calibration $(if $(DATA),--data "$(DATA)")
 	$(if $(DATA),,$(BIN)/python -m tests.tools.calibration.yearly)
+
+conformance: .venv/.installed-dev ## run client-go and two Raft libraries in the simulator, and compare the models; needs Go (half an hour)
+	@$(BIN)/python -m tests.tools.conformance.build
+	$(PIP) --editable '.[conformance]'
+	$(BIN)/python -m tests.tools.conformance
+	$(BIN)/python -m tests.tools.conformance.page
 
 gallery: .venv/.installed-dev ## run libraries that elect leaders under faults, and write docs/gallery.md (minutes)
 	$(BIN)/python -m tests.tools.gallery

@@ -636,6 +636,7 @@ class ProtocolSpec:
         runner: Executes runs in another process, as hosted services require. None runs them in this one.
         notices: A function from the parameters to what the user should know about them: one line for each
             value that the real program derives, rounds or caps, and for each default that is unsafe.
+        loss_notice: What the user should know if the scenario has packet loss, such as a limit of the model.
         restart: How a process is restarted after `Host.exit`, unless the scenario sets `nodes.restart`.
             "kubelet": after 1 s, and then with a back-off from 10 s to 5 min. "systemd": after 100 ms, but at
             most five starts in 10 s. "never". An int is a fixed delay in nanoseconds.
@@ -666,6 +667,7 @@ class ProtocolSpec:
     workload: Workload | None = None
     runner: Runner | None = None
     notices: Callable[[Any], Iterable[str]] = lambda parameters: ()
+    loss_notice: str = ""
     restart: RestartPolicy = "systemd"
 
     def assumed(self, parameters: Any) -> Assumptions:

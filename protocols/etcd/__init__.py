@@ -14,7 +14,7 @@ from protocols.etcd.parameters import PRESETS, EtcdParameters, check, conditions
 from protocols.etcd.service import EtcdService
 from protocols.etcd.store import EtcdMachine
 from protocols.lease.base import EmptyStorage
-from protocols.raft import server_role
+from protocols.raft import WITHOUT_TCP, server_role
 
 
 def make_spec(
@@ -38,6 +38,7 @@ def make_spec(
         ),
         check=check,
         notices=notices,
+        loss_notice=WITHOUT_TCP,
         term_name="revision",
         exclusive_leadership=exclusive,
         presets=PRESETS,

@@ -65,6 +65,12 @@ def make_spec(
     )
 
 
+WITHOUT_TCP = (
+    "the simulated Raft servers exchange datagrams and the real ones use TCP, where a lost packet delays "
+    "those behind it; under heavy packet loss the real servers lose their leader more often than these"
+)
+
+
 def product_spec(
     name: str,
     summary: str,
@@ -88,6 +94,7 @@ def product_spec(
         parameters=parameters,
         check=check,
         notices=notices,
+        loss_notice=WITHOUT_TCP,
         presets=presets,
         conditions=lambda settings: conditions(settings.raft),
     )

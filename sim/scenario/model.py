@@ -11,6 +11,7 @@ from pydantic.json_schema import GenerateJsonSchema
 from pydantic_core import core_schema
 
 from sim.faults import Fault, FaultField, check_occurrences, conflicts
+from sim.faults.network import Degrade
 from sim.faults.triggers import Trigger
 from sim.scenario import validation
 from sim.scenario.components import Protocol, Workload
@@ -290,7 +291,12 @@ class Scenario(Model):
         """Remarks on the settings, such as a value that the real program rounds, or an unsafe default."""
         spec, parameters = self.protocol.spec, self.protocol.parameters
         of_faults = (line for fault in self.faults for line in fault.notices(spec, parameters))
-        return tuple(dict.fromkeys((*spec.notices(parameters), *of_faults, *self._notices)))
+        degraded = (fault.degrade for fault in self.faults if isinstance(fault, Degrade))
+        has_loss = any(
+            each.loss and each.loss.fraction for each in (self.network, *self.network.links, *degraded)
+        )
+        of_loss = [spec.loss_notice] if has_loss and spec.loss_notice else []
+        return tuple(dict.fromkeys((*spec.notices(parameters), *of_faults, *of_loss, *self._notices)))
 
     @property
     def written(self) -> dict[str, Any]:

@@ -9,7 +9,7 @@ from statistics import median, median_low
 
 import yaml
 
-from protocols.registry import BUILT_IN
+from leadersim.accuracy import of_protocols
 from tests.support.paths import ROOT
 from tests.support.scenarios import scenario_file
 from tests.tools.calibration.measured import OWN, UNSEEN, Group, read, third
@@ -96,15 +96,12 @@ def test_readme_quotes_the_medians_of_the_full_table() -> None:
     assert quoted == {name: full[name] for name in quoted}
 
 
-def test_every_protocol_is_listed_and_called_measured_only_if_it_was() -> None:
-    """A new protocol needs a row, and the word "measured" needs data in tests/tools/calibration."""
-    listed = [
-        (name, row[1]) for row in table(TRUST, "| protocol |") for name in re.findall(r"`(.+?)`", row[0])
-    ]
+def test_only_what_was_measured_is_said_to_be_compared_with_real_processes() -> None:
+    """That claim needs data in tests/tools/calibration."""
+    claimed = {name for name, each in of_protocols().items() if "real processes" in each.compared_with}
     sentence = re.search(r"The models ([^.]+) have been compared with measurements", prose(README))
 
-    assert sorted(name for name, _ in listed) == sorted(BUILT_IN)
-    assert {name for name, status in listed if status == "measured"} == measured_protocols()
+    assert claimed == measured_protocols()
     assert sentence
     assert set(re.findall(r"`(.+?)`", sentence[1])) == measured_protocols()
 

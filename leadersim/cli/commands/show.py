@@ -169,7 +169,12 @@ def _search_index() -> Iterator[tuple[str, str, str]]:
             for setting in item.get("parameters", ()):
                 nested.setdefault(("settings", setting["name"], setting["doc"]), []).append(item["name"])
             for preset in item.get("presets", ()):
-                nested.setdefault(("presets", preset["name"], preset["summary"]), []).append(item["name"])
+                text = (
+                    f"{preset['summary']}. {preset['accuracy']}"
+                    if "accuracy" in preset
+                    else preset["summary"]
+                )
+                nested.setdefault(("presets", preset["name"], text), []).append(item["name"])
     # Related protocols share most of their settings, which are listed once.
     for (group, name, text), owners in nested.items():
         yield group, name, f"{text} ({', '.join(owners)})"
@@ -235,12 +240,19 @@ def _yaml(value: Any) -> str:
 
 
 def _protocols() -> list[Item]:
+    from leadersim.accuracy import of_protocols
     from protocols import registry
 
-    return [
-        _component(spec) | {"presets": [_preset(spec, preset) for preset in spec.presets]}
-        for spec in map(registry.get, registry.names())
-    ]
+    items = []
+    for name in registry.names():
+        spec = registry.get(name)
+        item = _component(spec) | {"presets": [_preset(spec, preset) for preset in spec.presets]}
+        if accuracy := of_protocols().get(name):  # only built-in protocols have one
+            item |= {"accuracy": str(accuracy), "deviations": list(accuracy.deviations)}
+            for preset in item["presets"]:
+                preset["accuracy"] = str(accuracy.presets[preset["name"]])
+        items.append(item)
+    return items
 
 
 def _workloads() -> list[Item]:
@@ -323,15 +335,21 @@ def _protocol_details(protocol: Item, verbose: bool) -> str:
             text += "".join(map(_preset_details, presets))
         else:
             text += _table(map(_summary_row, presets))
+    if "accuracy" in protocol:
+        text += f"\nAccuracy\n{_paragraph(protocol['accuracy'], '  ')}"
+        if verbose:
+            text += "\nKnown deviations\n" + _table(("-", each) for each in protocol["deviations"])
     text += f"\nUse it:   leadersim run SCENARIO --protocol {name} --set protocol.KEY=VALUE\n"
-    return text + (f"Details:  leadersim show {name} -v\n" if (others or presets) and not verbose else "")
+    has_details = others or presets or "accuracy" in protocol
+    return text + (f"Details:  leadersim show {name} -v\n" if has_details and not verbose else "")
 
 
 def _preset_details(preset: Item) -> str:
     rows = [
         (f"{setting['name']}: {_yaml(setting['value'])}", setting["source"]) for setting in preset["settings"]
     ]
-    return _paragraph(f"{preset['name']}: {preset['summary']}", "  ") + _table(rows, indent=4)
+    accuracy = _paragraph(preset["accuracy"], "    ") if "accuracy" in preset else ""
+    return _paragraph(f"{preset['name']}: {preset['summary']}", "  ") + accuracy + _table(rows, indent=4)
 
 
 def _workload_details(workload: Item, verbose: bool) -> str:

@@ -1,0 +1,191 @@
+# What each protocol and preset was compared with. `leadersim show NAME` prints this, and
+# `python -m tests.tools.conformance.page` writes it to docs/accuracy.md.
+#
+#   compared_with  any of "real processes", "real code" and "a paper"; omitted if it was compared with nothing
+#   agreement      what was compared, and how well it agrees
+#   deviations     how the model is known to differ from the real system
+#   presets        `compared_with` and `agreement` of each preset; a preset has the deviations of its protocol
+#
+# Protocols whose names share a key have the same entry.
+
+kubernetes:
+  compared_with: [real code]
+  agreement: It agrees with client-go 0.37.4 in 30 of 30 combinations of settings and faults.
+  deviations:
+    - The API server is one process with a durable Lease. There is no load balancer, no etcd behind it, and no
+      rate limiting. It executes a request that the client has already cancelled.
+    - There is no TLS handshake, and a read is not retried within the same attempt after a connection reset.
+    - A controller starts and stops in no time. It does not synchronise its caches before it leads, does not drain
+      its reconcilers before it releases the Lease, and has no liveness probe.
+    - Coordinated leader election is not modelled. Older releases of client-go release the Lease differently.
+  presets:
+    controller-runtime kube-controller-manager kube-scheduler:
+      compared_with: [real code]
+      agreement: client-go was run with these settings, which were read in the program's source code.
+    client-go openshift openshift-single-node:
+      agreement: Read in source code. client-go was not run with this rule for the request timeout.
+
+etcd-cluster:
+  compared_with: [real processes, real code]
+  agreement: Median failover times are within 14 % of etcd 3.4.23. It agrees with etcd's Raft library
+    3.7.0 in 21 of 26 combinations of settings and faults. It is too optimistic about heavy packet loss.
+  deviations:
+    - &datagrams Servers exchange datagrams, whereas the real ones use TCP, in which a lost packet delays those behind
+      it. The model therefore keeps its leader under heavy packet loss more often, and its servers find each
+      other sooner after a partition has healed.
+    - etcd closes the stream to a peer after 5 s of silence, and the model has no streams. With election timeouts
+      of several seconds, the model therefore survives a slow network or a pause more often.
+    - A starting member does not advance its election ticks, so the first election is up to one timeout late.
+    - On SIGTERM, etcd first drains its client connections, which can take 5 s and two election timeouts. The
+      model transfers its leadership at once.
+    - Only the fsync of the write-ahead log is modelled, and not the backend commit, compaction or
+      defragmentation. A leader's timers keep running during a slow fsync; in etcd they wait.
+    - One AppendEntries is in flight for each follower, instead of up to 512. A membership change takes effect
+      when it is appended, and not when it is applied.
+  presets:
+    etcd-3.4: &etcd-3-4
+      compared_with: [real processes, real code]
+      agreement: Median failover times are within 14 % of etcd 3.4.23, when its leader is killed, paused or stopped.
+    etcd-3.5 etcd-3.6: &etcd-3-5
+      compared_with: [real code]
+      agreement: etcd's Raft library was run with these settings. No server of this release was measured.
+
+etcd-election:
+  compared_with: [real processes]
+  agreement: With the mutex recipe, the median failover time after a kill is within 3 % of etcd 3.4.23. The default
+    recipe, election, and other faults were not measured.
+  deviations:
+    - &etcd-members The members of etcd have the deviations of `etcd-cluster`.
+    - Requests time out after `request_timeout`, as in etcdctl. clientv3 has no timeout unless its caller sets one.
+    - On SIGTERM a contender revokes its lease. For a program without a signal handler, use the `crash` fault.
+    - A contender whose session ends competes again in the same process, whereas etcdctl exits.
+  presets:
+    etcd-3.4:
+      compared_with: [real processes]
+      agreement: This is the release that was measured.
+    etcd-3.5 etcd-3.6: &read
+      agreement: The settings were read in source code.
+
+etcd-naive-blind-put etcd-naive-key-per-node:
+  agreement: These unsafe recipes run on the server model of etcd-election, but were not measured themselves.
+  deviations: [*etcd-members]
+  presets:
+    etcd-3.4 etcd-3.5 etcd-3.6: *read
+
+hashicorp-raft:
+  compared_with: [real code]
+  agreement: It agrees with hashicorp/raft 1.8.0 in 23 of 28 combinations of settings and faults. It is too
+    optimistic about heavy packet loss.
+  deviations:
+    - *datagrams
+    - The leader does not back off after failed requests, so a follower that returns catches up sooner.
+    - The leader writes its log in parallel with its followers, and not before them. A server whose disk has
+      stalled still runs its timers, whereas the library's main loop blocks.
+
+consul-cluster nomad-cluster vault-cluster:
+  compared_with: [real code]
+  agreement: Only the library was compared; see hashicorp-raft. The product's settings were read in its source
+    code, and the product itself was never run.
+  deviations:
+    - The deviations of `hashicorp-raft` apply.
+    - Only the Raft election is modelled. Gossip, autopilot and the work of a new leader before it serves are
+      not, and in Vault that work can take seconds.
+    - "`leave_on_terminate` is not modelled, nor are Vault's unsealing and its longer first election timeout."
+    - Releases built on hashicorp/raft before 1.7 have no pre-vote. Use `hashicorp-raft` with `pre_vote` off.
+
+raft:
+  compared_with: [a paper, real processes]
+  agreement: It reproduces the election times in Figure 16 of the Raft paper to within 5 %, with fitted disk
+    latencies. Real systems were compared only with its presets.
+  deviations:
+    - Servers exchange datagrams, as in the paper. The presets have the deviations of `etcd-cluster` and
+      `hashicorp-raft`.
+    - PySyncObj polls its timers, and its preset only adds the mean delay. If the range of election timeouts has
+      only a few polls, the failover time can be off by a factor of two.
+  presets:
+    etcd-3.4: *etcd-3-4
+    etcd-3.5 etcd-3.6: *etcd-3-5
+    hashicorp-raft-1.7:
+      compared_with: [real code]
+      agreement: These are the default settings of hashicorp-raft, which was compared with the library.
+    pysyncobj-0.3:
+      compared_with: [real processes]
+      agreement: The median failover time after a kill is within 7 % of PySyncObj 0.3.17.
+
+zookeeper-ensemble:
+  compared_with: [real processes]
+  agreement: Median failover times are within 2 % of ZooKeeper 3.8.0, when its leader is killed or paused. Network
+    partitions were not measured.
+  deviations:
+    - A server has one thread, so a stalled disk also delays its pings.
+    - There are no observers, no reconfiguration and no local sessions.
+  presets:
+    zookeeper-3.8:
+      compared_with: [real processes]
+      agreement: These are the settings that were measured.
+
+zookeeper-election:
+  compared_with: [real processes]
+  agreement: With the kazoo recipe, the median failover time after a kill is within 2 % of kazoo 2.11.0. The other
+    recipes, including the default, and other faults were not measured.
+  deviations:
+    - &zookeeper-servers The servers have the deviations of `zookeeper-ensemble`.
+    - A disconnected client waits until a server tells it that its session has expired. Curator, and ZooKeeper's
+      client since 3.9.3, give the session up by themselves.
+  presets:
+    zookeeper-3.8:
+      compared_with: [real processes]
+      agreement: These are the server settings that were measured.
+    curator-5: *read
+
+zk-create-watch zk-naive-create:
+  agreement: These recipes run on the server model of zookeeper-election, but were not measured themselves.
+  deviations: [*zookeeper-servers]
+  presets:
+    zookeeper-3.8: *read
+
+database-row:
+  compared_with: [real processes]
+  agreement: The median failover time after a kill is within 4 % of a lease in PostgreSQL 15. A failover of the
+    database was not measured.
+  deviations:
+    - Replication uses datagrams instead of TCP, which overstates the effect of packet loss. The standby promotes
+      itself.
+    - Requests time out after `request_timeout`, whereas libpq has no timeout. Stopping the database kills it.
+  presets:
+    postgres-row:
+      compared_with: [real processes]
+      agreement: These are the settings that were measured.
+
+redlock:
+  agreement: It follows the Redis documentation. Neither Redis nor a Redlock library was measured.
+  deviations:
+    - It is the documented algorithm, and not one library. It asks the servers in turn, whereas most libraries ask
+      them in parallel, and it retries without limit.
+    - Redis takes no periodic snapshots, and loads its data in no time.
+
+dynamodb:
+  agreement: It follows the source code of Amazon's lock client. Neither the client nor DynamoDB was measured.
+  deviations:
+    - The table is one process, without throttling. The AWS SDK retries a failed request, whereas the model waits
+      for its next poll or heartbeat.
+    - A holder stops as soon as a heartbeat finds its lock taken. `holdLockOnServiceUnavailable` is not modelled.
+
+multi-paxos omni-paxos viewstamped-replication:
+  compared_with: [a paper]
+  agreement: It recovers from the same partial partitions as in the Omni-Paxos paper. Times were not compared.
+  deviations:
+    - Only the election is modelled, without a log.
+    - &algorithm Messages are datagrams, so packet loss is harsher than for an implementation over TCP.
+
+bully ring:
+  agreement: It is an algorithm from the literature, and models no product.
+  deviations:
+    - Terms and heartbeats are added, because the sources assume a failure detector.
+    - *algorithm
+
+lock-server replicated-lock paxos-lease:
+  agreement: It is a generic design, and models no product.
+  deviations:
+    - The Raft servers of `replicated-lock`, and all nodes of `paxos-lease`, exchange datagrams.
+    - "`paxos-lease` was written without the text of its paper."

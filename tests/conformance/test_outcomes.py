@@ -1,0 +1,44 @@
+"""The measures and the statistics of the comparison with the Go libraries."""
+
+from __future__ import annotations
+
+from protocols.api import MS
+from sim.trace.records import FaultStarted, Followed, Led, Paused, Resumed
+from tests.tools.conformance.combinations import CLIENT_GO, Combination
+from tests.tools.conformance.outcomes import Outcome, differences, measure, misses_split_brain
+
+
+def test_a_paused_leader_causes_split_brain_only_after_it_resumes() -> None:
+    """The fault starts at 100 ms, n2 leads from 350 ms, and n1 runs again from 500 ms to 540 ms."""
+    records = [
+        Led(10 * MS, "n1", 1),
+        FaultStarted(100 * MS, 0, "pause", ("n1",), ""),
+        Paused(100 * MS, "n1"),
+        Led(350 * MS, "n2", 2),
+        Resumed(500 * MS, "n1"),
+        Followed(540 * MS, "n1", 1, "higher term"),
+        Followed(1001 * MS, "n2", 2, "after the end"),
+    ]
+
+    assert measure(records, 1000 * MS) == Outcome(failover_ms=250, lost=1, split_brain_ms=40)
+    assert measure(records, 520 * MS, blocks_ms=50) == Outcome(failover_ms=200, lost=0, split_brain_ms=20)
+    assert measure(records, 300 * MS) == Outcome(failover_ms=None, lost=0, split_brain_ms=0)
+
+
+def test_each_measure_can_differ() -> None:
+    """A median that is 8 % off is accepted, and one that is 20 % off is not."""
+    real = [Outcome(1000 + seed, 1, 0) for seed in range(50)]
+
+    assert differences(real, [Outcome(1080 + seed, 1, 0) for seed in range(50)]) == []
+    assert differences(real, [Outcome(1200 + seed, 1, 0) for seed in range(50)]) == ["failover"]
+    assert differences(real, [run._replace(lost=2) for run in real]) == ["lost leadership"]
+    assert differences(real, [run._replace(split_brain_ms=1) for run in real]) == ["split brain"]
+    assert differences(real, [run._replace(failover_ms=None) for run in real]) == ["new leader"]
+
+
+def test_a_model_that_never_has_split_brain_is_caught() -> None:
+    """A killed leader cannot cause split brain, and a paused one does."""
+    killed, paused = (Combination(CLIENT_GO, fault, CLIENT_GO.defaults) for fault in ("kill", "long pause"))
+
+    assert misses_split_brain(killed, [Outcome(1, 1, 1)], seeds=3)
+    assert not misses_split_brain(paused, [Outcome(1, 1, 1)], seeds=3)

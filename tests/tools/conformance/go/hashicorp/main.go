@@ -1,0 +1,55 @@
+// Command hashicorp runs hashicorp/raft on its own TCP transport, with the transport settings of Consul.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"leadersim/conformance/internal/support"
+)
+
+func main() {
+	config := raft.DefaultConfig()
+	flag.DurationVar(&config.HeartbeatTimeout, "heartbeat_timeout", config.HeartbeatTimeout, "")
+	flag.DurationVar(&config.ElectionTimeout, "election_timeout", config.ElectionTimeout, "")
+	flag.DurationVar(&config.LeaderLeaseTimeout, "leader_lease_timeout", config.LeaderLeaseTimeout, "")
+	preVote := flag.Bool("pre_vote", !config.PreVoteDisabled, "")
+	transfer := flag.Bool("leadership_transfer", false, "call LeadershipTransfer on SIGTERM")
+	flag.Parse()
+
+	me, changes := os.Getenv("ADDRESS"), make(chan bool, 16)
+	config.LocalID, config.NotifyCh, config.PreVoteDisabled = raft.ServerID(me), changes, !*preVote
+	config.LogLevel = "OFF"
+	var members raft.Configuration
+	for _, peer := range strings.Split(os.Getenv("SERVERS"), ",") {
+		members.Servers = append(members.Servers, raft.Server{ID: raft.ServerID(peer), Address: raft.ServerAddress(peer)})
+	}
+	transport := support.Must(raft.NewTCPTransport(me, nil, 3, 10*time.Second, io.Discard))
+	store, snapshots := openStore(), raft.NewInmemSnapshotStore()
+	raft.BootstrapCluster(config, store, store, snapshots, transport, members) // It refuses after a restart.
+	node := support.Must(raft.NewRaft(config, &raft.MockFSM{}, store, store, snapshots, transport))
+
+	go func() {
+		stop := make(chan os.Signal, 1)
+		signal.Notify(stop, syscall.SIGTERM)
+		if <-stop; *transfer && node.State() == raft.Leader {
+			node.LeadershipTransfer().Error()
+		}
+		os.Exit(0)
+	}()
+	for leads := range changes {
+		if leads {
+			fmt.Println("leading", node.CurrentTerm())
+		} else {
+			fmt.Println("following")
+		}
+	}
+}
