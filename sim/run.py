@@ -67,6 +67,7 @@ def simulate(
     protocol: ProtocolSpec | None = None,
     progress: Progress = lambda label, fraction: nullcontext(),
     digest: bool = True,
+    echo: bool = True,
 ) -> Run:
     """Run a scenario once.
 
@@ -77,6 +78,7 @@ def simulate(
         protocol: A protocol to run in place of the scenario's, with the same parameters.
         progress: Displays the progress of the run.
         digest: Whether to compute the digest. Without it, a short run takes a sixth less time.
+        echo: Whether the level "full" copies the output of hosted programs to stderr.
 
     Raises:
         BusyLoop: The protocol does not let simulated time advance.
@@ -84,7 +86,7 @@ def simulate(
     """
     topology = topology_of(scenario, protocol)
     if topology.protocol.runner is not None:
-        return topology.protocol.runner(simulate, scenario, seed, trace, digest=digest)
+        return topology.protocol.runner(simulate, scenario, seed, trace, digest=digest, echo=echo)
     return _simulate(topology, seed, trace, progress, digest)
 
 

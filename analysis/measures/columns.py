@@ -26,6 +26,7 @@ from sim.trace.records import (
     Message,
     Operation,
     ProcessRaised,
+    ProcessWaiting,
     Record,
     Violated,
     as_dict,
@@ -63,6 +64,7 @@ _DEFINITIONS = {
     reason      text   the most serious reason why the run did not pass
     violated    text   the violated properties, separated by commas
     error       text   the exception of a crashed run
+    waiting     text   where hosted programs wait at the end, if the run ends without a single leader
     system      text   the protocol, its main timers and the workload
     fencing     text   "fenced" or "unfenced" if leaders write to an external store, and otherwise empty
     timeout_s   float  the scenario's `client_timeout`
@@ -295,6 +297,15 @@ def _faults(facts: Facts) -> Iterator[SimpleNamespace]:
         yield SimpleNamespace(fault=index, name=name, action=action, **counts)
 
 
+def _waiting(facts: Facts) -> str:
+    """Return one line for each place at which hosted programs wait at the end, with their nodes."""
+    nodes: dict[str, list[str]] = {}
+    for record in facts.of(ProcessWaiting):
+        for place in record.places:
+            nodes.setdefault(place, []).append(record.node)
+    return "\n".join(f"  {', '.join(sorted(names))}: {place}" for place, names in nodes.items())
+
+
 def _distinct(records: Iterable[Record], key: Callable[[Record], Hashable]) -> Iterable[SimpleNamespace]:
     """Return the fields of the first record for each key, with the `count` of records that have that key."""
     rows: dict[Hashable, SimpleNamespace] = {}
@@ -335,6 +346,7 @@ def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: It
         "reason": next(iter(verdict.reasons), ""),
         "violated": ", ".join(sorted({violation.property for violation in verdict.violations})),
         "error": "",
+        "waiting": _waiting(facts),
         "system": start.system or start.protocol,
         "fencing": ("fenced" if start.fenced else "unfenced") if start.resources else "",
         "timeout_s": start.client_timeout_ns / 1e9,

@@ -41,6 +41,8 @@ _DELAYS = tuple(map(anomaly_metric, ("waiters_never_told", "late_starts", "refus
 """Anomalies that merely reflect an outage or the first election. They are reported with the availability."""
 _UNEXPLAINED = 0.05
 """From this fraction of failed requests beyond the outages on, downtime does not describe the service."""
+_STUCK = ("convergence", "lasting_split")
+"""The liveness properties that a hosted program violates by waiting forever."""
 _BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
 
 
@@ -56,7 +58,7 @@ class Finding:
         seed: The seed of the run that shows it best, or None.
         disqualifies: Whether it keeps a configuration from being ranked or recommended.
         topics: For a serious finding, its subjects in a few words each, such as "stale writes".
-        detail: Further lines, such as a traceback.
+        detail: Further lines, such as a traceback, or where a stuck program waits.
         metric: For a serious finding, the metric that is above zero in the runs that have it, if any.
     """
 
@@ -189,6 +191,8 @@ class _Writer:
             if others := [other for other in dict.fromkeys(row["property"] for row in rows) if other != name]:
                 text += f" Also violated: {', '.join(others)}."
             detail = f"{first['evidence']}\nBroken assumption: {assumption}" if assumption else ""
+            if name in _STUCK and not any(self.no_leader()):  # that finding has the same lines
+                detail = "\n".join(filter(None, (detail, self._waiting(first["seed"]))))
             topics, metric = ("violated invariants",), VIOLATION_PREFIX + name
             yield Finding("violation", text, first["seed"], not assumption, topics, detail, metric)
 
@@ -257,7 +261,13 @@ class _Writer:
                 text += f" No fault prevented a leader{'' if is_all else self._in(timeouts)}."
             worst = max(timeouts or lost or sorted(never), key=lambda s: summary.values("downtime").get(s, 0))
             metric = "not_recovered" if lost else "recovery_timeouts" if timeouts else ""
-            yield Finding("no_leader", text, worst, True, (*sentences,), "", metric)
+            yield Finding("no_leader", text, worst, True, (*sentences,), self._waiting(worst), metric)
+
+    def _waiting(self, seed: int) -> str:
+        """Return the lines at which the threads and tasks of a stuck program wait."""
+        places = self._summary.values("waiting").get(seed)
+        run = "the run" if self._is_one else f"the run with seed {seed}"
+        return f"Where the program waits at the end of {run}\n{places}" if places else ""
 
     def _from(self, outages: Sequence[Row]) -> str:
         """Name the faults that began the outages, or struck during them and may be why they did not end."""

@@ -172,7 +172,8 @@ class Explanation:
             self._text.answer(),
             f"In the run with {self.summary.seeds}: {serious or self.summary.headline}",
         ]
-        return "\n\n".join(["\n".join(head), *self._text.sections()])
+        details = [f.detail.rstrip() for f in self.summary.findings if f.is_serious and f.detail]
+        return "\n\n".join(["\n".join(head), *details, *self._text.sections()])
 
     def __repr__(self) -> str:
         return str(self)

@@ -55,7 +55,7 @@ def trace_excerpt(case: Mapping[str, Any], signature: FailureSignature) -> list[
 def full_trace(case: Mapping[str, Any], signature: FailureSignature) -> Run:
     """Run a test case and record every message. An exception that ends it is added as a violation."""
     if signature.name != EXCEPTION:
-        return simulate(from_dict(case), case["seed"], "full", digest=False)
+        return simulate(from_dict(case), case["seed"], "full", digest=False, echo=False)
     outcome = run_case(case, trace="full", loops=signature.loops)
     if outcome.error:
         records = outcome.run.records

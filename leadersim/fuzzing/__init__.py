@@ -170,10 +170,13 @@ class FuzzResult:
         hidden = ("schema", "name", "description", "expect") if file else ()
         shown = {key: value for key, value in self.scenario.items() if key not in hidden}
         name = quoted([str(file)]) if file else "FILE"
+        is_hosted = registry.get(self.protocol).runner is not None
+        details = [f.detail.rstrip() for f in self.summary.findings if f.detail] if is_hosted else []
         return (
             f"{headline} in test case {self.counterexample.number}:\n"
             f"{textwrap.fill(self._evidence, 78, initial_indent='  ', subsequent_indent='  ')}\n\n"
-            f"{textwrap.indent(to_yaml(shown), '  ')}\n"
+            + "".join(f"{detail}\n\n" for detail in details)
+            + f"{textwrap.indent(to_yaml(shown), '  ')}\n"
             f"Found after {self.stats}.\n"
             + ("" if file else "Copy the scenario above into a FILE.\n")
             + f"Repeat: leadersim run {name}{trust}\nWhy:    leadersim explain {name}{trust}"

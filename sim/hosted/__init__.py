@@ -1,9 +1,9 @@
 """Run the user's unmodified service on simulated clocks, network and faults (see docs/service.md).
 
 `fork_server` runs each simulation in a fresh process. In it, `process` adapts a program to the protocol
-interface, `scheduler` runs its threads, `isolation` keeps it apart from the others, and `uncaught` records
-its exceptions. `stdlib_patches`, `threads`, `signals`, `sockets` (on `network`), `tls` and `files` replace
-parts of the standard library.
+interface, `scheduler` runs its threads, `isolation` keeps it apart from the others, `uncaught` records its
+exceptions, and `waiting` finds where it is stuck. `stdlib_patches`, `threads`, `signals`, `sockets` (on
+`network`), `tls` and `files` replace parts of the standard library.
 
 The rule for all of them is to behave as CPython on Linux does, or to refuse the call. The tests compare
 programs that run both as a real process and hosted.
@@ -163,7 +163,7 @@ def service(
             )
         names = Addresses(tuple(dict.fromkeys((*group.contenders, *group.servers))), server_nodes)
         if program is not main:
-            return Service(host, names, program, {}, ())
+            return Service(host, names, program, {}, (), is_server=True)
         return Service(host, names, main, _arguments(main, parameters), tuple(writes), placement.api_server)
 
     roles = [Role("contender", "n", lambda parameters: parameters.nodes, create, NoStorage)]

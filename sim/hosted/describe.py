@@ -1,6 +1,6 @@
 """Describes the bytes of a TCP write as a programmer would: a Redis command, SQL, or an HTTP request.
 
-Each write is recognised by itself, without the state of its connection, so this is only for display.
+Each write is recognised without knowing the protocol of its connection, so this is only for display.
 """
 
 from __future__ import annotations
@@ -22,10 +22,11 @@ _OPERATIONS = dict(enumerate(("create", "delete", "exists", "getData", "setData"
 _OPERATIONS |= {8: "getChildren", 9: "sync", 12: "getChildren", 15: "create"}
 
 
-def describe(data: bytes) -> str:
-    """Return one short line about `data`."""
+def describe(data: bytes, statements: dict[bytes, str] | None = None) -> str:
+    """Return one short line about `data`. `statements` keeps the prepared statements of its connection."""
+    statements = {} if statements is None else statements
     text = (
-        _http(data) or _redis(data) or _postgres(data) or _zookeeper(data) or _text(data)
+        _http(data) or _redis(data) or _postgres(data, statements) or _zookeeper(data) or _text(data)
         if data
         else "end of stream"
     )
@@ -85,7 +86,7 @@ def _counted(body: bytes) -> Iterator[str]:
         yield "NULL" if size < 0 else str(int.from_bytes(value, signed=True)) if binary else _text(value)
 
 
-def _postgres(data: bytes) -> str:
+def _postgres(data: bytes, statements: dict[bytes, str]) -> str:
     if int.from_bytes(data[:4]) == len(data) and (name := _STARTUP.get(data[4:8])):
         return name
     parts: list[str] = []
@@ -93,9 +94,12 @@ def _postgres(data: bytes) -> str:
     while len(data) >= 5 and 4 <= (size := int.from_bytes(data[1:5])) < len(data):
         kind, body, data = data[:1], data[5 : size + 1], data[size + 1 :]
         first, second, rest = (*body.split(b"\0", 2), b"", b"")[:3]
+        if kind == b"P":
+            statements[first] = _text(second)
         if kind == b"B":
             values = ", ".join(_counted(rest[2 + 2 * int.from_bytes(rest[:2]) :]))
-            parts += ["" if parts else f"EXECUTE {_text(second)}", values and f"({values})"]
+            statement = statements.get(second, f"EXECUTE {_text(second)}")
+            parts += ["" if statement in parts else statement, values and f"({values})"]
         elif from_client:
             parts.append({b"Q": _text(first), b"P": _text(second), b"X": "Terminate"}.get(kind, ""))
         elif kind == b"D":

@@ -120,7 +120,9 @@ _servers: dict[tuple[int, str], ForkServer] = {}
 _servers_lock = Lock()
 
 
-def call(function: Callable[..., Any], scenario: Scenario, /, *arguments: Any, **kwargs: Any) -> Any:
+def call(
+    function: Callable[..., Any], scenario: Scenario, seed: int, /, *arguments: Any, **kwargs: Any
+) -> Any:
     """Call a function of `sim.run` on a scenario with a hosted service, in that service's fork server."""
     module = scenario.protocol.name.partition(":")[0]
     with _servers_lock:
@@ -130,7 +132,25 @@ def call(function: Callable[..., Any], scenario: Scenario, /, *arguments: Any, *
         server = _servers[key] = _servers.pop(key)
         while len(_servers) > MAX_SERVERS:
             _servers.pop(next(iter(_servers))).close()
-    return server.run(partial(function, scenario, *arguments, **kwargs))
+    try:
+        return server.run(partial(function, scenario, seed, *arguments, **kwargs))
+    except NotSimulated as refusal:
+        if not str(refusal).startswith("servers."):
+            raise
+        raise _located(refusal, server, scenario, seed) from None
+
+
+def _located(refusal: NotSimulated, server: ForkServer, scenario: Scenario, seed: int) -> NotSimulated:
+    """Return a server's refusal with the client's source line, which only a full trace records."""
+    from sim.run import simulate
+
+    try:
+        server.run(partial(simulate, scenario, seed, "full"))
+    except NotSimulated as located:
+        return located
+    except UserError:  # the full trace is too large
+        pass
+    return refusal
 
 
 # Server side ----------------------------------------------------------------------------------------
@@ -233,7 +253,7 @@ def _outcome(request: partial[Any]) -> tuple[str, Any]:
 
     sys.dont_write_bytecode = True
     scenario = request.args[0]
-    stdlib_patches.ServiceOutput.shown = "full" in request.args  # the level of the trace
+    stdlib_patches.ServiceOutput.shown = "full" in request.args and request.keywords.get("echo", False)
     Service.fenced = getattr(getattr(scenario.workload, "parameters", None), "fenced", False)
     _start_watchdog()
     gc.disable()  # else a killed program's `finally` blocks could run during another program's turn

@@ -58,14 +58,18 @@ DEFAULT_OPTIONS: dict[tuple[int, int], Any] = {
 
 @message
 class Data:
-    """The bytes of one write; empty for FIN. In a full trace, `line` is the source line that wrote them."""
+    """The bytes of one write; empty for FIN.
+
+    In a full trace, `line` is the source line that wrote them, and `text` is their description.
+    """
 
     data: bytes
     line: str = ""
+    text: str = ""
 
     def describe(self) -> str:
         """Return the request or the reply in the language of the program, for traces."""
-        return describe(self.data)
+        return self.text or describe(self.data)
 
 
 @message
@@ -75,6 +79,10 @@ class Datagram:
     port: int
     reply_port: int
     data: bytes
+
+    def describe(self) -> str:
+        """Return the content, for traces."""
+        return describe(self.data) if self.data else "0 bytes"
 
 
 class Addresses:
@@ -127,6 +135,7 @@ class Endpoint:
         self.aborts = False  # closing resets the connection (SO_LINGER with a time of 0)
         self.error = 0
         self.references = 0  # descriptors, and calls that are blocked on it
+        self._statements: dict[bytes, str] = {}  # the SQL of prepared statements, for traces
         self.heard_at_ns = self._probed_at_ns = self._probes = 0
 
     def join(self, connection: Connection, port: int, peer_port: int) -> None:
@@ -162,7 +171,10 @@ class Endpoint:
         elif connection is not None and connection.is_open:
             if stack.digest is not None:
                 stack.digest.add((zlib.crc32(data),))
-            connection.send(Data(data, stdlib_patches.caller() if stack.traced else ""))
+            if stack.traced:
+                connection.send(Data(data, stdlib_patches.caller(), describe(data, self._statements)))
+            else:
+                connection.send(Data(data))
             if self.options[USER_TIMEOUT]:
                 self.watch()
             if data:
@@ -252,9 +264,8 @@ class Endpoint:
             else:
                 self._probes, self._probed_at_ns = self._probes + 1, now_ns
                 # As in TCP, a probe is a segment from the past, which the peer acknowledges and discards.
-                self.stack.host.send(
-                    connection.peer, Segment(connection.id, connection.opener, -1, Data(b""))
-                )
+                probe = Segment(connection.id, connection.opener, -1, Data(b"", text="keep-alive probe"))
+                self.stack.host.send(connection.peer, probe)
         self.watch()
 
 
@@ -384,6 +395,7 @@ class NetworkStack:
             owner.abort(0)
         elif packet.data:
             owner.inbox += packet.data
+            stdlib_patches.last_sender = packet.line
         else:
             owner.eof = True
             owner.release_if_finished()

@@ -22,13 +22,14 @@ from typing import TYPE_CHECKING, Any
 
 from protocols.api import MS, SECOND, Handler, Stop
 from sim.errors import NotSimulated, UserError
-from sim.hosted import isolation, signals, stdlib_patches, threads, uncaught
+from sim.hosted import isolation, signals, stdlib_patches, threads, uncaught, waiting
 from sim.hosted.files import Files, FileSystem
 from sim.hosted.network import Addresses, NetworkStack
 from sim.hosted.scheduler import Program, SteadyTimer, program
 from sim.hosted.stdlib_patches import UPTIME_NS, WALL_OFFSET_NS, own, running
-from sim.workloads.registry import RESOURCE
-from sim.workloads.resource import Effect
+from sim.trace.records import ProcessWaiting
+from sim.workloads.application import Calls
+from sim.workloads.resource import EffectReply
 
 if TYPE_CHECKING:
     from sim.engine.node import NodeHost
@@ -59,6 +60,7 @@ class Service:
         arguments: dict[str, Any],
         writes: tuple[str, ...],
         api_server: str | None = None,
+        is_server: bool = False,
     ) -> None:
         """Create the process. With the host name of a Kubernetes `api_server`, it runs in a pod."""
         Service.instances.append(self)
@@ -80,13 +82,16 @@ class Service:
         program.enter, program.leave = self._namespace.activate, self._after_turn
         self.is_leader: Callable[[], Any] = lambda: None
         self.term: int | None = None
-        self._last_term = self._write_count = 0
+        self._last_term = 0
+        self._calls = Calls(node, retry_ns=0) if writes else None
         self._started = self._gone = False
         # A deadline also passes while the process is paused: its code would see that when it resumes.
         self._expiry = SteadyTimer(node, "leads until", self._recheck, in_kernel=False)
         listeners = node.trace.of_node(host.id)
         listeners["resumed"].append(lambda _: program.resume())
         listeners["crashed"].append(self._end)
+        if not is_server:
+            node.trace.listen("run_ending", self._record_waiting)
         node.trace.listen("run_ending", self._end)
         stores = [store for name in writes if ":" not in name for store in names.find(name, host.id)]
         if stores:
@@ -96,7 +101,8 @@ class Service:
     def handlers(self) -> dict[type, Handler]:
         """The handlers of messages. `Stop` is among them only if SIGTERM does not simply kill the process."""
         survives = not self._started or signals.is_handled(self.program, signal.SIGTERM)
-        return {**self.program.stack.handlers, **({Stop: self._on_stop} if survives else {})}
+        replies = {EffectReply: self._calls.on_reply} if self._calls else {}
+        return {**self.program.stack.handlers, **replies, **({Stop: self._on_stop} if survives else {})}
 
     @contextmanager
     def _inside(self) -> Iterator[None]:
@@ -176,6 +182,15 @@ class Service:
 
     def _on_stop(self, source: str, stop: Stop) -> None:
         self.program.turn(lambda: signals.deliver(signal.SIGTERM))
+
+    def _record_waiting(self, _: str) -> None:
+        """Record where the program waits at the end of a run, unless one running program leads."""
+        nodes = {each._node for each in Service.instances}
+        if self.program.exited or sum(not n.paused and n.leading_term is not None for n in nodes) == 1:
+            return
+        with running(self.program):
+            places = waiting.places(self.program)
+        self._node.trace.add_event(ProcessWaiting(self._node.now, self.host.id, places))
 
     def _end(self, _: str) -> None:
         """Settle the accounts of a process that has ended, or whose run has."""
@@ -271,8 +286,8 @@ class Service:
     def write(self) -> None:
         """Send a write to the external resource, under the last term that the program led."""
         self._update_leadership()
-        self._write_count += 1
-        self.host.send(RESOURCE, Effect(self._last_term, self._write_count, (stdlib_patches.caller(),)))
+        assert self._calls is not None
+        self._calls.write_once(self._last_term, (stdlib_patches.caller(),))
 
 
 @functools.cache

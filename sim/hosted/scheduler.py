@@ -123,7 +123,8 @@ class Program:
         self._handlers: deque[Callable[[], Any]] = deque()  # of signals that have arrived
         self._main: GreenThread | None = None
         self._main_waiter: Waiter | None = None
-        self._green: dict[threading.Thread, GreenThread] = {}  # greenlet unwinds one that nothing refers to
+        # They are kept here because greenlet unwinds one that nothing refers to.
+        self.green_threads: dict[threading.Thread, GreenThread] = {}
         self._hub = getcurrent()
         self._ready: deque[Waiter] = deque()
         self._timers: list[tuple[int, int, Waiter]] = []
@@ -322,10 +323,10 @@ class Program:
         def bootstrap() -> None:
             run()
             self.finished(thread)
-            del self._green[thread]
+            del self.green_threads[thread]
 
         self.threads[thread] = None
-        green = self._green[thread] = GreenThread(bootstrap, self._hub)
+        green = self.green_threads[thread] = GreenThread(bootstrap, self._hub)
         green.thread, green.ident = thread, self.pid * 1_000_000 + next(self._count)
         thread._ident = thread._native_id = green.ident
         thread._started.set()

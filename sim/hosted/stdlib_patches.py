@@ -26,13 +26,14 @@ import sysconfig
 import time
 import uuid
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import date as _date
 from datetime import datetime as _datetime
+from functools import cache
 from itertools import count
 from random import Random as _Random
-from types import BuiltinFunctionType, FunctionType
+from types import BuiltinFunctionType, FrameType, FunctionType
 from typing import Any, NoReturn, TypeVar
 
 from protocols.api import SECOND, NodeId
@@ -76,6 +77,8 @@ class ImportContext:
 current: Any = None
 """The `Program` whose turn it is, an `ImportContext`, or None while the simulator itself runs."""
 refusals: list[str] = []
+last_sender = ""
+"""In a full trace, the source line that wrote the bytes that arrived last."""
 
 
 @contextmanager
@@ -134,22 +137,43 @@ def short_path(file: str) -> str:
     return file.removeprefix(_STANDARD[0] + os.sep).removeprefix(_START_FOLDER)
 
 
-def caller() -> str:
-    """Describe the innermost frame outside the standard library and the simulator.
+@cache
+def _is_library(file: str) -> bool:
+    is_installed = file.startswith(_PACKAGES) or "/site-packages/" in file
+    return is_installed and not file.startswith(_SIMULATOR)  # which may be there too
+
+
+@cache
+def is_users(file: str) -> bool:
+    """Return whether a source file belongs neither to Python, nor to a library, nor to the simulator."""
+    return not (_is_library(file) or file.startswith((*_SIMULATOR, "<", *_STANDARD)))
+
+
+def frames_from(frame: FrameType | None) -> Iterator[FrameType]:
+    """Yield a frame and its callers."""
+    while frame is not None:
+        yield frame
+        frame = frame.f_back
+
+
+def place_of(frames: Iterable[FrameType]) -> str:
+    """Describe the first of these frames that is outside the standard library and the simulator.
 
     If that frame is in an installed library, the user's frame that called the library is appended.
     """
-    frame: Any = sys._getframe(1)
     locations: list[str] = []
-    while frame is not None:
-        file = frame.f_code.co_filename
-        is_library = file.startswith(_PACKAGES) and not file.startswith(_SIMULATOR)  # which may be there too
-        if is_library > bool(locations) or not (
-            is_library or file.startswith((*_SIMULATOR, "<", *_STANDARD))
-        ):
-            locations.append(f"{short_path(file)}:{frame.f_lineno} in {frame.f_code.co_name}")
-        frame = frame.f_back if is_library or not locations else None
+    for frame in frames:
+        code = frame.f_code
+        if (is_last := is_users(code.co_filename)) or (not locations and _is_library(code.co_filename)):
+            locations.append(f"{short_path(code.co_filename)}:{frame.f_lineno} in {code.co_name}")
+        if is_last:
+            break
     return ", for ".join(locations)
+
+
+def caller() -> str:
+    """Return the `place_of` the calling code."""
+    return place_of(frames_from(sys._getframe(1)))
 
 
 class ServiceOutput(io.RawIOBase):

@@ -73,7 +73,8 @@ def reported() -> Iterator[None]:
 # Tasks and futures ------------------------------------------------------------------------------
 
 
-def _tasks() -> weakref.WeakKeyDictionary[Any, None]:
+def tasks() -> weakref.WeakKeyDictionary[Any, None]:
+    """Return an empty mapping. A process's `own` one has its asyncio tasks as keys."""
     return weakref.WeakKeyDictionary()
 
 
@@ -86,12 +87,12 @@ class Task(asyncio.Task):  # type: ignore[type-arg]
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        own(_tasks)[self] = None
+        own(tasks)[self] = None
 
 
 def report_unretrieved() -> None:
     """Record the exceptions of the current program's tasks and futures that nobody has asked for."""
-    failed = [task.exception() for task in list(own(_tasks)) if task._log_traceback]
+    failed = [task.exception() for task in list(own(tasks)) if task._log_traceback]
     for error in (*failed, *own(_failed_futures).values()):
         if error.__traceback__ is not None and not isinstance(error, SystemExit | KeyboardInterrupt):
             report(error)

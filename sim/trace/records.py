@@ -280,6 +280,19 @@ class ProcessRaised:
 
 
 @record
+class ProcessWaiting:
+    """The run ended without a single running leader, and a hosted program was waiting at these `places`.
+
+    Each is the source line of a thread or task, as "lock.py:7 in main". A line in a library is followed by
+    the user's line that called the library.
+    """
+
+    at_ns: int
+    node: str
+    places: tuple[str, ...] = field(default=(), metadata=NOT_DIGESTED)
+
+
+@record
 class FaultEnded:
     """A fault ended, and its effect was undone."""
 
@@ -472,7 +485,7 @@ TRACE_EVENTS: tuple[type, ...] = (
     RunStarted, RunEnded, Led, Followed, ServiceLed, ServiceFollowed, Campaigned, LeaderKnown,
     Served, Answered, MembersChanged, Stalled, Crashed, Started, StartRefused, Paused, Resumed,
     Exited, LinksCut, LinksHealed, FaultStarted, FaultEnded, ClockChanged, WriteJudged,
-    AnomalyDetected, AnomalyTotal, BoundMeasured, ProcessRaised, Violated,
+    AnomalyDetected, AnomalyTotal, BoundMeasured, ProcessRaised, ProcessWaiting, Violated,
 )  # fmt: skip
 DETAILS: tuple[type, ...] = (Operation, Message, Saved, Synced, TimerFired, Noted)
 

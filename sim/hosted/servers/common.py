@@ -19,7 +19,8 @@ def refuse(server: str, what: str, instead: str) -> NoReturn:
     An error reply would not do: clients retry or log errors, and the run would show an outage that the real
     server does not cause.
     """
-    stdlib_patches.refusals.append(f"servers.{server} does not implement {what}; {instead}")
+    place = stdlib_patches.last_sender and f" (last request sent at {stdlib_patches.last_sender})"
+    stdlib_patches.refusals.append(f"servers.{server} does not implement {what}{place}; {instead}")
     raise NotSimulated(stdlib_patches.refusals[0])
 
 

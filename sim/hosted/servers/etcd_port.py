@@ -24,6 +24,7 @@ from protocols.etcd.service import EtcdService
 from protocols.etcd.store import EtcdMachine
 from protocols.raft import server_role
 from protocols.tcp import Connection
+from sim.hosted import stdlib_patches
 from sim.hosted.servers.common import HttpConnection, Request, refuse
 from sim.hosted.sockets import Data
 
@@ -335,6 +336,7 @@ class Gateway(EtcdService):
         return {"header": _json(cluster_id=1, **numbers)}
 
     def _delivered(self, connection: Connection, payload: Data) -> None:
+        stdlib_patches.last_sender = payload.line
         connection.owner = connection.owner or Client(connection, self)
         if payload.data:
             connection.owner.http.receive(payload.data)

@@ -28,6 +28,7 @@ from protocols.zookeeper.parameters import PRESETS, ZooKeeperParameters
 from protocols.zookeeper.server import QuorumPeer
 from protocols.zookeeper.service import ClientService
 from protocols.zookeeper.tree import Outcome
+from sim.hosted import stdlib_patches
 from sim.hosted.servers.common import refuse
 from sim.hosted.sockets import Data
 
@@ -216,6 +217,7 @@ class Member(QuorumPeer):
         if connection.owner is None:
             connection.owner = Client(connection, self)
         client = connection.owner
+        stdlib_patches.last_sender = packet.line
         if packet.data == b"srvr":  # the only four-letter command enabled by default
             connection.send(Data(b"Zookeeper version: 3.8.4-0, built on 2024-02-12\nMode: follower\n"))
             connection.send(Data(b""))

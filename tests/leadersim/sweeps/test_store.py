@@ -108,6 +108,7 @@ def test_row_has_only_the_metrics_that_are_asked_for() -> None:
         for name in (
             "seed",
             *OUTCOME,
+            "waiting",
             "system",
             "fencing",
             "timeout_s",

@@ -41,6 +41,13 @@ def test_write_is_described(data: bytes, text: str) -> None:
     assert describe(data) == text
 
 
+def test_a_prepared_statement_is_shown_as_its_sql() -> None:
+    statements: dict[bytes, str] = {}
+    describe(postgres(P=b"s1\0select $1\0\0\0", S=b""), statements)
+
+    assert describe(postgres(B=b"\0s1\0\0\0\0\1\0\0\0\0017\0\0", S=b""), statements) == "select $1 (7)"
+
+
 @pytest.mark.slow
 def test_explain_names_the_statement_that_a_reply_answers() -> None:
     row = next(row for row in ROWS if row.module == "documented.psycopg_advisory")

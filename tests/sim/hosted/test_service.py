@@ -27,6 +27,18 @@ def test_stale_writes_of_a_service_are_counted_with_their_line() -> None:
     )
 
 
+def test_a_stalled_store_is_an_outage_for_declared_writes() -> None:
+    """The store is paused for 10 s. The leader writes every 0.1 s, with a break of 0.5 s between batches."""
+    calm, stalled = (
+        leadersim.run(scenario("PAYING", faults)).metrics
+        for faults in ([], [{"at": "20s", "pause": "r1", "for": "10s"}])
+    )
+
+    assert calm["downtime"] == 0
+    assert stalled["downtime"] == pytest.approx(10, abs=0.7)
+    assert stalled["leader_changes"] == 0
+
+
 def test_a_program_that_ends_is_started_again() -> None:
     """When the leader is isolated, `reacquire` eventually raises and the process exits."""
     result = leadersim.run(scenario("PAYING", CUT))

@@ -34,6 +34,7 @@ from sim.trace.records import (
     Operation,
     Paused,
     ProcessRaised,
+    ProcessWaiting,
     Record,
     Resumed,
     RunEnded,
@@ -86,6 +87,7 @@ SAMPLE: list[Record] = [
     Exited(21, "n2", "lease lost", -1),
     StartRefused(22, "n1", "checksum mismatch"),
     ProcessRaised(22, "n2", "KeyError", "1", "  File \"a.py\", line 1, in f\n", True),
+    ProcessWaiting(23, "n2", ("a.py:1 in f",)),
     RunEnded(23, "duration"),
 ]  # fmt: skip
 

@@ -47,5 +47,7 @@ SPEC = service(main, {name: getattr(servers, name) for name in ("etcd", "kuberne
     ],
 )
 def test_request_is_refused_by_name(server: str, sent: str, named: str) -> None:
-    with pytest.raises(UserError, match=rf"servers.{server} does not implement [^\n]*{named}[^\n]*; [^\n]+$"):
+    # Nothing is sent to a Sentinel, because the connection is refused.
+    place = "" if sent == "Sentinel" else r"sent at .*test_refusals.py:\d+ in main\)"
+    with pytest.raises(UserError, match=f"servers.{server} does not implement .*{named}.*{place}; .+$"):
         run(f"{__name__}:SPEC", duration_s=5, nodes=1, server=server, request=sent)

@@ -1,0 +1,86 @@
+"""A program that is stuck is shown with the line at which each of its threads and tasks waits."""
+
+from __future__ import annotations
+
+import asyncio
+import linecache
+import re
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import pytest
+from redis import Redis
+
+import leadersim
+from leadersim import leading, servers, service
+from leadersim.diagnosis.failure import FailureSignature
+from leadersim.diagnosis.timeline import full_trace
+from sim.hosted import fork_server
+from sim.trace.records import ProcessWaiting
+from tests.sim.hosted.test_locks import scenario
+
+
+def pop() -> None:
+    Redis("redis", socket_timeout=None).lock("held", sleep=5).acquire()
+
+
+async def nested() -> None:
+    await asyncio.Event().wait()
+
+
+async def outer() -> None:
+    await nested()
+
+
+async def main(leads: bool = False) -> None:
+    print("chatter", file=sys.stderr)
+    leading(lambda: leads)
+    Redis("redis").set("held", "by nobody")
+    pool = ThreadPoolExecutor()
+    pool.submit(int)  # its worker runs no code of ours
+    threading.Thread(target=pop).start()
+    await asyncio.gather(outer(), outer())
+
+
+SPEC = service(main, {"redis": servers.redis})
+
+
+def case(**settings: Any) -> dict[str, Any]:
+    return scenario("", []) | {
+        "duration": "5s",
+        "seed": 1,
+        "protocol": {"name": f"{__name__}:SPEC", **settings},
+    }
+
+
+def test_each_thread_and_task_is_shown_once_with_its_nodes() -> None:
+    (finding,) = (each for each in leadersim.run(case(nodes=2)).summary.findings if each.kind == "no_leader")
+    lines = finding.detail.splitlines()[1:]
+    numbers = re.findall(r"test_stuck.py:(\d+)", finding.detail)
+
+    assert [linecache.getline(__file__, int(number)).strip() for number in numbers] == [
+        'Redis("redis", socket_timeout=None).lock("held", sleep=5).acquire()',
+        "await asyncio.gather(outer(), outer())",
+        "await asyncio.Event().wait()",
+    ]
+    assert [line.partition(":")[0].strip() for line in lines] == ["n1, n2"] * 3
+    assert "redis/lock.py" in lines[0]
+
+
+def test_nothing_is_recorded_if_one_program_leads() -> None:
+    assert ProcessWaiting not in map(type, leadersim.run(case(nodes=1, leads=True)).records)
+
+
+@pytest.mark.slow
+def test_explain_does_not_show_the_output_of_the_program(
+    capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(fork_server, "_servers", {})  # a new one, which inherits the captured stderr
+
+    full_trace(case(), FailureSignature("convergence"))
+    assert "chatter" not in capfd.readouterr().err
+
+    leadersim.run(case(), trace="full")
+    assert "chatter" in capfd.readouterr().err
