@@ -145,7 +145,7 @@ class Measurements:
             observed = outages.percentile(name.partition(".")[2])
             return observed and Figure(*observed, outages.format(observed))
         size, _, seed = self.limit(system, probe, kind, reach_ns)
-        return Figure(size / SECOND, seed is None, ">= " * (seed is None) + size_text(probe, size))
+        return Figure(size / SECOND, seed is None, "at least " * (seed is None) + size_text(probe, size))
 
 
 def _source(system: System, figure: str) -> tuple[str, Kind | None]:

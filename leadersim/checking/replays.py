@@ -40,7 +40,9 @@ def scenarios(system: System, measured: Measurements) -> Iterator[dict[str, Any]
             values = battery.scenario(system, probe, size if seed is None else beyond)
             description = f"{label}: {size_text(probe.name, beyond)}, {meaning}."
             head = {"schema": VERSION, "name": "", "description": description, "seed": seed or 0}
-            yield head | values | {"name": values["name"] + suffix, "preconditions": [condition]}
+            values |= {"name": values["name"] + suffix, "preconditions": [condition]}
+            # The failed expectation is what `explain` explains.
+            yield head | values | ({"expect": {condition.split()[0]: 0}} if ">=" in condition else {})
     yield {
         "schema": VERSION,
         "name": "year",

@@ -68,7 +68,8 @@ def ladder(system: System) -> list[System]:
     for timeout_ns in ROUND_TIMEOUTS_NS:
         timers = system.retimed(timeout_ns)
         if timers and not any(system.spec.check(replace(system.parameters, **timers))):
-            rungs.setdefault(timeout_ns, system.changed(timers))
+            rung = system.changed(timers)
+            rungs.setdefault(rung.timeout_ns, rung)
     return [rung for timeout_ns, rung in sorted(rungs.items()) if timeout_ns <= PERIODS_MAX * rung.period_ns]
 
 

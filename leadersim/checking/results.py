@@ -129,7 +129,7 @@ def check(
         >>> import leadersim, pathlib, tempfile
         >>> with tempfile.TemporaryDirectory() as folder:
         ...     file = pathlib.Path(folder, "etcd.conf.yml")
-        ...     _ = file.write_text("{heartbeat-interval: 500, election-timeout: 1000}")
+        ...     _ = file.write_text("election-timeout: 400")
         ...     result = leadersim.check(file, require="failover.p99 < 5s")
         >>> result.status, result.as_dict()["elections"][0]["status"]
         ('fail', 'invalid')

@@ -60,9 +60,7 @@ def headline(found: Assessment) -> list[str]:
         (figures[f"survives.{name}"], PROBES[name].noun.format(system.coordinator))
         for name in system.concerns
     ]
-    survived = [
-        f"{f.text.replace('>=', 'at least')} of {noun}" if f.value else f"no {noun}" for f, noun in limits
-    ]
+    survived = [f"{f.text} of {noun}" if f.value else f"no {noun}" for f, noun in limits]
     lines = [
         f"When the leader dies, failover takes {times}.",
         f"The leader survives {' and '.join(survived)}.",
@@ -159,6 +157,8 @@ def _verdict(found: Assessment) -> Iterator[Block]:
             yield _lines([_guarantee(found, recommended)])
     else:
         yield _lines(["None of the timeouts that were tried meets all requirements."])
+    if any(not ok and each.name.startswith("graceful_stop") for each, ok, _ in found.outcomes()):
+        yield _lines([*filter(None, [found.system.faster_stop()])])
     others = {
         name: system for name, system in found.advice._asdict().items() if system not in (None, found.system)
     }

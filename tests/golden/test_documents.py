@@ -22,8 +22,8 @@ from leadersim.loading import load
 from tests.support.paths import ROOT
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
-LONG = ("year",)
-"""Its commands simulate for half a minute."""
+LONG = ("check", "year")
+"""Their commands simulate for up to half a minute."""
 FILE = re.compile(r"^`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 COMMAND = re.compile(r"^\$ ((?:leadersim|pytest) .*(?:\\\n.*)*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)

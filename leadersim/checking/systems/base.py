@@ -109,6 +109,10 @@ class System(ABC):
         """Return the configurations whose proportions a recommendation may keep, the preferred one first."""
         return [self]
 
+    def faster_stop(self) -> str:
+        """Return what shortens a graceful stop other than the timers, if anything does."""
+        return ""
+
     def assumptions(self) -> list[str]:
         """Return what is assumed about the product beyond the files."""
         return []

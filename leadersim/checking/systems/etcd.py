@@ -31,10 +31,12 @@ class Etcd(System):
         return self.timeout_ns // 2, 3 * self.timeout_ns // 2
 
     def retimed(self, timeout_ns: int) -> Values | None:
-        """Keep the heartbeat, unless fewer than ten would fit or the timeout would be rounded."""
-        keeps = timeout_ns >= 10 * self.period_ns and timeout_ns % self.period_ns == 0
-        heartbeat_ns = self.period_ns if keeps else timeout_ns // 10 // MS * MS
-        return {"heartbeat_interval": heartbeat_ns, "election_timeout": timeout_ns}
+        """Keep the heartbeat if ten fit, and round the timeout up to whole heartbeats."""
+        heartbeat_ns = min(self.period_ns, timeout_ns // 10 // MS * MS)
+        return {
+            "heartbeat_interval": heartbeat_ns,
+            "election_timeout": timeout_ns + -timeout_ns % heartbeat_ns,
+        }
 
     def assumptions(self) -> list[str]:
         """Return the release."""

@@ -55,6 +55,11 @@ class Kubernetes(System):
         """Add the usual proportions, because a long retry period can hide a solution."""
         return [self, self.changed({key: getattr(KubernetesParameters(), key) for key in self.timers})]
 
+    def faster_stop(self) -> str:
+        """Return the option that releases the Lease, unless it is on."""
+        hint = "With ReleaseOnCancel, a successor need not wait for the Lease of a stopped leader to expire."
+        return "" if self.parameters.release_on_cancel else hint
+
     def assumptions(self) -> list[str]:
         """Return what the program does on SIGTERM, and what a single replica leaves out."""
         release = "releases" if self.parameters.release_on_cancel else "does not release"

@@ -33,6 +33,20 @@ def test_with_an_effective_leader_a_run_ends_when_it_should() -> None:
     assert ended()[:2] == ("duration", 5.0)
 
 
+@pytest.mark.parametrize(
+    ("faults", "at_s"),
+    [
+        ([{"at": "1s", "crash": "n1"}], 1.5),
+        ([{"at": "1s", "pause": "n1", "for": "2s"}, {"at": "2s", "crash": "n2"}], 3.5),
+        ([{"every": "1s", "first": "1s", "until": "2500ms", "pause": "n1", "for": "250ms"}], 2.75),
+        ([{"at": "1s", "crash": "n1"}, {"when": {"event": "crashed"}, "delay": "1s", "restart": "n1"}], 2.5),
+        ([], 0.5),
+    ],
+)
+def test_a_run_can_stop_after_its_last_fault(faults: list[dict[str, Any]], at_s: float) -> None:
+    assert ended(*faults, stop_after_faults="500ms")[:2] == ("stop_when", at_s)
+
+
 def test_a_run_goes_on_until_a_leader_works() -> None:
     """It looks every second. Faults that would begin then do not; one that is on ends when it should."""
     crash = {"at": "4900ms", "crash": "leader", "restart_after": "300ms"}

@@ -80,6 +80,7 @@ faults:
   - {at: 200s, crash: all}
   - {at: 210s, restart: all}
 stop_when: {event: leader_elected, nth: 9}
+stop_after_faults: 5s
 client_timeout: 500ms
 tie_break: seeded
 must_tolerate: {clock_rate: 200ppm, pause: 1s, delay: 100ms}

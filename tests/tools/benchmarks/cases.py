@@ -261,6 +261,24 @@ def command_line(rounds: int) -> Iterator[Measurement]:
     yield Measurement("leadersim run leader-crash-30s / starting Python", ran / python, "<= 60")
 
 
+def check(rounds: int) -> Iterator[Measurement]:
+    """CPU time and memory of `leadersim check` on the default configuration of four systems."""
+    files = {
+        "etcd.conf.yml": ("heartbeat-interval: 100\nelection-timeout: 1000", 10),
+        "kubernetes.yaml": ("leaderElection: {leaderElect: true, leaseDuration: 15s}", 10),
+        "zoo.cfg": ("tickTime=2000\ninitLimit=10\nsyncLimit=5", 20),
+        "consul.hcl": ("server = true", 20),
+    }
+    with tempfile.TemporaryDirectory() as folder:
+        for name, (text, limit_s) in files.items():
+            Path(folder, name).write_text(text)
+            before_s = _children_s()
+            _python("-m", "leadersim", "check", str(Path(folder, name)), "--members", "3", "--jobs", "1")
+            yield Measurement(f"check {name}, CPU seconds", _children_s() - before_s, f"<= {limit_s}")
+    peak_mb = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024
+    yield Measurement("largest child process so far, MB", peak_mb, "<= 500")
+
+
 def _cpu_s(rounds: int, *arguments: str) -> float:
     """Return the least that Python took: the time least disturbed by whatever else the machine does."""
     times = [_children_s()]
@@ -414,6 +432,6 @@ def _dask(workers: int) -> Iterator[str]:
 # An earlier commit ---------------------------------------------------------------------------------
 
 CASES: tuple[Callable[[int], Iterator[Measurement]], ...] = (
-    kernel, writes, heartbeats, trials, services, memory, command_line, drags,
+    kernel, writes, heartbeats, trials, services, memory, command_line, check, drags,
     sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask,
 )  # fmt: skip

@@ -1,0 +1,148 @@
+"""The limits of the battery agree with closed forms, hold on fresh seeds, and replay."""
+
+from __future__ import annotations
+
+import math
+from contextlib import closing
+
+import pytest
+
+import leadersim
+from leadersim.checking import battery, replays
+from leadersim.checking.measurements import Measurements
+from leadersim.checking.requirements import ladder
+from leadersim.checking.systems import SYSTEMS
+from leadersim.checking.systems.base import System
+from protocols.api import MS, SECOND
+
+
+def system(name: str, members: int = 3, variant: str = "", **values: int) -> System:
+    return SYSTEMS[name](tuple(values.items()), variant, members)
+
+
+def kubernetes(lease: int, deadline: int, retry: int, members: int = 2) -> System:
+    timers = dict(zip(SYSTEMS["kubernetes"].timers, (lease, deadline, retry), strict=True))
+    return system("kubernetes", members, "controller-runtime", **{k: s * SECOND for k, s in timers.items()})
+
+
+def zookeeper(session: int) -> System:
+    values = {
+        "tick_time": 2 * SECOND,
+        "max_session_timeout": 40 * SECOND,
+        "session_timeout": session * SECOND,
+    }
+    return system("zookeeper", 3, "", **values)
+
+
+DEFAULTS = {
+    "kubernetes": kubernetes(15, 10, 2),
+    "etcd": system("etcd", heartbeat_interval=100 * MS, election_timeout=SECOND),
+    "zookeeper": zookeeper(60),
+    "consul": system("consul", raft_multiplier=5),
+}
+NOMAD = system("nomad", raft_multiplier=1)
+
+
+def found(configuration: System, probe: str, kind: battery.Kind) -> float:
+    return battery.limit(configuration, probe, kind).size / (1 if probe == "clock_drift" else SECOND)
+
+
+@pytest.mark.parametrize("thresholds", [[7, 3, 9], [1, 5], [20, 30], [10]])
+def test_the_ratchet_finds_the_least_threshold_and_its_seed(thresholds: list[int]) -> None:
+    least = min(thresholds)
+    expected = (least - 1, thresholds.index(least)) if least <= 10 else (10, None)
+
+    assert (
+        battery.ratchet(lambda level, seed: level >= thresholds[seed], 10, range(len(thresholds))) == expected
+    )
+
+
+@pytest.mark.parametrize(
+    ("lease", "deadline", "retry"), [(15, 10, 2), pytest.param(30, 22, 5, marks=pytest.mark.soak)]
+)
+def test_kubernetes_limits_that_depend_on_one_timer(lease: int, deadline: int, retry: int) -> None:
+    """A renewal begins up to one retry period after the fault, and must succeed by the deadline."""
+    controller, step = kubernetes(lease, deadline, retry), 0.1001
+    last_try = (math.ceil(deadline / retry) - 1) * retry
+    # HTTP/2 keeps its connection, whose timeout of 200 ms doubles with each retransmission.
+    last_retransmission = max(at for k in range(9) if (at := 0.2 * (2**k - 1)) < deadline)
+
+    assert found(controller, "coordinator_outage", "survives") == pytest.approx(last_try, abs=step)
+    assert found(controller, "coordinator_outage", "always") == pytest.approx(last_try + retry, abs=step)
+    assert found(controller, "coordinator_latency", "survives") == pytest.approx(deadline / 2, abs=step)
+    assert found(controller, "partition", "survives") == pytest.approx(last_retransmission, abs=step)
+
+
+@pytest.mark.parametrize(
+    ("configuration", "probe", "kind", "least", "most"),
+    [
+        # The last renewal is up to a retry period old. A standby is up to 2.2 periods late twice.
+        (DEFAULTS["kubernetes"], "pause", "stale", 15 - 2, 15),
+        (DEFAULTS["kubernetes"], "pause", "always", 15, 15 + 4.4 * 2),
+        # The leader acts for 12 s of its own clock; a standby takes over after 15 s to 23.8 s.
+        (DEFAULTS["kubernetes"], "clock_drift", "stale", 100 * (1 - 12 / 15), 100 * (1 - 12 / 23.8)),
+        # Ten ticks take at least nine intervals, and the last heartbeat is up to one interval old.
+        (DEFAULTS["etcd"], "pause", "survives", 0.8, 1.0),
+        (DEFAULTS["etcd"], "disk_stall", "survives", 0.8, 1.0),
+        # The replies pause for a round trip and a heartbeat, and must not miss a whole check of the quorum.
+        (DEFAULTS["etcd"], "peer_latency", "survives", (1 - 0.1) / 2, 1 / 2),
+        # The leader's lease of 0.5 s runs from the last reply, which is up to 0.1 s old. Checks are 10 ms apart.
+        (NOMAD, "partition", "always", 0.5 - 0.1, 0.5 + 0.01),
+        (NOMAD, "peer_latency", "survives", (0.5 - 0.1) / 2, 0.5 / 2),
+        # A client gives up after 2/3 of its session, and pings after 1/3. The step is 0.1 s.
+        (zookeeper(6), "pause", "survives", 6 / 3 - 0.1, 6 / 3 + 0.1),
+        (zookeeper(6), "coordinator_outage", "survives", 0, 0),
+    ],
+)
+def test_limits_lie_within_their_bounds(
+    configuration: System, probe: str, kind: battery.Kind, least: float, most: float
+) -> None:
+    assert least <= found(configuration, probe, kind) <= most
+
+
+def test_a_run_whose_fault_meets_no_leader_does_not_count_as_survived(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(battery, "trial", lambda *_: None)
+
+    with pytest.raises(leadersim.errors.UserError, match="no stable leader"):
+        battery.limit(DEFAULTS["etcd"], "pause", "survives")
+
+
+def test_every_recommendable_kubernetes_timer_is_safe() -> None:
+    rungs = ladder(unsafe := kubernetes(15, 14, 5))
+
+    assert len(rungs) > 20
+    assert all(rung.parameters.acting < rung.parameters.waiting for rung in rungs if rung != unsafe)
+
+
+def test_longer_etcd_timeouts_keep_the_heartbeat_and_are_not_rounded() -> None:
+    rungs = ladder(system("etcd", heartbeat_interval=150 * MS, election_timeout=1500 * MS))
+
+    assert {rung.period_ns for rung in rungs if rung.timeout_ns >= 1500 * MS} == {150 * MS}
+    assert all(rung.timeout_ns % rung.period_ns == 0 and rung.timeout_ns <= 50 * SECOND for rung in rungs)
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("name", DEFAULTS)
+def test_nine_limits_in_ten_hold_on_fresh_seeds_and_all_replay(name: str) -> None:
+    configuration, shares = DEFAULTS[name], {}
+    with closing(Measurements(1)) as measured:
+        for values in replays.scenarios(configuration, measured):
+            if values["name"] != "year":
+                assert leadersim.run(values).verdict.status != "inconclusive", values["name"]
+        for probe in battery.probes(configuration):
+            for kind in battery.kinds(configuration, probe):
+                size, _, witness = measured.limit(configuration, probe.name, kind)
+                if witness is None or not size:
+                    continue
+                metric = "stale_leader_time" if kind == "stale" else "leadership_lost"
+                trials = {s: battery.trial(configuration, probe.name, size, s) for s in range(20_000, 21_000)}
+                seen = {seed: bool(trial[metric]) for seed, trial in trials.items() if trial is not None}
+                shares[probe.name, kind] = [*seen.values()].count(kind == "always") / len(seen)
+                # Ending a run early must not change its outcome.
+                whole = leadersim.from_dict(battery.scenario(configuration, probe, size))
+                for seed in [*seen][:20]:
+                    assert bool(leadersim.run(whole, seed=seed, trace="off").metrics[metric]) == seen[seed]
+
+    assert sum(share >= 0.97 for share in shares.values()) >= 0.9 * len(shares), shares
