@@ -869,7 +869,7 @@ class Expect(dict[str, Any]):
             stale_writes: writes that a store accepted from a replaced leader after its successor had written or read there (count); an integer such as 0 or >= 1
             lost_writes: acknowledged writes that were lost, and logs that diverged (count); an integer such as 0 or >= 1
             same_term: terms with two leaders, simultaneous or not; always a bug (count); an integer such as 0 or >= 1
-            failed_writes: fraction of client commands that were not acknowledged within client_timeout, or were lost later (fraction); a percentage such as >= 95%
+            failed_writes: fraction of commands since the first leader that failed, exceeded client_timeout, or were lost (fraction); a percentage such as >= 95%
             messages_per_second: messages sent per simulated second (per_second); a rate such as < 100/s
         """
 

@@ -19,7 +19,7 @@ PRIVATE = re.compile(
     r"(?<![\w./-])(sim|analysis|protocols)\.(?!(py|md)\b)[A-Za-z_]\w*|from (sim|analysis|protocols) import"
     r"|\bleadersim\.(sim|analysis|annual|cli|diagnosis|fuzzing|play|runner|sweeps|protocols(?=\.\w))\b"
 )
-RECEIVED = {"ActiveFault", "Client", "Metrics", "RecordingTimer", "ScriptedRandom", "Year"}
+RECEIVED = {"ActiveFault", "Check", "Client", "Metrics", "RecordingTimer", "ScriptedRandom", "Year"}
 """Classes whose instances users receive and never construct. They need no example and no `Args`."""
 
 

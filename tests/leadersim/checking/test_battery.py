@@ -86,7 +86,7 @@ def test_kubernetes_limits_that_depend_on_one_timer(lease: int, deadline: int, r
         (DEFAULTS["etcd"], "disk_stall", "survives", 0.8, 1.0),
         # The replies pause for a round trip and a heartbeat, and must not miss a whole check of the quorum.
         (DEFAULTS["etcd"], "peer_latency", "survives", (1 - 0.1) / 2, 1 / 2),
-        # The leader's lease of 0.5 s runs from the last reply, which is up to 0.1 s old. Checks are 10 ms apart.
+        # The lease of 0.5 s runs from the last reply, which is up to 0.1 s old. Checks are 10 ms apart.
         (NOMAD, "partition", "always", 0.5 - 0.1, 0.5 + 0.01),
         (NOMAD, "peer_latency", "survives", (0.5 - 0.1) / 2, 0.5 / 2),
         # A client gives up after 2/3 of its session, and pings after 1/3. The step is 0.1 s.

@@ -35,7 +35,7 @@ def deployment(name: str, lease: str = "15s", deadline: str = "10s", replicas: i
 
 @pytest.fixture
 def run(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Run:
-    """Return the command, with `a.yaml` in its directory. Its limits take few runs, and all tests share them."""
+    """Return the command, with `a.yaml` in its directory. Its limits take few runs, and tests share them."""
     create = Measurements.__init__
 
     def shared(self: Measurements, jobs: int | None = None) -> None:
