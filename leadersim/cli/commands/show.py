@@ -250,7 +250,8 @@ def _protocols() -> list[Item]:
         if accuracy := of_protocols().get(name):  # only built-in protocols have one
             item |= {"accuracy": str(accuracy), "deviations": list(accuracy.deviations)}
             for preset in item["presets"]:
-                preset["accuracy"] = str(accuracy.presets[preset["name"]])
+                if of_preset := accuracy.presets.get(preset["name"]):
+                    preset["accuracy"] = str(of_preset)
         items.append(item)
     return items
 
