@@ -71,18 +71,21 @@ def _lease(draws: Stream) -> Entry:
 
 def _row(draws: Stream) -> Entry:
     ttl = log_uniform(draws, 300_000, 1_500_000)
-    return {
+    settings = {
         "ttl": us(ttl),
         "renew_interval": us(ttl / 3),
         "poll_interval": us(log_uniform(draws, 60_000, 400_000)),
         "request_timeout": us(log_uniform(draws, 50_000, 800_000)),
         "time": draws.choice(("statement", "transaction", "client")),
         "method": draws.choice(("update", "select-then-update")),
+    }
+    replication = {
         "replicas": draws.choice((0, 1)),
         "synchronous": draws.choice((True, False)),
         "replication_delay": draws.choice(("0s", "200ms")),
         "promote_after": "1s",
     }
+    return settings | replication if replication["replicas"] else settings
 
 
 def _kubernetes(draws: Stream) -> Entry:
