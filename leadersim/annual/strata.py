@@ -33,7 +33,7 @@ CALM_NS = 60 * SECOND
 SPREAD_NS = 5 * SECOND
 """Processes start at random times within this period, so that their timers are not in phase."""
 SETTLED_NS = 15 * SECOND
-"""The time from the first working leader to the first fault. A random delay of one timer period is added."""
+"""The time from the first effective leader to the first fault, plus a random delay of one timer period."""
 MIN_JITTER_NS = 10 * SECOND
 QUIET_NS = 600 * SECOND
 """The duration of an incident without a fault."""
@@ -277,7 +277,7 @@ def _without_faults(scenario: Scenario) -> dict[str, Any]:
 
 
 def _settle(values: dict[str, Any], duration: str = "10min") -> tuple[int, Row]:
-    """Return the time by which a leader is working, and the highest figures of runs without faults."""
+    """Return the time by which a leader is effective, and the highest figures of runs without faults."""
     start_ns = 0
     highest: Row = {}
     for seed in range(3):

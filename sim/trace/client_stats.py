@@ -119,7 +119,8 @@ class OperationTally:
         """
         latencies = {int(latency): int(count) for latency, count in data["latencies"]}
         outages = [(int(since), int(to)) for since, to in data["outages"]]
-        return cls(**{name: int(data[name]) for name in _COUNTS}, latencies=latencies, outages=outages)
+        counts: dict[str, Any] = {name: int(data[name]) for name in _COUNTS}
+        return cls(**counts, latencies=latencies, outages=outages)
 
     def served(self, at_ns: int) -> None:
         """Record that a leader has served. Only the first time counts."""
