@@ -10,7 +10,7 @@ from typing import Literal, NamedTuple
 
 import analysis
 from analysis.formatting import format_duration
-from analysis.summary.notebook_card import template
+from analysis.summary.templates import template
 from leadersim.checking import battery
 from leadersim.checking.assessment import Assessment, trade_off
 from leadersim.checking.battery import FAILOVER_RUNS, LIMIT_RUNS, PROBES, Kind, Probe
