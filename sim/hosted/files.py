@@ -10,6 +10,7 @@ what was synced. As on ext4, syncing anything also commits all earlier changes t
 from __future__ import annotations
 
 import builtins
+import ctypes
 import errno
 import fcntl
 import io
@@ -39,6 +40,8 @@ _OF_THE_HOST = ("/proc/", "/sys/", "/dev/", "/etc/machine-id/")
 The exception is /sys, where programs look for optional things such as cgroups: opening simply fails there.
 """
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
+_libc = ctypes.CDLL(None, use_errno=True)
+"""Python builds for old C libraries, such as those of conda-forge, lack `os.memfd_create`."""
 _inode_numbers = count(1)
 LOCK_POLL_S = 0.01
 
@@ -58,7 +61,8 @@ class Inode:
         self.mode, self.mtime_ns, self.number = mode, mtime_ns, next(_inode_numbers)
         self.is_folder = stat.S_ISDIR(mode)
         self.synced = content
-        low = os.memfd_create("file")
+        if (low := _libc.memfd_create(b"file", 0)) < 0:
+            _fail(ctypes.get_errno(), "memfd_create")
         self.fd = fcntl.fcntl(low, fcntl.F_DUPFD, FIRST_FD)  # the low numbers are for the programs
         os.close(low)
         self.restore()
