@@ -9,7 +9,7 @@ from sim.engine.world import World
 from sim.faults.network import around
 from sim.scenario.model import Liveness
 from sim.schema.selectors import Nodes, Selector, SelectorContext, resolve
-from sim.trace.records import Led, Served
+from sim.trace.records import GAVE_UP, Led, Served
 
 
 class LivenessPhase:
@@ -181,13 +181,16 @@ class LivenessPhase:
                 world.report("step_down", (node,), f"{node} still leads long after it was isolated")
 
     def _check_stability(self, until_ns: int) -> None:
-        """Report any change of leader before `until_ns`."""
+        """Report any change of leader before `until_ns`, unless a hosted program chose to give up."""
         world, leaders = self._world, self._leaders()
         if len(leaders) != 1:
             return
         leader = leaders[0]
 
         def stopped(node: str, reason: str) -> None:
+            nonlocal until_ns
+            if node == leader and reason == GAVE_UP:  # such as a lock that is released after each job
+                until_ns = 0
             if world.now < until_ns and node == leader:
                 world.report("stability", (node,), f"{node} stopped leading without any fault: {reason}")
 

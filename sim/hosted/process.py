@@ -27,7 +27,7 @@ from sim.hosted.files import Files, FileSystem
 from sim.hosted.network import Addresses, NetworkStack
 from sim.hosted.scheduler import Program, SteadyTimer, program
 from sim.hosted.stdlib_patches import UPTIME_NS, WALL_OFFSET_NS, own, running
-from sim.trace.records import ProcessWaiting
+from sim.trace.records import GAVE_UP, ProcessWaiting
 from sim.workloads.application import Calls
 from sim.workloads.resource import EffectReply
 
@@ -85,6 +85,7 @@ class Service:
         self._last_term = 0
         self._calls = Calls(node, retry_ns=0) if writes else None
         self._started = self._gone = False
+        self._is_overdue = False  # whether `is_leader` last returned a deadline in the past
         # A deadline also passes while the process is paused: its code would see that when it resumes.
         self._expiry = SteadyTimer(node, "leads until", self._recheck, in_kernel=False)
         listeners = node.trace.of_node(host.id)
@@ -227,11 +228,13 @@ class Service:
             ) from error
         finally:
             self.program.may_block = True
+        self._is_overdue = False
         if not value:
             return None
         polled = self.program.clock_readings != readings
         remaining_ns = None if value is True else self._remaining_ns(value)
         if remaining_ns is not None and remaining_ns <= 0:
+            self._is_overdue = True
             return None
         if polled or remaining_ns is not None:
             self._expiry.set(min(remaining_ns or POLL_NS, POLL_NS) if polled else remaining_ns or 0)
@@ -271,7 +274,7 @@ class Service:
         if term == self.term:
             return
         if self.term is not None:
-            self.host.follow("gave up")
+            self.host.follow("its deadline passed" if self._is_overdue else GAVE_UP)
         self.term = term
         if term is not None:
             for other in Service.instances:  # a clock may have passed its deadline unnoticed

@@ -13,6 +13,8 @@ from typing import Any, Literal
 
 from protocols.api import SECOND, Quorum, record
 
+GAVE_UP = "gave up"
+"""The reason in `Followed` if a hosted program itself reports that it no longer leads."""
 NOT_DIGESTED = {"digested": False}
 """Metadata of a record field that the digest leaves out, so that rewording it changes no digest."""
 

@@ -7,6 +7,7 @@ import linecache
 import re
 import sys
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -44,7 +45,18 @@ async def main(leads: bool = False) -> None:
     await asyncio.gather(outer(), outer())
 
 
+def take_turns(renews: bool = True) -> None:
+    until = 0.0
+    leading(lambda: until)
+    while True:
+        until = time.monotonic() + (6 if renews else 4)
+        time.sleep(5)
+        until = 0.0
+        time.sleep(0.1)
+
+
 SPEC = service(main, {"redis": servers.redis})
+TURNS = service(take_turns)
 
 
 def case(**settings: Any) -> dict[str, Any]:
@@ -71,6 +83,16 @@ def test_each_thread_and_task_is_shown_once_with_its_nodes() -> None:
 
 def test_nothing_is_recorded_if_one_program_leads() -> None:
     assert ProcessWaiting not in map(type, leadersim.run(case(nodes=1, leads=True)).records)
+
+
+@pytest.mark.parametrize(("renews", "violated"), [(True, []), (False, ["stability"])])
+def test_only_a_missed_deadline_is_unstable(renews: bool, violated: list[str]) -> None:
+    """Otherwise a counterexample for a stuck lock would also fail on the fixed version of its library."""
+    protocol = {"name": f"{__name__}:TURNS", "nodes": 1, "renews": renews}
+    liveness = {"heal_at": "1s", "within": "1s", "steady": "10s"}
+    result = leadersim.run(case() | {"duration": "15s", "protocol": protocol, "liveness": liveness})
+
+    assert {violation.property for violation in result.violations} == set(violated)
 
 
 @pytest.mark.slow
