@@ -176,7 +176,8 @@ def _resolve(name: str) -> Any:
         if find_spec(f"leadersim.{home.split('.')[1]}") is None:
             home = home.removeprefix("leadersim.")  # in a checkout, that package is beside this one
         # Unlike getattr, `fromlist` also finds a submodule that has not been imported yet.
-        return getattr(__import__(home, fromlist=[name]), name)
+        globals()[name] = getattr(__import__(home, fromlist=[name]), name)
+        return globals()[name]
     if name in _SUBMODULES:
         return import_module(f"leadersim.{name}")
     if name == "__version__":

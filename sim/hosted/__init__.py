@@ -129,10 +129,8 @@ def service(
 
         Then run `leadersim run killed-and-cut-off --protocol my_service:SPEC`.
     """
-    if sys.platform != "linux" or not hasattr(os, "fork") or not all(map(find_spec, ("fcntl", "resource"))):
-        raise UserError("hosted services need Linux; on Windows use WSL 2, on macOS a container")
-    if find_spec("greenlet") is None:
-        raise UserError(f"services need greenlet, which is not installed: {install_command('services')}")
+    if not fork_server.inside:  # where each node calls this again
+        _check_platform()
     for function in (
         main,
         *(server for server in (servers or {}).values() if not isinstance(server, Ensemble)),
@@ -183,6 +181,13 @@ def service(
         workload=OWN_WRITES if writes else None,
         runner=None if fork_server.inside else fork_server.call,
     )
+
+
+def _check_platform() -> None:
+    if sys.platform != "linux" or not hasattr(os, "fork") or not all(map(find_spec, ("fcntl", "resource"))):
+        raise UserError("hosted services need Linux; on Windows use WSL 2, on macOS a container")
+    if find_spec("greenlet") is None:
+        raise UserError(f"services need greenlet, which is not installed: {install_command('services')}")
 
 
 def _refuse_monkey_patching(main: Main) -> None:

@@ -120,9 +120,7 @@ _servers: dict[tuple[int, str], ForkServer] = {}
 _servers_lock = Lock()
 
 
-def call(
-    function: Callable[..., Any], scenario: Scenario, seed: int, /, *arguments: Any, **kwargs: Any
-) -> Any:
+def call(function: Callable[..., Any], scenario: Scenario, /, *arguments: Any, **kwargs: Any) -> Any:
     """Call a function of `sim.run` on a scenario with a hosted service, in that service's fork server."""
     module = scenario.protocol.name.partition(":")[0]
     with _servers_lock:
@@ -133,11 +131,11 @@ def call(
         while len(_servers) > MAX_SERVERS:
             _servers.pop(next(iter(_servers))).close()
     try:
-        return server.run(partial(function, scenario, seed, *arguments, **kwargs))
+        return server.run(partial(function, scenario, *arguments, **kwargs))
     except NotSimulated as refusal:
         if not str(refusal).startswith("servers."):
             raise
-        raise _located(refusal, server, scenario, seed) from None
+        raise _located(refusal, server, scenario, seed=arguments[0]) from None
 
 
 def _located(refusal: NotSimulated, server: ForkServer, scenario: Scenario, seed: int) -> NotSimulated:
@@ -202,6 +200,7 @@ def _import(channel: Connection) -> None:
         uncaught,
     )
 
+    import_module("leadersim.config")  # unpickling a scenario needs it, and would import it in each fork
     module, sys.path[:], environment = channel.recv()
     os.environ.update(environment | FIXED_ENVIRONMENT)
     for part in (stdlib_patches, threads, signals, sockets, tls, libpq, files, uncaught, process, isolation):

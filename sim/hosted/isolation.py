@@ -19,11 +19,13 @@ import threading
 import time  # noqa: TID251  only for the time zone
 import warnings
 import weakref
+from collections import deque
 from collections.abc import Callable, Iterable
 from copy import copy
 from importlib import import_module
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
-from itertools import count
+from itertools import count, filterfalse
+from operator import getitem, setitem
 from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import Any
@@ -47,6 +49,8 @@ after_import: dict[str, list[Callable[[ModuleType], None]]] = {}
 
 _is_shared: dict[str, bool] = {}
 """The decision for each top-level package that has been seen."""
+_shared_modules: set[str] = set()
+"""The names of modules that are known to be shared, so that a search for a process's own can skip them."""
 _always_isolated: set[str] = set()
 _bootstrap: Any = import_module("importlib._bootstrap")
 
@@ -61,6 +65,8 @@ class Unavailable(ModuleNotFoundError):
 def isolate(packages: Iterable[str]) -> None:
     """Give each process its own copy of these packages, whatever they contain."""
     for package in packages:
+        if _is_shared.get(_top(package)):
+            _shared_modules.clear()
         _always_isolated.add(_top(package))
         _is_shared[_top(package)] = False
 
@@ -129,7 +135,9 @@ def imports_in_progress() -> list[str]:
 def _is_isolated(name: str, module: object) -> bool:
     """Return whether an entry of `sys.modules` belongs to a process. It may be an alias of another one."""
     shared = _is_shared.get(_top(name))
-    if shared is None:
+    if shared:
+        _shared_modules.add(name)
+    elif shared is None:
         shared = _is_shared.get(_top(getattr(module, "__dict__", {}).get("__name__")), True)
     return not shared
 
@@ -164,6 +172,9 @@ _GLOBALS: list[tuple[dict[str, Any], str, Callable[[Any], Any]]] = [
 """The globals that belong to a process: their namespace, their name, and how a new process gets its value."""
 
 
+_OWNERS, _NAMES, _ = zip(*_GLOBALS, strict=True)
+
+
 class Namespace:
     """The modules and the globals of one process."""
 
@@ -191,16 +202,16 @@ class Namespace:
         Namespace.active = self
         sys.modules.update(self.modules)
         self._count = len(sys.modules)
-        for (names, name, _), value in zip(_GLOBALS, self._values, strict=True):
-            names[name] = value
+        deque(map(setitem, _OWNERS, _NAMES, self._values), 0)  # a loop in C, since most turns get here
         if previous.exported or self.exported:
             _export(previous.exported | self.exported)
 
     def _deactivate(self) -> None:
-        self._values = [names[name] for names, name, _ in _GLOBALS]
+        self._values = list(map(getitem, _OWNERS, _NAMES))
         if len(sys.modules) != self._count:
+            names = filterfalse(_shared_modules.__contains__, sys.modules)
             self.modules = {
-                name: module for name, module in sys.modules.items() if _is_isolated(name, module)
+                name: sys.modules[name] for name in names if _is_isolated(name, sys.modules[name])
             }
         for name in self.modules:
             if not _is_shared.get(_top(name)):
@@ -282,5 +293,5 @@ def install() -> None:
     # Celery names its reply queues after the address of an object.
     after_import["kombu.common"] = [stdlib_patches.use_stable_ids]
     sys.stdout, sys.stderr = output(), output()
-    Namespace._initial = [names[name] for names, name, _ in _GLOBALS]
+    Namespace._initial = list(map(getitem, _OWNERS, _NAMES))
     Namespace.active = Namespace({})

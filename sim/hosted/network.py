@@ -158,8 +158,9 @@ class Endpoint:
             return not self.listening
         if not connection.opened:
             return False
-        self.stack.send_blocked |= connection.unacknowledged >= SEND_BUFFER_WRITES
-        return connection.unacknowledged < SEND_BUFFER_WRITES
+        is_full = connection.unacknowledged >= SEND_BUFFER_WRITES
+        self.stack.send_blocked |= is_full
+        return not is_full
 
     def transmit(self, data: bytes) -> None:
         """Send bytes to the other end, or FIN if there are none."""

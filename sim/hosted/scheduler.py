@@ -145,8 +145,13 @@ class Program:
         self.clock_readings += 1
         if self._read_ns >= self.now + READINGS_MAX_NS and self._running and self.may_block:
             self._spin()
-        self._read_ns = min(max(self._read_ns + READING_NS, self.now), self.now + READINGS_MAX_NS)
-        return self._read_ns + UPTIME_NS
+        read_ns, now = self._read_ns + READING_NS, self.now
+        if read_ns < now:
+            read_ns = now
+        elif read_ns > now + READINGS_MAX_NS:
+            read_ns = now + READINGS_MAX_NS
+        self._read_ns = read_ns
+        return read_ns + UPTIME_NS
 
     def wall(self) -> int:
         """Read the node's wall clock, in nanoseconds since the Unix epoch."""
@@ -207,9 +212,10 @@ class Program:
 
     def _run(self) -> None:
         ready, timers, now = self._ready, self._timers, self.now
-        self._poll_devices()
+        if self.devices:
+            self._poll_devices()
         while not self.exited:
-            if not ready:
+            if self.devices and not ready:
                 self._poll_devices()
             while timers and (timers[0][2].woken or timers[0][0] <= now):
                 heappop(timers)[2].wake(timed_out=True)

@@ -28,6 +28,8 @@ from sim.hosted.network import Data as Data
 from sim.hosted.scheduler import program
 from sim.hosted.stdlib_patches import own, patch, refuse, replace_attribute
 
+# As plain ints, because `&` with a member of an enumeration takes twenty times as long.
+_DONTWAIT, _PEEK, _WAITALL = map(int, (socket.MSG_DONTWAIT, socket.MSG_PEEK, socket.MSG_WAITALL))
 _LINGER = socket.SOL_SOCKET, socket.SO_LINGER
 _RECEIVE_TIMEOUT, _SEND_TIMEOUT = (
     (socket.SOL_SOCKET, name) for name in (socket.SO_RCVTIMEO, socket.SO_SNDTIMEO)
@@ -170,7 +172,7 @@ class Socket(socket.socket):
         end, seconds = self._open(), self._timeout_s
         if ready():
             return
-        if seconds == 0 or (seconds is None and flags & socket.MSG_DONTWAIT):
+        if seconds == 0 or (seconds is None and flags & _DONTWAIT):
             raise self._would_block()
         if seconds is None and option in end.options:
             whole, microseconds = struct.unpack("ll", end.options[option])
@@ -247,7 +249,8 @@ class Socket(socket.socket):
         end, data = self._open(), bytes(memoryview(data))
         if end.kind == socket.SOCK_DGRAM:
             return self.sendto(data, (end.peer or _fail(errno.EDESTADDRREQ), end.peer_port))
-        self._wait(lambda: end.writable, flags, _SEND_TIMEOUT)
+        if not end.writable:
+            self._wait(lambda: end.writable, flags, _SEND_TIMEOUT)
         self._raise_pending_error()
         if end.broken or (end.connection is None and end.other is None):
             _fail(errno.EPIPE)
@@ -281,12 +284,13 @@ class Socket(socket.socket):
             return self.recvfrom(size, flags)[0]
         if end.connection is None and end.other is None:
             _fail(errno.ENOTCONN)
-        needed = size if flags & socket.MSG_WAITALL and self._timeout_s is None else min(size, 1)
-        self._wait(lambda: len(end.inbox) >= needed or end.eof or end.read_shut, flags, _RECEIVE_TIMEOUT)
+        needed = size if flags & _WAITALL and self._timeout_s is None else min(size, 1)
+        if len(end.inbox) < needed:
+            self._wait(lambda: len(end.inbox) >= needed or end.eof or end.read_shut, flags, _RECEIVE_TIMEOUT)
         if not end.inbox:
             self._raise_pending_error()
         data = bytes(end.inbox[:size])
-        if not flags & socket.MSG_PEEK:
+        if not flags & _PEEK:
             del end.inbox[:size]
         return data
 
@@ -302,7 +306,7 @@ class Socket(socket.socket):
         if end.kind == socket.SOCK_STREAM:
             return self.recv(size, flags), None
         self._wait(lambda: end.datagrams, flags, _RECEIVE_TIMEOUT)
-        data, address = end.datagrams[0] if flags & socket.MSG_PEEK else end.datagrams.popleft()
+        data, address = end.datagrams[0] if flags & _PEEK else end.datagrams.popleft()
         return data[:size], address
 
     def recvmsg(self, *_: Any, **__: Any) -> NoReturn:
@@ -513,7 +517,7 @@ class Loop(asyncio.SelectorEventLoop):
 
     def time(self) -> float:
         """Return the value of `time.monotonic`."""
-        return float(self.owner.monotonic() / SECOND)
+        return self.owner.monotonic() / SECOND
 
     async def getaddrinfo(self, host: Any, port: Any, **kwargs: Any) -> Any:
         """Resolve a name directly. The standard implementation uses a worker thread."""

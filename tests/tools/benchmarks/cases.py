@@ -26,6 +26,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
+import psutil
 import simpy
 
 import leadersim
@@ -429,9 +430,43 @@ def _dask(workers: int) -> Iterator[str]:
                 process.wait()
 
 
+# Hosted services -----------------------------------------------------------------------------------
+
+
+def cpu_with_fork_servers() -> float:
+    """Return the CPU seconds of this process, of its children and of their forks."""
+    children = psutil.Process().children()
+    while any(child.children() for child in children):  # a fork counts only once it has ended
+        time.sleep(0.005)
+    return time.process_time() + float(sum(sum(child.cpu_times()[:4]) for child in children))
+
+
+def hosted(rounds: int) -> Iterator[Measurement]:
+    """The fixed cost of a hosted run, and an asyncio lock service here and on simloop."""
+    from tests.tools.benchmarks import lock_service
+
+    def runs(name: str, duration: str, seeds: int) -> Callable[[], object]:
+        protocol = {"name": f"{lock_service.__name__}:{name}", "nodes": lock_service.CLIENTS}
+        network = {"latency": {"uniform": [f"{seconds}s" for seconds in lock_service.LATENCY_S]}}
+        loaded = from_dict(scenario(duration, protocol=protocol, network=network))
+        return lambda: [simulate(loaded, seed) for seed in range(seeds)]
+
+    trial = from_dict(crash_trial())
+    variants = {"idle": runs("IDLE", "2s", 10), "raft": lambda: [simulate(trial, seed) for seed in range(10)]}
+    turns = Turns(variants, rounds, cpu_with_fork_servers)
+    yield Measurement("hosted run that does nothing, ms of CPU", 100 * turns.median("idle"))
+    yield Measurement("hosted run that does nothing / crash trial of Raft", turns.ratio("idle", "raft"))
+    if find_spec("simloop") is None:
+        print("hosted lock service / simloop: skipped; `pip install simloop` needs Python 3.12 or later")
+        return
+    variants = {"hosted": runs("SPEC", "30s", 1), "simloop": partial(lock_service.on_simloop, 30)}
+    turns = Turns(variants, rounds, cpu_with_fork_servers)
+    yield Measurement("hosted lock service / simloop", turns.ratio("hosted", "simloop"))
+
+
 # An earlier commit ---------------------------------------------------------------------------------
 
 CASES: tuple[Callable[[int], Iterator[Measurement]], ...] = (
-    kernel, writes, heartbeats, trials, services, memory, command_line, check, drags,
+    kernel, writes, heartbeats, trials, services, hosted, memory, command_line, check, drags,
     sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask,
 )  # fmt: skip
