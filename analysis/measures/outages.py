@@ -17,7 +17,7 @@ from typing import Literal
 from analysis.measures.state_history import Band, started
 from analysis.measures.timeline import Interval, Timeline, overlaps_ns
 from protocols.api import RELEASED
-from sim.trace.records import FaultStarted, Followed, Led, Record, RunStarted
+from sim.trace.records import FaultStarted, Followed, Led, Record, RunStarted, Stalled
 
 Kind = Literal["failover", "handover", "interruption", "idle"]
 
@@ -76,6 +76,7 @@ def transitions(records: Sequence[Record], line: Timeline, faults: Sequence[Band
     start, changes, causes = started(records), line.changes, Causes(started(records), faults)
     led = [record for record in records if type(record) is Led]
     released = {(r.at_ns, r.node) for r in records if type(r) is Followed and r.reason in RELEASED}
+    stalls = {record.since_ns for record in records if type(record) is Stalled}
     gaps = dict(zip(line.gaps, overlaps_ns(line.gaps, line.electable), strict=True))
     for i in range(1, len(changes)):
         old, (since, new, quorum_lost_ns) = changes[i - 1].leader, changes[i]
@@ -84,7 +85,7 @@ def transitions(records: Sequence[Record], line: Timeline, faults: Sequence[Band
         to = since
         if new is None:
             to, new, _ = changes[i + 1] if i + 1 < len(changes) else (line.to_ns, None, 0)
-        fault, cause = causes.at(since, old.node)
+        fault, cause = causes.at(since, old.node, old.at_ns, since in stalls)
         is_planned = fault is not None and fault.planned and old.node in fault.targets
         kind: Kind = "interruption" if new is old else "handover" if is_planned else "failover"
         # A slow acquisition after a fault is an outage, as when the next waiter has crashed.
@@ -125,12 +126,15 @@ class Causes:
         self._first_ns = self._later[-1].from_ns if self._later else None
         self._near: list[Band] = []
 
-    def at(self, at_ns: int, leader: str) -> tuple[FaultStarted | None, str]:
+    def at(
+        self, at_ns: int, leader: str, elected_ns: int = 0, is_stall: bool = False
+    ) -> tuple[FaultStarted | None, str]:
         """Return the fault and the name of the cause (see `Transition`) of something that befell `leader`.
 
         Faults that hit the leader, a majority or all stores come first: those that have just started, then
-        the active ones, those about to start, and those that have ended. A later fault can be the cause
-        because a stall is dated from the start of the write that the fault interrupted.
+        the active ones, those about to start, and those that have ended. A later fault can be the cause of a
+        stall, which is dated from the start of the write that the fault interrupted. A fault that had ended
+        well before the leader was elected, at `elected_ns`, is not the cause.
         """
         start, timeout_ns = self._start, self._start.client_timeout_ns
         while self._later and self._later[-1].from_ns <= at_ns + timeout_ns:
@@ -145,8 +149,12 @@ class Causes:
 
         def rank(band: Band) -> tuple[int, int]:
             fault = band.start
+            if band.to_ns < elected_ns - timeout_ns or (band.from_ns > at_ns and not is_stall):
+                return 5, 0
             if vital.isdisjoint(fault.targets):
-                is_history = fault.category in _GONE and band.from_ns < at_ns - self._memory_ns
+                is_history = fault.category in _GONE and band.from_ns < max(
+                    at_ns - self._memory_ns, elected_ns
+                )
                 return 5 if band.from_ns > at_ns or (is_history and band.to_ns > at_ns) else 4, -band.from_ns
             if band.from_ns > at_ns:
                 return 2, band.from_ns

@@ -239,7 +239,10 @@ class Comparison:
         if self.purpose != "tune" or not self.best:
             return
         best = self.best[0]
-        calmest = min(self.summaries, key=lambda summary: self._mean(summary, "leadership_lost"))
+        calmest = min(
+            (s for s in self.summaries if not self.objection(s)),
+            key=lambda summary: self._mean(summary, "leadership_lost"),
+        )
         if self._is_worse(best, calmest, "leadership_lost"):
             ours, theirs = (f"{self._mean(summary, 'leadership_lost'):.3g}" for summary in (best, calmest))
             yield f"It loses its leader {ours} times per run, against {theirs} with {self.name(calmest)}."

@@ -55,11 +55,11 @@ def _outage(outage: Transition, crashed: bool, is_first: bool) -> Event:
         effect = f"no service for {format_duration(outage.duration_ns)}, then {old} resumed"
     else:
         effect += f", then {outage.new.node}{' again' if outage.new.node == old else ''}"
-    if fault is None:
+    if fault is None or not is_first:
         return Event(
             outage.from_ns, f"{old} {'ended' if crashed else 'stopped serving'}", effect, outage.duration_ns
         )
-    served_ns = outage.until_outage_ns if is_first else 0
+    served_ns = outage.until_outage_ns
     if served_ns >= SECOND:
         effect = f"{old} served for {format_duration(served_ns)} more; {effect}"
     victims = (old,) if old in fault.targets else fault.targets

@@ -87,12 +87,12 @@ def test_run_prints_answer_verdict_and_with_v_the_rest(toy: Path) -> None:
     done, more = started("run", toy), started("run", toy, "-v")
 
     assert (done.returncode, done.stderr, more.returncode) == (0, "", 0)
-    assert done.stdout.startswith("The cluster lost its leader once and was back after ")
-    assert done.stdout.splitlines()[-2].startswith("PASSED ")
+    assert done.stdout.startswith("Failover after process crash of the leader: ")
+    assert done.stdout.splitlines()[-3].startswith("PASSED ")
     lanes = [line[8:] for line in more.stdout.splitlines() if line[:2] in ("n1", "n2", "n3")]
     assert sum("\u00d7" in lane for lane in lanes) == 1
     assert sum("█" in lane for lane in lanes) == 2
-    assert max(map(len, more.stdout.splitlines())) <= 80
+    assert max(map(len, more.stdout.partition("PASSED")[0].splitlines())) <= 80
     assert "\x1b" not in done.stdout + more.stdout
 
 

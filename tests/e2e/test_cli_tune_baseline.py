@@ -48,12 +48,12 @@ def test_tune_finds_the_fastest_timeout_that_passes(folder: Path) -> None:
     done = tune(folder)
 
     assert done.returncode == 0, done.stderr
-    assert done.stdout.startswith("Use election_timeout=[100ms,200ms]: the best that passed in all 100 runs.")
-    assert [line.split()[0] for line in done.stdout.splitlines() if "<- use this" in line] == [
-        "[100ms,200ms]"
+    assert done.stdout.startswith("Use election_timeout=[100ms,200ms]: ")
+    assert [line.split()[0] for line in done.stdout.splitlines() if line.endswith("  best")] == [
+        "election_timeout=[100ms,200ms]"
     ]
     assert "Refused: protocol.election_timeout=[5ms,10ms]: " in done.stdout
-    assert "0 of 100 can still mean 3.6% of all runs" in done.stdout
+    assert "No failure in 100 runs can still mean one in 28" in done.stdout
 
 
 def test_tune_does_not_advise_after_few_runs(folder: Path) -> None:
@@ -61,10 +61,10 @@ def test_tune_does_not_advise_after_few_runs(folder: Path) -> None:
     few, hopeless = tune(folder, "--seeds", "20", "--json"), tune(folder, "--set", "expect.leader_changes=9")
 
     found = json.loads(few.stdout)
-    assert (few.returncode, found["best"], found["minimise"]) == (3, None, "downtime")
+    assert (few.returncode, found["best"], found["goal"]) == (3, [], "downtime")
     assert [each["vary"]["protocol.election_timeout"] for each in found["refused"]] == ["[5ms,10ms]"]
     assert hopeless.returncode == 1
-    assert hopeless.stdout.startswith("No setting passes in all 100 runs.")
+    assert hopeless.stdout.startswith("No recommendation: no setting passes")
 
 
 @pytest.mark.parametrize(

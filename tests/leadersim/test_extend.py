@@ -114,5 +114,5 @@ def test_the_scenario_of_the_page_is_built_run_and_saved(
     names = runpy.run_path("build.py")
 
     assert names["result"].verdict.status == "pass"
-    assert names["runs"]["seed"].tolist() == [0, 1, 2]
+    assert names["sweep"].runs["seed"].tolist() == [0, 1, 2]
     assert run("crash.yaml", seed=7).digest == names["result"].digest

@@ -12,6 +12,7 @@ from analysis.summary.summary import LABELS, Summary, aligned
 from leadersim.cli.output.console import current_look
 from leadersim.sweeps import SweepPlan
 from protocols.api import SECOND
+from sim.schema.quantities import written_duration
 
 _COLORS = {"pass": "green", "inconclusive": "yellow"}
 _ASCII_BARS = str.maketrans("▁▂▃▄▅▆▇█", "..::||##")
@@ -56,5 +57,5 @@ def _fixed_times(plan: SweepPlan) -> Iterator[str]:
     """Yield a caution if a fault strikes at the same phase of the protocol's timers in every run."""
     fixed = next((at for fault in plan.configurations[0].load().faults if (at := fault.fixed_at)), 0)
     if fixed and len(plan.seeds) > 1:
-        at_s = fixed // SECOND
-        yield f"Faults strike at the same time in each run. Better: at: {at_s}s..{at_s + 5}s"
+        window = "..".join(map(written_duration, (fixed, fixed + min(fixed, 5 * SECOND))))
+        yield f"Faults strike at the same time in each run. Better: at: {window}"

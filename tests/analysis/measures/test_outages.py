@@ -155,6 +155,14 @@ def test_the_cause_of_an_outage(before: list[Record], cause: str) -> None:
     assert outages(*before, STEPS_DOWN, *SUCCESSOR)[0].cause == cause
 
 
+def test_a_fault_is_not_the_cause_of_what_precedes_it_or_befalls_a_later_leader() -> None:
+    """b is elected well after the disk fault has ended, and steps down shortly before a crash."""
+    disk = [fault(20, 0, "disk", "b"), FaultEnded(33, 0, "disk", ("b",))]
+    successor = [Followed(34, "a", 1, "x"), Led(40, "b", 2), Served(41, "b", 2), Followed(44, "b", 2, "x")]
+
+    assert outages(*disk, *successor, fault(46, 1, "crash", "b"))[1].cause == "unknown"
+
+
 def test_a_write_may_be_under_way_when_the_fault_strikes() -> None:
     """The outage is then dated from a moment before its cause."""
     disk = fault(22, 0, "disk", "a")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from html import escape
 from pathlib import Path
 from typing import Any
 
@@ -162,7 +163,7 @@ def test_card_shows_what_happened_the_lanes_and_metrics(result: Result) -> None:
     assert "<script" not in html
     assert "&lt;leader-lanes&gt;" in frame
     assert "customElements.define" in frame
-    assert result.summary.headline in html
+    assert escape(result.summary.headline) in html
     assert result.summary.verdict_line in html
     assert "leader_changes" in html
 
