@@ -287,8 +287,9 @@ class _Writer:
             text = f"{failed} of the clients' requests {self._failed}{self._in(worst)}"
             text += ", more than the outages explain."
             yield Finding("clients", text, _highest(worst), topics=("failed requests",), metric=metric)
-        down, metric = summary.values("downtime"), "detail.anomalies.staleness.max"
-        if waits := {s: wait for s, wait in summary.values(metric).items() if wait > down.get(s, 0) + 2}:
+        down, longest = summary.values("downtime"), summary.values("longest_outage")  # not if it is censored
+        stale = summary.values("detail.anomalies.staleness.max")
+        if waits := {s: t for s, t in stale.items() if s in longest and t > max(down[s], longest[s]) + 2}:
             text = f"A subscriber waited {self._up_to(waits)} for a new configuration{self._in(waits)}."
             yield Finding("clients", text, _highest(waits), topics=("outdated subscribers",))
 
