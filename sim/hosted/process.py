@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import datetime
 import functools
-import importlib.util
 import inspect
 import logging
 import os
@@ -17,7 +16,6 @@ import traceback
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager, suppress
 from importlib import import_module
-from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import MS, SECOND, Handler, Stop
@@ -27,6 +25,7 @@ from sim.hosted.files import Files, FileSystem
 from sim.hosted.network import Addresses, NetworkStack
 from sim.hosted.scheduler import Program, SteadyTimer, program
 from sim.hosted.stdlib_patches import UPTIME_NS, WALL_OFFSET_NS, own, running
+from sim.hosted.writes import count_calls
 from sim.trace.records import GAVE_UP, ProcessWaiting
 from sim.workloads.application import Calls
 from sim.workloads.resource import EffectReply
@@ -152,7 +151,7 @@ class Service:
         sys.argv = [self.main.__module__]
         for target in self.writes:
             if ":" in target:
-                _count_calls_as_writes(target)
+                count_calls(target)
         main = getattr(import_module(self.main.__module__), self.main.__qualname__)
         if inspect.iscoroutinefunction(main):
             asyncio.run(main(**self.arguments))
@@ -291,59 +290,6 @@ class Service:
         self._update_leadership()
         assert self._calls is not None
         self._calls.write_once(self._last_term, (stdlib_patches.caller(),))
-
-
-@functools.cache
-def _count_calls_as_writes(path: str) -> None:
-    """Make each call of `module:function` or `module:Class.method` a write, in every copy of that module.
-
-    The function is wrapped as soon as its module is loaded, before another module can import it by name.
-    """
-    name = path.partition(":")[0]
-    isolation.after_import.setdefault(name, []).append(functools.partial(_wrap, path))
-    if name in sys.modules:
-        _wrap(path, sys.modules[name])
-    elif not _exists(name):
-        _reject(f"writes: there is no module {name!r}")
-
-
-def _exists(module: str) -> bool:
-    """Return whether a module exists, without importing its packages, which may need configuration."""
-    top, *parts = module.split(".")
-    spec = importlib.util.find_spec(top)
-    for part in parts:
-        spec = spec and PathFinder.find_spec(part, list(spec.submodule_search_locations or ()))
-    return spec is not None
-
-
-def _reject(message: str) -> None:
-    stdlib_patches.refusals.append(message)
-    program().end()
-
-
-def _wrap(path: str, module: Any) -> None:
-    *outer, last = path.partition(":")[2].split(".")
-    try:
-        owner = functools.reduce(getattr, outer, module)
-        declared = inspect.getattr_static(owner, last)
-    except AttributeError as error:
-        return _reject(f"writes: {path} does not exist ({error})")
-    kind = type(declared) if isinstance(declared, staticmethod | classmethod) else None
-    real = declared.__func__ if kind else declared
-
-    def count() -> None:
-        if isinstance(program(), Program) and path in program().service.writes:
-            program().service.write()
-
-    def wrapper(*args: Any, **kwargs: Any) -> Any:
-        count()
-        return real(*args, **kwargs)
-
-    async def async_wrapper(*args: Any, **kwargs: Any) -> Any:
-        return await wrapper(*args, **kwargs)
-
-    wrapped = functools.wraps(real)(async_wrapper if inspect.iscoroutinefunction(real) else wrapper)
-    setattr(owner, last, kind(wrapped) if kind else wrapped)
 
 
 def install() -> None:

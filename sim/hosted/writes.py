@@ -1,0 +1,139 @@
+"""Counts the calls of the functions that a service lists in `writes`.
+
+The code of the function is replaced, and not the attribute of its module, because decorators, registries and
+task queues keep references of their own.
+"""
+
+from __future__ import annotations
+
+import builtins
+import functools
+import gc
+import importlib.util
+import inspect
+import sys
+from collections.abc import Callable
+from importlib.machinery import PathFinder
+from types import CodeType, FunctionType, MethodType, ModuleType
+from typing import Any
+from weakref import WeakKeyDictionary
+
+from sim.hosted import isolation, stdlib_patches
+from sim.hosted.scheduler import Program, program
+
+SEARCH_DEPTH = 8
+"""How many references may lead from what a decorator returned to the function that it decorated."""
+_FORWARDER = """
+def enclosing({cells}):
+    {prefix} def forward(*args, **kwargs):
+        if False:
+            [{cells}]
+        call = "call"
+        return ({keyword} call(*args, **kwargs))
+"""
+"""Code that can replace that of a function with as many closure cells. The constant becomes a function."""
+_counted: WeakKeyDictionary[FunctionType, list[tuple[str, Any]]] = WeakKeyDictionary()
+"""The items of `writes` that name each function, with the class or object to which each is limited."""
+
+
+@functools.cache
+def count_calls(path: str) -> None:
+    """Make each call of `module:function` or `module:Class.method` a write, in every copy of that module."""
+    name = path.partition(":")[0]
+    isolation.after_import.setdefault(name, []).append(functools.partial(_instrument, path))
+    if name in sys.modules:
+        _instrument(path, sys.modules[name])
+    elif not _exists(name):
+        _reject(f"there is no module {name!r}")
+
+
+def _exists(module: str) -> bool:
+    """Return whether a module exists, without importing its packages, which may need configuration."""
+    top, *parts = module.split(".")
+    spec = importlib.util.find_spec(top)
+    for part in parts:
+        spec = spec and PathFinder.find_spec(part, list(spec.submodule_search_locations or ()))
+    return spec is not None
+
+
+def _reject(message: str) -> None:
+    stdlib_patches.refusals.append(f"writes: {message}")
+    program().end()
+
+
+def _instrument(path: str, module: ModuleType) -> None:
+    *outer, name = path.partition(":")[2].split(".")
+    try:
+        owner = functools.reduce(getattr, outer, module)
+        declared = inspect.getattr_static(owner, name)
+    except AttributeError as error:
+        return _reject(f"{path} does not exist ({error})")
+    receiver = None
+    if type(declared) is MethodType:
+        receiver = declared.__self__
+    elif outer and type(declared) is not staticmethod and name not in getattr(owner, "__dict__", ()):
+        receiver = owner  # other classes or objects have the same method
+    if type(declared) in (MethodType, staticmethod, classmethod):
+        declared = declared.__func__
+    function = _definition(declared, name) or declared
+    if type(function) is not FunctionType or inspect.isasyncgenfunction(function):
+        return _reject(f"the calls of {path} cannot be counted; list a Python function that does the write")
+    if function not in _counted:
+        _counted[function] = []
+        _call_first(function, functools.partial(_count, _counted[function]))
+    _counted[function].append((path, receiver))
+
+
+def _definition(decorated: object, name: str) -> FunctionType | None:
+    """Find the function that `def name` created, behind its decorators.
+
+    This reads no attributes, since that would make a lazy object such as a Celery task configure its app.
+    """
+    level = [decorated]
+    for _ in range(SEARCH_DEPTH):
+        for each in level:
+            if type(each) is FunctionType and each.__code__.co_name == name:
+                return each
+        referents = gc.get_referents(*(each for each in level if not _is_namespace(each)))
+        level = list({id(each): each for each in referents}.values())
+    return None
+
+
+def _is_namespace(value: Any) -> bool:
+    is_globals = type(value) is dict and ("__builtins__" in value or value is vars(builtins))
+    return is_globals or issubclass(type(value), ModuleType | type)
+
+
+def _count(items: list[tuple[str, Any]], arguments: tuple[Any, ...]) -> None:
+    if not isinstance(program(), Program):
+        return
+    first = arguments[0] if arguments else None
+    classes = first.__mro__ if issubclass(type(first), type) else type(first).__mro__
+    if any(
+        path in program().service.writes and any(receiver is each for each in (None, first, *classes))
+        for path, receiver in items
+    ):
+        program().service.write()
+
+
+def _call_first(function: FunctionType, hook: Callable[[tuple[Any, ...]], None]) -> None:
+    """Change a function in place, so that it passes its positional arguments to `hook` before it runs."""
+    code = function.__code__
+    real = FunctionType(code, function.__globals__, None, function.__defaults__, function.__closure__)
+    real.__kwdefaults__, real.__qualname__ = function.__kwdefaults__, function.__qualname__
+
+    def call(*args: Any, **kwargs: Any) -> Any:
+        hook(args)
+        return real(*args, **kwargs)
+
+    is_async = code.co_flags & inspect.CO_COROUTINE
+    source = _FORWARDER.replace("{prefix} ", "async " if is_async else "").format(
+        cells=", ".join(f"cell{number}" for number in range(len(code.co_freevars))),
+        keyword="await" if is_async else "yield from" if code.co_flags & inspect.CO_GENERATOR else "",
+    )
+    forward = compile(source, "<writes>", "exec")
+    for _ in ("enclosing", "forward"):
+        forward = next(each for each in forward.co_consts if type(each) is CodeType)
+    constants = tuple(call if each == "call" else each for each in forward.co_consts)
+    vars(function)["__signature__"] = inspect.signature(function)
+    function.__code__ = forward.replace(co_consts=constants, co_name=code.co_name)
