@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from analysis.formatting import format_value
 from analysis.measures.metrics import anomaly_metric
@@ -11,12 +11,13 @@ from analysis.summary.findings import ANOMALY_NOUNS, Finding
 from leadersim.annual.arrivals import SEVERAL, YEAR_S
 from leadersim.annual.estimator import Change, Yearly
 from leadersim.annual.mitigation import ELIMINATED, Trial
+from leadersim.annual.strata import Incidents
+from leadersim.conclusions import Conclusions
 from leadersim.runner.replay_command import origin, quoted
+from leadersim.sweeps.store import Row
 from leadersim.wording import wrapped
 from sim.run import topology_of
-
-if TYPE_CHECKING:
-    from leadersim.annual import Year
+from sim.scenario import Scenario
 
 NOUNS = {
     "violations": "violated invariants",
@@ -30,13 +31,50 @@ CAUSE_WIDTH = 14
 COINCIDENCE_THRESHOLD = 0.1
 
 
+class Estimate(Protocol):
+    """The parts of a `Year` that the text is made from."""
+
+    scenario: Scenario
+    incidents: Incidents
+    rows: list[Row]
+    trials: list[Trial] | None
+    relative_error: float
+
+    @property
+    def figures(self) -> dict[str, Yearly]:
+        """The yearly totals by name."""
+
+    @property
+    def prediction_intervals(self) -> dict[str, tuple[float, float]]:
+        """The 90 % prediction interval of each figure."""
+
+    @property
+    def summary(self) -> Conclusions:
+        """The findings and notes."""
+
+    @property
+    def topics(self) -> list[str]:
+        """The subjects of the serious findings."""
+
+    @property
+    def goal(self) -> str | None:
+        """The figure that the trials are to reduce."""
+
+    @property
+    def recommended(self) -> Sequence[Trial]:
+        """The trials whose settings are recommended."""
+
+    def is_serious(self, anomaly: str) -> bool:
+        """Return whether an anomaly is more than a delay that any election causes."""
+
+
 def noun(name: str) -> str:
     """Return the name of a figure in a sentence or a table."""
     _, plural = ANOMALY_NOUNS.get(anomaly_metric(name), ("", name.replace("_", " ")))
     return NOUNS.get(name, plural)
 
 
-def findings(year: Year) -> Iterator[Finding]:
+def findings(year: Estimate) -> Iterator[Finding]:
     """Yield the findings in the order of severity of a `Summary`. A `seed` is the number of an incident."""
     seen, topics = {name: figure for name, figure in year.figures.items() if figure.hits}, year.topics
     of_incidents = [finding for row in year.rows for finding in row["findings"]]
@@ -108,7 +146,7 @@ def _outages(outages: Yearly, downtime: Yearly, incidents: int) -> str:
     )
 
 
-def notes(year: Year) -> Iterator[str]:
+def notes(year: Estimate) -> Iterator[str]:
     """Yield what was simulated and not measured, and the caveats about rare events and wide intervals."""
     incidents, figures = len(year.rows), year.figures
     causes, start = year.incidents.arrivals.causes, topology_of(year.scenario).start_record
@@ -136,7 +174,7 @@ def notes(year: Year) -> Iterator[str]:
         yield f"Up to {fraction:.0%} comes from faults that coincide. They are taken to be independent."
 
 
-def screen(year: Year) -> str:
+def screen(year: Estimate) -> str:
     """Return the findings, the table of figures or of settings, the notes and the next command."""
     seen = [figure for figure in year.figures.values() if figure.hits or figure.censored]
     blocks = [year.summary.lines]  # not wrapped, so that the first three have every serious finding
@@ -179,7 +217,7 @@ def _row(figure: Yearly, prediction: tuple[float, float]) -> list[str]:
     ]
 
 
-def _advice(year: Year) -> Iterator[str]:
+def _advice(year: Estimate) -> Iterator[str]:
     goal = year.goal
     if goal is None or not year.trials:
         yield "No setting is known to be worth trying." if goal else "Nothing was seen that could be reduced."

@@ -53,10 +53,6 @@ if TYPE_CHECKING:
     redis: Callable[[], Awaitable[None]]
     zookeeper: Ensemble
 _NAMES = ("etcd", "kubernetes", "postgres", "redis", "zookeeper")
-_DISKS = {
-    "etcd": ("protocols.raft.log", "RaftStorage"),
-    "zookeeper": ("protocols.zookeeper.history", "ZooKeeperStorage"),
-}
 
 
 def __getattr__(name: str) -> Any:
@@ -69,7 +65,12 @@ def __getattr__(name: str) -> Any:
 
     placeholder.__qualname__ = name
     serve: Any = import_module(f"{__name__}.{name}_port").serve if fork_server.inside else placeholder
-    if name not in _DISKS:
-        return serve
-    module, image = _DISKS[name]
-    return Ensemble(3, serve, getattr(import_module(module), image))
+    if name == "etcd":
+        from protocols.raft.log import RaftStorage
+
+        return Ensemble(3, serve, RaftStorage)
+    if name == "zookeeper":
+        from protocols.zookeeper.history import ZooKeeperStorage
+
+        return Ensemble(3, serve, ZooKeeperStorage)
+    return serve

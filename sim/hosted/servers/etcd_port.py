@@ -25,7 +25,8 @@ from protocols.etcd.store import EtcdMachine
 from protocols.raft import server_role
 from protocols.tcp import Connection
 from sim.hosted import stdlib_patches
-from sim.hosted.servers.common import HttpConnection, Request, refuse
+from sim.hosted.servers.http_connection import HttpConnection, Request
+from sim.hosted.servers.refusal import refuse
 from sim.hosted.sockets import Data
 
 PORT = "2379"

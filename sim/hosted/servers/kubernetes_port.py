@@ -19,7 +19,8 @@ from urllib.parse import parse_qsl, urlsplit
 
 import jsonpatch
 
-from sim.hosted.servers.common import HttpConnection, Request, refuse
+from sim.hosted.servers.http_connection import HttpConnection, Request
+from sim.hosted.servers.refusal import refuse
 
 Object = dict[str, Any]
 _PATH = re.compile(r"/apis?/(?P<version>.+)/namespaces/(?P<space>[^/]+)/(?P<plural>[^/]+)/?(?P<name>[^/]*)")

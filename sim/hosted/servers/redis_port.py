@@ -12,7 +12,7 @@ from importlib.util import find_spec, module_from_spec
 from types import ModuleType
 from typing import Any
 
-from sim.hosted.servers.common import refuse
+from sim.hosted.servers.refusal import refuse
 
 VERSION = (7, 4)
 SENTINEL_PORT = 26379

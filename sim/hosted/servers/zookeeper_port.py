@@ -29,7 +29,7 @@ from protocols.zookeeper.server import QuorumPeer
 from protocols.zookeeper.service import ClientService
 from protocols.zookeeper.tree import Outcome
 from sim.hosted import stdlib_patches
-from sim.hosted.servers.common import refuse
+from sim.hosted.servers.refusal import refuse
 from sim.hosted.sockets import Data
 
 PORT = "2181"

@@ -9,7 +9,7 @@ import operator
 import re
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 import sqlglot
 from sqlglot import exp
@@ -26,20 +26,33 @@ from sim.hosted.servers.postgres_port.values import (
     parsed,
 )
 
-if TYPE_CHECKING:
-    from sim.hosted.servers.postgres_port.session import Session
-
 sqlglot.parse_one("select 1", read="postgres")  # load the dialect now, once for all runs
 VERSION = "15.18"
 Row = dict[str, Any]
 BOOLEAN, INTEGER, BIGINT, TEXT, OID = Type.BOOLEAN, Type.INTEGER, Type.BIGINT, Type.TEXT, Type.OID
 
 
+class Context(Protocol):
+    """The session in which a compiled statement runs, with the arguments of that statement."""
+
+    arguments: list[Any]
+
+    @property
+    def server(self) -> object:
+        """The server, which has a method for each view that returns its rows."""
+
+    def lock(self, numbers: tuple[int, ...], shared: bool, of_transaction: bool, wait: bool) -> bool:
+        """Request an advisory lock, and return whether it was granted."""
+
+    def unlock(self, numbers: tuple[int, ...], shared: bool) -> bool:
+        """Release an advisory lock, and return whether the session held it."""
+
+
 class Value(NamedTuple):
     """A compiled expression. `name` is that of its column, and `parameter` its number if it is one."""
 
     type: Type
-    of: Callable[[Session, Row], Any]
+    of: Callable[[Context, Row], Any]
     name: str = "?column?"
     parameter: int = 0
 
@@ -48,7 +61,7 @@ class Query(NamedTuple):
     """A compiled SELECT."""
 
     columns: list[Value]
-    rows: Callable[[Session], list[list[Any]]]
+    rows: Callable[[Context], list[list[Any]]]
 
 
 def _signed(value: int, bits: int) -> int:
@@ -110,7 +123,7 @@ def _name(identifier: Any) -> str:
 def _strict(kind: Type, function: Callable[..., Any], *arguments: Value, name: str = "?column?") -> Value:
     """Return a call of `function` on the session and the arguments. It is NULL if one of them is."""
 
-    def of(session: Session, row: Row) -> Any:
+    def of(session: Context, row: Row) -> Any:
         values = [argument.of(session, row) for argument in arguments]
         return None if None in values else checked(function(session, *values), kind)
 
@@ -148,14 +161,14 @@ class Compiler:
         """Answer that an extension is not installed. SQLAlchemy and Django ask this when they connect."""
         self.parameters |= {int(each.name): TEXT for each in node.find_all(exp.Parameter)}
 
-        def rows(session: Session) -> list[list[Any]]:
+        def rows(session: Context) -> list[list[Any]]:
             if not re.search("'(hstore|citext)'", f"{sql} {session.arguments}"):
                 raise Unsupported("the table pg_type")
             return []
 
         return Query([Value(TEXT, lambda *_: None, each.output_name) for each in node.expressions], rows)
 
-    def _source(self, node: Any) -> tuple[dict[str, Type], Callable[[Session], list[Row]]]:
+    def _source(self, node: Any) -> tuple[dict[str, Type], Callable[[Context], list[Row]]]:
         """Return the columns and the rows of the FROM clause."""
         if not node.args.get("from_"):
             return {}, lambda _: [{}]
@@ -181,7 +194,7 @@ class Compiler:
         )
         self._columns = outer
 
-        def rows(session: Session) -> list[list[Any]]:
+        def rows(session: Context) -> list[list[Any]]:
             found = [row for row in source(session) if where.of(session, row)]
             found = [{"count": len(found)}] if counts else found
             return [[column.of(session, row) for column in columns] for row in found[: limit.of(session, {})]]
@@ -252,7 +265,7 @@ class Compiler:
             raise SqlError("42883", f"function {name[0]}({given}) does not exist")
         tries, transaction, shared, unlocks = bool(name[1]), bool(name[2]), "shared" in name[0], bool(name[4])
 
-        def call(session: Session, *numbers: int) -> Any:
+        def call(session: Context, *numbers: int) -> Any:
             if unlocks:
                 return session.unlock(numbers, shared)
             granted = session.lock(numbers, shared, transaction, wait=not tries)
@@ -347,7 +360,7 @@ class Compiler:
     def _on_and(self, node: Any, decisive: bool = False) -> Value:
         left, right = self._as(BOOLEAN, node.this), self._as(BOOLEAN, node.expression)
 
-        def of(session: Session, row: Row) -> Any:
+        def of(session: Context, row: Row) -> Any:
             if (first := left.of(session, row)) is decisive or (second := right.of(session, row)) is decisive:
                 return decisive
             return None if None in (first, second) else not decisive
@@ -378,7 +391,7 @@ class Compiler:
         _only(node, "this")
         query = self._query(node.this)
 
-        def of(session: Session, _: Row) -> Any:
+        def of(session: Context, _: Row) -> Any:
             if len(rows := query.rows(session)) > 1:
                 raise SqlError("21000", "more than one row returned by a subquery used as an expression")
             return rows[0][0] if rows else None

@@ -6,7 +6,7 @@ import struct
 from enum import IntEnum
 from typing import Any, NoReturn
 
-from sim.hosted.servers import common
+from sim.hosted.servers import refusal
 
 
 class SqlError(Exception):
@@ -24,7 +24,7 @@ class Unsupported(Exception):
 def refuse(what: str) -> NoReturn:
     """Abort the run."""
     advice = "it has advisory locks, transactions and pg_locks but no tables, so stub this in the test"
-    common.refuse("postgres", what, advice)
+    refusal.refuse("postgres", what, advice)
 
 
 class Type(IntEnum):

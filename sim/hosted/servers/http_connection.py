@@ -1,27 +1,13 @@
-"""What the servers share: refusing a request, and the server side of an HTTP/1.1 connection."""
+"""The server side of an HTTP/1.1 connection."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Callable
 from http import HTTPStatus
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, NamedTuple
 
 import h11
-
-from sim.errors import NotSimulated
-from sim.hosted import stdlib_patches
-
-
-def refuse(server: str, what: str, instead: str) -> NoReturn:
-    """Abort the run because a client asked `server` for something that it does not implement.
-
-    An error reply would not do: clients retry or log errors, and the run would show an outage that the real
-    server does not cause.
-    """
-    place = stdlib_patches.last_sender and f" (last request sent at {stdlib_patches.last_sender})"
-    stdlib_patches.refusals.append(f"servers.{server} does not implement {what}{place}; {instead}")
-    raise NotSimulated(stdlib_patches.refusals[0])
 
 
 class Request(NamedTuple):
