@@ -590,9 +590,15 @@ class Runner(Protocol):
     """Executes a run in another operating-system process."""
 
     def __call__(
-        self, function: Callable[Concatenate[Any, P], T], scenario: Any, /, *args: P.args, **kwargs: P.kwargs
+        self,
+        function: Callable[Concatenate[Any, int, P], T],
+        scenario: Any,
+        seed: int,
+        /,
+        *args: P.args,
+        **kwargs: P.kwargs,
     ) -> T:
-        """Call `function(scenario, *args, **kwargs)` in the other process, and return its result."""
+        """Call `function(scenario, seed, *args, **kwargs)` in the other process, and return its result."""
 
 
 Quorum = Literal["to_serve", "to_elect", "none"]

@@ -77,10 +77,13 @@ class Summary:
         self._rows: dict[str, list[Row]] = {table: [] for table in TABLES}
 
     def add(self, rows: Rows) -> Summary:
-        """Add more runs, and return this summary.
+        """Add more runs.
 
         Args:
             rows: The rows of the runs by table, as a sweep stores them.
+
+        Returns:
+            This summary.
         """
         self._runs += rows["runs"]
         for table in rows.keys() - {"runs"}:

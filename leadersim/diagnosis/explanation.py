@@ -137,7 +137,7 @@ class Explanation:
             A dict with the `summary` of the run, the `signature` of the failure, the `faults` and the
             `mitigations`. If there is a failure, it also has the `minimal` scenario and the counts of runs.
         """
-        nothing = {"signature": None, "faults": [], "mitigations": []}
+        nothing: dict[str, Any] = {"signature": None, "faults": [], "mitigations": []}
         return {"summary": self.summary.as_dict(), **(self._text.as_dict() if self._text else nothing)}
 
     def write(self, path: Path | str) -> None:

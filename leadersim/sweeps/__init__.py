@@ -175,7 +175,7 @@ def tune(
 
     Example:
         >>> import leadersim
-        >>> result = leadersim.tune("leader-crash-stop", {"network.loss": ["0%", "1%"]}, seeds=2)
+        >>> result = leadersim.tune("leader-crash-stop", {"protocol.nodes": [3, 5]}, seeds=2)
         >>> result.summary.headline
         'No recommendation from 2 runs; it needs 100 (--seeds).'
     """

@@ -87,7 +87,7 @@ def test_no_key_of_a_constructor_raises_a_foreign_error() -> None:
         ("load('duration: 1s\\nprotocol: raft')", "use leadersim.loads"),
         ("sweep('x', protocols='raft')", "expected a list of names such as ['raft', 'bully']"),
         ("sweep('x', vary={'network.loss': '5%'})", "expected a list of values for network.loss"),
-        ("sweep('x', resume=True)", "resume needs out"),
+        ("sweep('leader-crash', resume=True)", "resume needs out"),
         ("Scenario('leader-crash')", "leadersim.load reads a file"),
         ("load('leader-crash').__setattr__('seed', 2)", "returns a changed copy"),
     ],
@@ -109,7 +109,7 @@ def test_every_form_of_a_scenario_takes_every_form_of_overrides() -> None:
 
     for form in forms:
         assert leadersim.run(form, seed=0, overrides=mapping).digest == digest
-        assert leadersim.sweep(form, seeds=1, overrides=mapping)["digest"].tolist() == [digest]
+        assert leadersim.sweep(form, seeds=1, overrides=mapping).runs["digest"].tolist() == [digest]
     changed = leadersim.run(leadersim.load(loaded, settings[:1]), seed=0, overrides={"duration": "9s"})
     assert changed.replay == "leadersim run leader-crash --seed 0 --set protocol.nodes=3 --set duration=9s"
 
@@ -119,4 +119,4 @@ def test_every_form_of_a_scenario_takes_every_form_of_overrides() -> None:
 )
 def test_a_number_of_seeds_counts_from_zero(seeds: Any, expected: list[int]) -> None:
     """As `--seeds 3` does."""
-    assert leadersim.sweep(VALUES, seeds=seeds, jobs=1)["seed"].tolist() == expected
+    assert leadersim.sweep(VALUES, seeds=seeds, jobs=1).runs["seed"].tolist() == expected

@@ -91,7 +91,9 @@ def test_objects_yaml_pickles_and_the_replay_command_give_the_same_run(tmp_path:
     assert isinstance(saved, leadersim.Result)
     assert saved.digest == replayed(saved.replay) == digest
     assert leadersim.run(leadersim.loads(scenario.to_yaml()), seed=5).digest == digest
-    assert leadersim.sweep(pickle.loads(pickle.dumps(scenario)), seeds=[5])["digest"].tolist() == [digest]
+    assert leadersim.sweep(pickle.loads(pickle.dumps(scenario)), seeds=[5]).runs["digest"].tolist() == [
+        digest
+    ]
 
 
 def test_every_scenario_of_the_repository_can_be_built_from_objects_and_written_back() -> None:

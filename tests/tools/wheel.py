@@ -46,7 +46,7 @@ with open("processes", "a") as file:
 """,
     "sweep.py": """
 import leadersim
-rows = leadersim.sweep("leader-crash", protocols=["raft", "mine:SPEC"], seeds=range(3), jobs=2)
+rows = leadersim.sweep("leader-crash", protocols=["raft", "mine:SPEC"], seeds=range(3), jobs=2).runs
 assert set(rows["verdict"]) == {"pass"}, rows["verdict"]
 print(*rows["digest"][:3])
 """,

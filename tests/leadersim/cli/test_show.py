@@ -185,7 +185,7 @@ def test_example_is_shown_as_it_is(example: Path, capsys: Capture) -> None:
 @pytest.mark.usefixtures("example", "toy")
 def test_any_other_word_searches(capsys: Capture) -> None:
     """In names and texts, and for the word that leadersim has for it; what is not there is an error."""
-    assert status(["show", "freeze"]) == 0
+    assert status(["show", "suspend"]) == 0
     assert "scenarios\n  basics/toy  A leader is paused.\n" in capsys.readouterr().out
     assert status(["show", "how", "often"]) == 0
     assert "settings\n  gap  How often. (toy)\n" in capsys.readouterr().out

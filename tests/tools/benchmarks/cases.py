@@ -359,7 +359,7 @@ def sweep(rounds: int) -> Iterator[Measurement]:
 
 
 def _sweep(runs: int, jobs: int = 1, **more: Any) -> None:
-    assert len(leadersim.sweep(crash_trial(), seeds=range(runs), jobs=jobs, **more)) == runs
+    assert len(leadersim.sweep(crash_trial(), seeds=range(runs), jobs=jobs, **more).runs) == runs
 
 
 def sweep_on_two_cores(rounds: int) -> Iterator[Measurement]:
