@@ -28,7 +28,8 @@ class Comparison:
     Every configuration is shown. Only those without a `Summary.objection` are ranked or recommended, so none
     that had split brain without fencing, lost a write or did not recover in any run. Configurations whose
     difference is not significant are tied. From 100 runs on, that is judged by the 95 % confidence interval
-    of the mean paired difference, and with fewer by a one-sided sign test at the 5 % level.
+    of the mean paired difference, and with fewer by a one-sided sign test at the 5 % level. With under five
+    runs, which no test can decide, a configuration wins if it is better in each.
 
     Use the `summary` of what `leadersim.sweep`, `compare` or `tune` returns rather than creating one.
 
@@ -97,7 +98,10 @@ class Comparison:
         if difference is None or difference.low is not None:
             return difference is not None and (difference.low or 0) > 0
         theirs = other.values(metric)
-        return is_mostly_positive([v - theirs[s] for s, v in summary.values(metric).items() if s in theirs])
+        differences = [
+            value - theirs[seed] for seed, value in summary.values(metric).items() if seed in theirs
+        ]
+        return min(differences) > 0 or is_mostly_positive(differences)
 
     def _best_of(self, group: Sequence[Summary]) -> list[Summary]:
         best = [summary for summary in group if not self.objection(summary)]
@@ -231,7 +235,7 @@ class Comparison:
         elif avoided and not (self.goal == "failed_writes" and avoided == ["failed requests"]):
             why = f"ties in {goal} ({value}), but has no {avoided[0]}"
         else:
-            why = f"has the lowest {goal}{among}: {value}"
+            why = f"has the lowest {goal}{among}: {value}" + f", in only {self._runs} runs" * self._is_too_few
         return f"Use {names[0]}: it {why}." if is_tune else f"{names[0]} {why}."
 
     def _trade_off(self) -> Iterator[str]:

@@ -89,7 +89,7 @@ def test_run_that_compared_nothing_is_not_green(folder: Path) -> None:
     (folder / "unreached.yaml").write_text(UNREACHED)
     done = pytest_in(folder)
 
-    assert (done.returncode, "never reached leader_changes" in done.stdout) == (1, True)
+    assert (done.returncode, "precondition not met: leader_changes" in done.stdout) == (1, True)
 
 
 def test_mistake_in_a_file_has_its_place(folder: Path) -> None:

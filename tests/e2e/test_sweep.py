@@ -301,7 +301,7 @@ def test_seed_that_crashes_is_named_and_stops_nothing(
 
 
 def test_json_is_one_object_with_every_configuration(toy: Path) -> None:
-    """For machines: verdicts, losses by fault with intervals, means."""
+    """For machines: verdicts, distributions by fault, means."""
     found = json.loads(
         leadersim("run", toy, "--seeds", "20", "--vary", "protocol.nodes=3,5", "--json").stdout
     )
@@ -313,8 +313,7 @@ def test_json_is_one_object_with_every_configuration(toy: Path) -> None:
         {"protocol.nodes": "5"},
     ]
     assert configuration["verdicts"] == {"pass": 20, "fail": 0, "inconclusive": 0, "crashed": 0}
-    (lost,) = configuration["failovers"]
-    low, high = lost["median"]["interval"]
-    assert (lost["cause"], lost["runs"]) == ("crash", 20)
-    assert low <= lost["median"]["value"] <= high <= lost["worst"]
+    failover = configuration["distributions"][0]
+    assert (failover["fault"], failover["runs"], failover["p90"]) == (0, 20, None)
+    assert 0 < failover["p50"]["value"] <= failover["max"]["value"]
     assert configuration["means"]["downtime"]["interval"] == [None, None]  # below 100 runs

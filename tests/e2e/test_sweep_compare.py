@@ -45,9 +45,9 @@ def test_compare_pairs_the_runs_of_two_protocols(toy: Path, tmp_path: Path) -> N
     assert done.returncode == 0, done.stderr
     (found,) = json.loads(done.stdout)["differences"]
 
-    assert (found["protocol"], found["to"]) == ("other:SPEC", "raft")
+    assert (found["protocol"], found["to"]["protocol"]) == ("other:SPEC", "raft")
     assert found["means"]["downtime"] == {"value": 0.0, "interval": [None, None]}
-    assert shown.stdout.startswith("raft was back first: ")
+    assert shown.stdout.startswith("raft and other:SPEC tie")
 
 
 def test_compare_needs_two_protocols(toy: Path) -> None:

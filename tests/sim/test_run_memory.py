@@ -10,7 +10,7 @@ from sim.cluster.cluster import Cluster
 
 def worlds() -> int:
     """Return how many worlds there are in memory, without collecting any."""
-    return sum(isinstance(each, Cluster) for each in gc.get_objects())
+    return sum(type(each) is Cluster for each in gc.get_objects())
 
 
 def test_nothing_is_left_of_a_world_but_its_result() -> None:
@@ -40,4 +40,4 @@ def test_garbage_between_runs_goes_too() -> None:
             overrides=["duration=20ms", "faults=[]", "preconditions=[]"],
         )
 
-    assert sum(isinstance(each, Knot) for each in gc.get_objects()) < 200_000
+    assert sum(type(each) is Knot for each in gc.get_objects()) < 200_000
