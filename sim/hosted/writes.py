@@ -107,7 +107,7 @@ def _is_namespace(value: Any) -> bool:
 def _count(items: list[tuple[str, Any]], arguments: tuple[Any, ...]) -> None:
     if not isinstance(program(), Program):
         return
-    first = arguments[0] if arguments else None
+    first: Any = arguments[0] if arguments else None
     classes = first.__mro__ if issubclass(type(first), type) else type(first).__mro__
     if any(
         path in program().service.writes and any(receiver is each for each in (None, first, *classes))
