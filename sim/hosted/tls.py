@@ -60,6 +60,11 @@ class _Session:
 class TlsSocket(_Session, Socket):
     """Replaces `ssl.SSLSocket`."""
 
+    @property
+    def _sslobj(self) -> _Session:
+        """The object that describes the session. It is private in `ssl`, but httpx reads it."""
+        return self
+
     def _would_block(self) -> OSError:
         return ssl.SSLWantReadError(ssl.SSL_ERROR_WANT_READ, "The operation did not complete (read)")
 
