@@ -9,7 +9,6 @@ aborts the run whatever the service catches: its result would not be trustworthy
 
 from __future__ import annotations
 
-import copyreg
 import ctypes.util
 import datetime
 import gc
@@ -28,8 +27,6 @@ import uuid
 import weakref
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
-from datetime import date as _date
-from datetime import datetime as _datetime
 from functools import cache
 from itertools import count
 from random import Random as _Random
@@ -283,61 +280,26 @@ def _patch_time() -> None:
     patch(os, "times", lambda: os.times_result((0.0, 0.0, 0.0, 0.0, current.monotonic() / SECOND)))
 
 
-class _StandIn(type):
-    """Metaclass for a replacement class: `isinstance` and `issubclass` treat it as its base class."""
+def _patch_datetime() -> None:
+    """Replace the methods that read the real clock in C.
 
-    def __instancecheck__(cls, obj: object) -> bool:
-        return isinstance(obj, cls.__bases__[0])
+    They are changed in the real classes, because database drivers and extension modules reject a subclass.
+    """
 
-    def __subclasscheck__(cls, subclass: type) -> bool:
-        return issubclass(subclass, cls.__bases__[0])
-
-    def __get_pydantic_core_schema__(cls, source: Any, handler: Any) -> Any:
-        return handler.generate_schema(cls.__bases__[0])
-
-
-class Datetime(_datetime, metaclass=_StandIn):
-    """Replaces `datetime.datetime`, whose `now` is written in C and reads the real clock."""
-
-    def __new__(cls, *args: Any, **kwargs: Any) -> Any:
-        """Create a real `datetime`, unless a subclass is being instantiated."""
-        return _datetime.__new__(_datetime if cls is Datetime else cls, *args, **kwargs)
-
-    @classmethod
-    def now(cls, tz: Any = None) -> Any:
-        """Return the node's wall clock."""
+    def now(cls: Any, tz: Any = None) -> Any:
         seconds, microseconds = divmod(time.time_ns() // 1000, 1_000_000)
         return cls.fromtimestamp(seconds, tz).replace(microsecond=microseconds)
 
-    @classmethod
-    def utcnow(cls) -> Any:
-        """Return the node's wall clock in UTC."""
-        return cls.now(datetime.UTC).replace(tzinfo=None)
+    def utcnow(cls: Any) -> Any:
+        return now(cls, datetime.UTC).replace(tzinfo=None)
 
-    @classmethod
-    def today(cls) -> Any:
-        """Return the node's wall clock."""
-        return cls.now()
+    def today(cls: Any) -> Any:
+        return cls.fromtimestamp(time.time())
 
-
-class Date(_date, metaclass=_StandIn):
-    """Replaces `datetime.date`, whose `today` is written in C."""
-
-    def __new__(cls, *args: Any, **kwargs: Any) -> Any:
-        """Create a real `date`, unless a subclass is being instantiated."""
-        return _date.__new__(_date if cls is Date else cls, *args, **kwargs)
-
-    @classmethod
-    def today(cls) -> Any:
-        """Return the day on the node's wall clock."""
-        return Datetime.now().date()
-
-
-def _patch_datetime() -> None:
-    for name, real, stand_in in (("datetime", _datetime, Datetime), ("date", _date, Date)):
-        stand_in.__module__, stand_in.__qualname__ = "datetime", name  # pickle looks it up there
-        copyreg.pickle(real, lambda value, stand_in=stand_in: (stand_in, value.__reduce_ex__(2)[1]))  # type: ignore[misc]
-        replace_attribute(datetime, name, stand_in)
+    for owner, method in (datetime.datetime, now), (datetime.datetime, utcnow), (datetime.date, today):
+        (attributes,) = gc.get_referents(vars(owner))  # the dictionary behind the read-only view
+        attributes[method.__name__] = classmethod(method)
+        ctypes.pythonapi.PyType_Modified(ctypes.py_object(owner))
 
 
 class Random(_Random):

@@ -20,17 +20,20 @@ import fcntl
 import functools
 import logging
 import os
+import pickle
 import queue
 import select
 import shutil
 import signal
 import socket
+import sqlite3
 import struct
 import sys
 import tempfile
 import threading
 import time
 import typing
+import weakref
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -507,6 +510,19 @@ def replaced_functions_behave_like_those_in_c() -> None:
     say(Lease().clock() > 0, copy.deepcopy(time.time) is time.time, functools.partial(time.sleep, 0)())
     say(isinstance(type("Unhashable", (), {"name": "", "__hash__": None})(), Named))
     say(len(logging.Formatter().formatTime(logging.makeLogRecord({}))))
+
+
+@program
+def dates_are_of_the_real_classes() -> None:
+    class Moment(datetime.datetime):
+        pass
+
+    now, today = datetime.datetime.now(datetime.UTC), datetime.date.today()
+    say(type(now) is datetime.datetime, type(today) is datetime.date, type(datetime.datetime) is type)
+    say(type(Moment.now()).__name__, type(Moment.today()).__name__, isinstance(now, Moment))
+    say(abs(Moment.today().timestamp() - time.time()) < 60, abs(today - now.date()).days <= 1)
+    say(pickle.loads(pickle.dumps(datetime.datetime.now))().year - now.year)
+    say(sqlite3.connect(":memory:").execute("select typeof(?)", [now]).fetchone())
 
 
 if __name__ == "__main__":
