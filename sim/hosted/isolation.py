@@ -287,7 +287,6 @@ def install() -> None:
     patch(logging.Manager, "getLogger", _get_logger)
     patch(atexit, "register", _register)
     patch(atexit, "unregister", _unregister)
-    weakref.finalize._registered_with_atexit = True  # type: ignore[attr-defined]  # it has those of all processes
     for event in ("os.putenv", "os.unsetenv"):
         stdlib_patches.audited[event] = lambda name, *_: Namespace.active.exported.add(os.fsencode(name))
     # Celery names its reply queues after the address of an object.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import atexit
 import datetime
 import functools
 import inspect
@@ -13,6 +14,7 @@ import sys
 import threading
 import time  # noqa: TID251  only for the time zone
 import traceback
+import weakref
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager, suppress
 from importlib import import_module
@@ -292,6 +294,27 @@ class Service:
         self._calls.write_once(self._last_term, (stdlib_patches.caller(),))
 
 
+def _finalizers() -> list[Any]:
+    """Return a list for the finalizers of a process, and have them called at exit, as `weakref` does."""
+    atexit.register(_call_finalizers)
+    return []
+
+
+def _call_finalizers() -> None:
+    while own(_finalizers):
+        if (finalizer := own(_finalizers).pop()).atexit:
+            with uncaught.reported():
+                finalizer()
+
+
 def install() -> None:
-    """Replace `os._exit`, which would end the simulator."""
+    """Replace `os._exit`, which would end the simulator, and give each process its own finalizers."""
+    create: Any = weakref.finalize.__init__
+
+    def add_finalizer(finalizer: Any, /, *args: Any, **kwargs: Any) -> None:
+        create(finalizer, *args, **kwargs)
+        own(_finalizers).append(finalizer)
+
     stdlib_patches.patch(os, "_exit", lambda status: program().service.exit_at_once(status))
+    stdlib_patches.patch(weakref.finalize, "__init__", add_finalizer)
+    weakref.finalize._registered_with_atexit = True  # type: ignore[attr-defined]  # it has those of all processes

@@ -525,5 +525,17 @@ def dates_are_of_the_real_classes() -> None:
     say(sqlite3.connect(":memory:").execute("select typeof(?)", [now]).fetchone())
 
 
+@program
+def finalizers_run_at_exit() -> None:
+    atexit.register(say, "registered first")
+    weakref.finalize(say, say, "older")
+    atexit.register(say, "registered last")
+    weakref.finalize(say, lambda: weakref.finalize(say, say, "created at exit"))
+    weakref.finalize(say, say, "not at exit").atexit = False
+    weakref.finalize(say, say, "detached").detach()
+    weakref.finalize(say, say, "called")()
+    weakref.finalize(say, say, "newer")
+
+
 if __name__ == "__main__":
     PROGRAMS[sys.argv[1]]()
