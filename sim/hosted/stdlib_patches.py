@@ -22,6 +22,7 @@ import ssl
 import subprocess
 import sys
 import sysconfig
+import threading
 import time
 import uuid
 import weakref
@@ -100,7 +101,7 @@ def own(make: Callable[[], T]) -> T:
 def refusal(what: str, instead: str) -> str:
     """Return the line that names a call, its source line, and what to do `instead`."""
     prefix = "" if current is None or isinstance(current, ImportContext) else f"{current.id}: "
-    place = caller()
+    place = caller() or getattr(threading.current_thread(), "_started_at", "")
     return f"{prefix}{what} is not simulated{f' (called at {place})' if place else ''}; {instead}"
 
 
@@ -404,7 +405,8 @@ _REFUSED = {
     **dict.fromkeys(("socket.__new__", "socket.connect", "socket.bind", "socket.sendto"), STUB_IT),
     # These are reached only by calls that `sim.hosted.files` does not replace.
     **dict.fromkeys(("os.remove", "os.rename", "os.rmdir", "os.mkdir", "os.truncate", "os.link"), STUB_IT),
-    **dict.fromkeys(("os.symlink", "os.chmod", "os.chown"), STUB_IT),
+    **dict.fromkeys(("os.chmod", "os.chown"), STUB_IT),
+    "os.symlink": "copy or rename the file instead, or create the link before the run",
 }
 audited: dict[str, Callable[..., None]] = {}
 """The checks of further audit events. Each is called with the arguments of its event."""

@@ -116,6 +116,8 @@ def _start(thread: Any) -> None:
         advice = "list that package in `isolate`"
         stdlib_patches.refuse("a thread that a package shared by all nodes starts on import", advice)
     if isinstance(program(), Program):  # otherwise the service is only being inspected
+        # A refusal names this line if the thread runs no code of the user's, as in `Timer(1, os.system)`.
+        thread._started_at = stdlib_patches.caller() or getattr(_current_thread(), "_started_at", "")
         program().start(thread, partial(_run, thread))
 
 
@@ -186,7 +188,8 @@ def install() -> None:
     stdlib_patches.patch(threading.Thread, "start", _start)
     stdlib_patches.patch(threading.Thread, "join", _join)
     stdlib_patches.patch(threading.Thread, "is_alive", _is_alive)
-    stdlib_patches.refuse_calls(_thread, "start_new_thread interrupt_main", "use threading")
+    stdlib_patches.refuse_calls(_thread, "start_new_thread", "use threading")
+    stdlib_patches.refuse_calls(_thread, "interrupt_main", "use os.kill(os.getpid(), signal.SIGINT)")
     # multiprocessing's ThreadPool needs one of its locks, which within one process is an ordinary lock.
     stdlib_patches.patch(multiprocessing.context.BaseContext, "Lock", lambda context: threading.Lock())
     refusal = "multiprocessing", stdlib_patches.ONE_PROCESS

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import _thread
 import asyncio
 import concurrent.futures
 import datetime
@@ -146,6 +147,7 @@ REFUSED: dict[str, Callable[[], Any]] = {
     "subprocess": lambda: subprocess.run(["true"], check=True),
     "os.system": lambda: os.system("true"),
     "os.fork": os.fork,
+    "the target of a thread": lambda: in_a_thread(_thread.interrupt_main),
     "multiprocessing": lambda: multiprocessing.Process(target=print).start(),
     "a process pool": lambda: concurrent.futures.ProcessPoolExecutor().submit(print),
     "os.kill": lambda: os.kill(1, signal.SIGTERM),
