@@ -217,7 +217,9 @@ def _import(channel: Connection) -> None:
     for name, value in vars(sys.modules[module]).items():
         if type(value) is ProtocolSpec:  # so that looking it up does not import the module again
             registry.register(value, f"{module}:{name}")
+    path = sys.path[:]  # the module may have extended it to find `main`, which each process imports
     initial.activate()
+    sys.path[:] = path
     stdlib_patches.install_stable_hashes()
     _cache_code(loaded.modules.values())
 

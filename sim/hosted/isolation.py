@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import atexit
 import concurrent.futures.thread
+import datetime
 import io
 import logging
 import os
@@ -154,7 +155,7 @@ _GLOBALS: list[tuple[dict[str, Any], str, Callable[[Any], Any]]] = [
     (vars(owner), name, make)
     for owner, names, make in (
         (sys, "stdout stderr __stdout__ __stderr__", output),
-        (sys, "argv excepthook unraisablehook", copy),
+        (sys, "argv path excepthook unraisablehook", copy),
         (os.environ, "_data", copy),
         (os.environb, "_data", copy),
         (threading, "excepthook _threading_atexits _SHUTTING_DOWN", copy),
@@ -291,6 +292,8 @@ def install() -> None:
         stdlib_patches.audited[event] = lambda name, *_: Namespace.active.exported.add(os.fsencode(name))
     # Celery names its reply queues after the address of an object.
     after_import["kombu.common"] = [stdlib_patches.use_stable_ids]
+    # urllib3 warns about a clock that is earlier than its own release, as the simulated one is.
+    after_import["urllib3.connection"] = [lambda module: setattr(module, "RECENT_DATE", datetime.date.min)]
     sys.stdout, sys.stderr = output(), output()
     Namespace._initial = list(map(getitem, _OWNERS, _NAMES))
     Namespace.active = Namespace({})

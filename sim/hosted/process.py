@@ -151,6 +151,8 @@ class Service:
 
     def _call_main(self) -> None:
         sys.argv = [self.main.__module__]
+        started_ns = self.program.wall_ns() + WALL_OFFSET_NS
+        vars(logging)["_startTime"] = started_ns if sys.version_info >= (3, 13) else started_ns / SECOND
         for target in self.writes:
             if ":" in target:
                 count_calls(target)

@@ -337,7 +337,7 @@ class Program:
         thread._ident = thread._native_id = green.ident
         thread._started.set()
         if self._main is None:
-            self._main, self.main_thread = green, thread
+            self._main, self.main_thread, thread._native_id = green, thread, self.pid
         waiter = self.waiter()
         waiter.green_thread, waiter.parked = green, True
         waiter.wake()

@@ -75,7 +75,7 @@ def deliver(number: int) -> None:
         if signals.wakeup_fd != -1:
             with suppress(OSError):
                 os.write(signals.wakeup_fd, bytes([number]))
-        program().interrupt(lambda: handler(int(number), sys._getframe(1)))
+        program().interrupt(lambda: handler(int(number), stdlib_patches.innermost(sys._getframe())))
         program().notify()
     elif handler == _DEFAULT and number in _STOPPING:
         stdlib_patches.refuse("a process that stops itself", _USE_A_FAULT)

@@ -154,6 +154,11 @@ def frames_from(frame: FrameType | None) -> Iterator[FrameType]:
         frame = frame.f_back
 
 
+def innermost(frame: FrameType | None) -> FrameType | None:
+    """Return the first of a frame and its callers that a real process would have too."""
+    return next((each for each in frames_from(frame) if not each.f_code.co_filename.startswith(HERE)), frame)
+
+
 def place_of(frames: Iterable[FrameType]) -> str:
     """Describe the first of these frames that is outside the standard library and the simulator.
 

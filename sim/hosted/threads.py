@@ -161,6 +161,14 @@ def _ident() -> int:
     return 1 if green is None else green.ident
 
 
+def _current_frames() -> dict[int, Any]:
+    if not isinstance(program(), Program):
+        return {_ident(): stdlib_patches.innermost(sys._getframe())}
+    frames = {green.ident: green.gr_frame for green in program().green_threads.values()}
+    frames[_ident()] = sys._getframe()
+    return {ident: stdlib_patches.innermost(frame) for ident, frame in frames.items() if frame}
+
+
 _real_main_thread = threading.main_thread()
 
 
@@ -179,7 +187,11 @@ def install() -> None:
     stdlib_patches.replace_attribute(threading, "Lock", _thread.allocate_lock)
     stdlib_patches.replace_attribute(threading, "_allocate_lock", _thread.allocate_lock)
     stdlib_patches.replace_attribute(threading, "RLock", _reentrant_lock)
-    stdlib_patches.patch(threading, "get_ident get_native_id", _ident)
+    stdlib_patches.patch(threading, "get_ident", _ident)
+    stdlib_patches.patch(
+        threading, "get_native_id", lambda: _current_thread().native_id if green_thread() else 1
+    )
+    stdlib_patches.patch(sys, "_current_frames", _current_frames)
     stdlib_patches.patch(_thread, "get_ident", _ident)
     stdlib_patches.patch(threading, "current_thread", _current_thread)
     stdlib_patches.patch(threading, "main_thread", _main_thread)

@@ -46,6 +46,7 @@ def configuration() -> Any:
     logger = logging.getLogger("created.later")
     logger.addHandler(logging.NullHandler())
     socket.setdefaulttimeout(number)
+    sys.path.insert(0, node())
     Path("/tmp/owner").write_text(node())
     time.sleep(1)
     names = os.environ["HOSTNAME"], os.environ["MY_NAME"], platform.node(), vars(tabulate)["owner"]
@@ -57,7 +58,7 @@ def configuration() -> Any:
         logger.disabled,
     )
     return (
-        {*names, *files},
+        {*names, *files, sys.path[0]},
         logs,
         socket.getdefaulttimeout(),
         sys.modules["an_alias"].configuration is configuration,

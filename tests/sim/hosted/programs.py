@@ -537,5 +537,20 @@ def finalizers_run_at_exit() -> None:
     weakref.finalize(say, say, "newer")
 
 
+@program
+def a_process_can_look_at_itself() -> None:
+    def parked() -> None:
+        time.sleep(MOMENT * 5)
+
+    signal.signal(signal.SIGALRM, lambda _, frame: say(frame and frame.f_code.co_name))
+    thread = spawn(parked)
+    signal.setitimer(signal.ITIMER_REAL, MOMENT)
+    time.sleep(MOMENT * 2)
+    frames = sys._current_frames()
+    say(len(frames), [frames[each or 0].f_code.co_name for each in (threading.get_ident(), thread.ident)])
+    say(threading.get_native_id() == threading.main_thread().native_id == os.getpid() != thread.native_id)
+    say(0 < logging.makeLogRecord({}).relativeCreated < 60_000)
+
+
 if __name__ == "__main__":
     PROGRAMS[sys.argv[1]]()
