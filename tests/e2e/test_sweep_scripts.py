@@ -31,11 +31,11 @@ class Mine(Raft):
 
 SPEC = make_spec("mine", process=Mine)
 """
-UNGUARDED = "print(len(sweep(SCENARIO, seeds=range(300), jobs=2)))\n"
+UNGUARDED = "print(len(sweep(SCENARIO, seeds=range(300), jobs=2).runs))\n"
 GUARDED = """\
 if __name__ == "__main__":
     found = sweep(SCENARIO, seeds=range(300), jobs=2, protocols=["raft", "__main__:SPEC"])
-    print(len(found), (found.error == "").all())
+    print(len(found.runs), (found.runs.error == "").all())
 """
 
 
