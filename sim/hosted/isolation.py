@@ -18,6 +18,7 @@ import sys
 import tempfile
 import threading
 import time  # noqa: TID251  only for the time zone
+import uuid  # noqa: TID251  only for its state
 import warnings
 import weakref
 from collections import deque
@@ -164,6 +165,7 @@ _GLOBALS: list[tuple[dict[str, Any], str, Callable[[Any], Any]]] = [
         (concurrent.futures.thread, "_threads_queues", lambda _: weakref.WeakKeyDictionary()),
         (logging, "_handlers _handlerList _logRecordFactory _loggerClass", copy),
         (logging, "_startTime", copy),
+        (uuid, "_last_timestamp", copy),
         (warnings, "filters showwarning", copy),
         (tempfile, "tempdir _name_sequence", lambda _: None),
         (_bootstrap, "_module_locks", lambda _: {}),  # a process may block in the middle of an import

@@ -322,7 +322,7 @@ def _patch_random() -> None:
     patch(os, "getrandom", lambda count, flags=0: current.rng.randbytes(count))
     patch(ssl, "RAND_bytes", lambda count: current.rng.randbytes(count))
     replace_attribute(random, "_urandom", os.urandom)  # secrets, SystemRandom
-    patch(uuid, "uuid1", lambda *_: uuid.UUID(bytes=current.rng.randbytes(16), version=1))
+    vars(uuid)["_generate_time_safe"] = None  # so that `uuid1` reads the clock in Python
     patch(uuid, "getnode", lambda: 0x0200_0000_0000 + current.number)
     functions = (name for name in vars(_Random) if hasattr(random, name) and name[0] != "_")
     for name in (*functions, "random", "getrandbits"):

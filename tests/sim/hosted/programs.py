@@ -33,6 +33,7 @@ import tempfile
 import threading
 import time
 import typing
+import uuid
 import weakref
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -522,6 +523,7 @@ def dates_are_of_the_real_classes() -> None:
     say(type(Moment.now()).__name__, type(Moment.today()).__name__, isinstance(now, Moment))
     say(abs(Moment.today().timestamp() - time.time()) < 60, abs(today - now.date()).days <= 1)
     say(pickle.loads(pickle.dumps(datetime.datetime.now))().year - now.year)
+    say(abs((uuid.uuid1().time - 0x01B21DD213814000) / 1e7 - time.time()) < 60, uuid.uuid1(node=7).node)
     say(sqlite3.connect(":memory:").execute("select typeof(?)", [now]).fetchone())
 
 
