@@ -28,13 +28,14 @@ kubernetes:
 etcd-cluster:
   compared_with: [real processes, real code]
   agreement: Median failover times are within 14 % of etcd 3.4.23. It agrees with etcd's Raft library
-    3.7.0 in 21 of 26 combinations of settings and faults. It is too optimistic about heavy packet loss.
+    3.7.0 in 21 of 26 combinations of settings and faults. In two runs of four minutes with 20 % packet
+    loss, etcd 3.4.23 had three and four elections, and with 10 % it had none. The model has about as many.
   deviations:
-    - &datagrams Servers exchange datagrams, whereas the real ones use TCP, in which a lost packet delays those behind
-      it. The model therefore keeps its leader under heavy packet loss more often, and its servers find each
-      other sooner after a partition has healed.
-    - etcd closes the stream to a peer after 5 s of silence, and the model has no streams. With election timeouts
-      of several seconds, the model therefore survives a slow network or a pause more often.
+    - The members use TCP streams only in scenarios with packet loss or connection resets, which run two to three
+      times slower. That TCP has neither fast retransmission nor congestion control.
+    - In other scenarios the members exchange datagrams, and find each other sooner after a partition has healed.
+      etcd also closes a stream after 5 s of silence. With election timeouts of several seconds, the model
+      therefore survives a slow network or a pause more often.
     - A starting member does not advance its election ticks, so the first election is up to one timeout late.
     - On SIGTERM, etcd first drains its client connections, which can take 5 s and two election timeouts. The
       model transfers its leadership at once.
@@ -55,7 +56,8 @@ etcd-election:
   agreement: With the mutex recipe, the median failover time after a kill is within 3 % of etcd 3.4.23. The default
     recipe, election, and other faults were not measured.
   deviations:
-    - &etcd-members The members of etcd have the deviations of `etcd-cluster`.
+    - &etcd-members The members of etcd have the deviations of `etcd-cluster`, and always exchange datagrams among
+      themselves. Under heavy packet loss they keep their leader more often than real ones.
     - Requests time out after `request_timeout`, as in etcdctl. clientv3 has no timeout unless its caller sets one.
     - On SIGTERM a contender revokes its lease. For a program without a signal handler, use the `crash` fault.
     - A contender whose session ends competes again in the same process, whereas etcdctl exits.
@@ -77,29 +79,39 @@ hashicorp-raft:
   agreement: It agrees with hashicorp/raft 1.8.0 in 23 of 28 combinations of settings and faults. It is too
     optimistic about heavy packet loss.
   deviations:
-    - *datagrams
+    - Servers exchange datagrams, whereas the real ones use TCP, in which a lost packet delays those behind it. The
+      model therefore keeps its leader under heavy packet loss more often, and its servers find each other sooner
+      after a partition has healed.
     - The leader does not back off after failed requests, so a follower that returns catches up sooner.
     - The leader writes its log in parallel with its followers, and not before them. A server whose disk has
       stalled still runs its timers, whereas the library's main loop blocks.
 
-consul-cluster nomad-cluster vault-cluster:
+consul-cluster:
+  compared_with: [real processes, real code]
+  agreement: With `raft_prevote_disabled`, median failover times are within 9 % of Consul 1.7.3, when its leader is
+    killed or stopped. Releases with pre-vote were not measured, but their library was compared; see hashicorp-raft.
+  deviations:
+    - &library The deviations of `hashicorp-raft` apply, so the model is too optimistic about heavy packet loss.
+    - &election-only Only the Raft election is modelled. Gossip, autopilot and the work of a new leader before it
+      serves are not, and in Vault that work can take seconds.
+    - "`leave_on_terminate` is not modelled."
+
+nomad-cluster vault-cluster:
   compared_with: [real code]
   agreement: Only the library was compared; see hashicorp-raft. The product's settings were read in its source
     code, and the product itself was never run.
   deviations:
-    - The deviations of `hashicorp-raft` apply.
-    - Only the Raft election is modelled. Gossip, autopilot and the work of a new leader before it serves are
-      not, and in Vault that work can take seconds.
-    - "`leave_on_terminate` is not modelled, nor are Vault's unsealing and its longer first election timeout."
-    - Releases built on hashicorp/raft before 1.7 have no pre-vote. Use `hashicorp-raft` with `pre_vote` off.
+    - *library
+    - *election-only
+    - "Nomad's `leave_on_terminate` is not modelled, nor are Vault's unsealing and its longer first election timeout."
 
 raft:
   compared_with: [a paper, real processes]
   agreement: It reproduces the election times in Figure 16 of the Raft paper to within 5 %, with fitted disk
     latencies. Real systems were compared only with its presets.
   deviations:
-    - Servers exchange datagrams, as in the paper. The presets have the deviations of `etcd-cluster` and
-      `hashicorp-raft`.
+    - Servers exchange datagrams, as in the paper. The real programs use TCP, and lose their leader more often under
+      heavy packet loss. The presets also have the deviations of `etcd-cluster` and `hashicorp-raft`.
     - PySyncObj polls its timers, and its preset only adds the mean delay. If the range of election timeouts has
       only a few polls, the failover time can be off by a factor of two.
   presets:

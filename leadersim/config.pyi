@@ -82,12 +82,13 @@ class Bully(_Protocol):
         """
 
 class ConsulCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, unsafe: bool | None = None) -> None:
-        r"""Leader election among Consul servers
+    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, unsafe: bool | None = None) -> None:
+        r"""Leader election among Consul servers on hashicorp/raft 1.7 and later
 
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             raft_multiplier: performance.raft_multiplier: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. At most 10.
+            raft_prevote_disabled: raft_prevote_disabled: elections have no pre-vote, and a failover takes about half as long again. true also simulates releases from before June 2024, which have neither pre-vote nor this setting.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
@@ -366,12 +367,13 @@ class MultiPaxos(_Protocol):
         """
 
 class NomadCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, unsafe: bool | None = None) -> None:
-        r"""Leader election among Nomad servers
+    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, pre_vote: bool | None = None, unsafe: bool | None = None) -> None:
+        r"""Leader election among the servers of Nomad 1.9 and later
 
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             raft_multiplier: server.raft_multiplier: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. At most 10.
+            pre_vote: Nomad has pre-vote since 1.9, and no setting for it. false simulates an older release.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
@@ -528,12 +530,13 @@ class Ring(_Protocol):
         """
 
 class VaultCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, performance_multiplier: int | None = None, unsafe: bool | None = None) -> None:
-        r"""Leader election among Vault servers with integrated storage (Raft)
+    def __init__(self, *, nodes: int | None = None, performance_multiplier: int | None = None, pre_vote: bool | None = None, unsafe: bool | None = None) -> None:
+        r"""Leader election among the servers of Vault 1.18 and later with integrated storage (Raft)
 
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             performance_multiplier: performance_multiplier in storage "raft": scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. It has no limit.
+            pre_vote: Vault has pre-vote since 1.18, and no setting for it. false simulates an older release.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
@@ -831,7 +834,7 @@ class Nodes(_Nodes):
         """
 
 class Trigger(_Trigger):
-    def __init__(self, *, event: Literal['leader_elected', 'leader_lost', 'leader_serves', 'service_leader_elected', 'service_leader_lost', 'crashed', 'restarted', 'paused', 'resumed', 'saving', 'saved', 'received', 'campaigned', 'vote_granted', 'vote_refused', 'acquiring', 'leader_known', 'term_seen', 'appended', 'truncated', 'committed', 'applied', 'restored', 'membership', 'session_opened', 'session_closed', 'znode_created', 'znode_removed', 'session_renewed', 'session_expired', 'condition_broken'], node: _triggerNodes | None = None, term: int | str | None = None, nth: int | None = None, record: str | None = None, message: str | None = None, lasting: str | None = None) -> None:
+    def __init__(self, *, event: Literal['leader_elected', 'leader_lost', 'leader_serves', 'service_leader_elected', 'service_leader_lost', 'crashed', 'restarted', 'paused', 'resumed', 'saving', 'saved', 'received', 'campaigned', 'vote_granted', 'vote_refused', 'acquiring', 'leader_known', 'term_seen', 'followed_by_quorum', 'appended', 'truncated', 'committed', 'applied', 'restored', 'membership', 'session_opened', 'session_closed', 'znode_created', 'znode_removed', 'session_renewed', 'session_expired', 'condition_broken'], node: _triggerNodes | None = None, term: int | str | None = None, nth: int | None = None, record: str | None = None, message: str | None = None, lasting: str | None = None) -> None:
         r"""An event in the run. Only events that match every given key count.
 
         Args:

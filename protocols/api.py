@@ -523,6 +523,8 @@ class Role:
         create: Called at every start as `create(host, group, parameters, image)`, where `image` is a copy of
             the node's `Storage`. It returns the process.
         storage: A function that returns an empty disk image.
+        create_lossless: Replaces `create` in scenarios without packet loss and connection resets. Its
+            processes may leave out TCP, which more than doubles the cost of a message.
     """
 
     name: Literal["contender", "server"]
@@ -530,6 +532,7 @@ class Role:
     count: Callable[[Any], int]
     create: Callable[[Host, Group, Any, Any], Process]
     storage: Callable[[], Storage]
+    create_lossless: Callable[[Host, Group, Any, Any], Process] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -642,7 +645,9 @@ class ProtocolSpec:
         runner: Executes runs in another process, as hosted services require. None runs them in this one.
         notices: A function from the parameters to what the user should know about them: one line for each
             value that the real program derives, rounds or caps, and for each default that is unsafe.
-        loss_notice: What the user should know if the scenario has packet loss, such as a limit of the model.
+        loss_notice: A function from the parameters to what the user should know if the scenario has packet
+            loss, such as a limit of the model, or to an empty string.
+        not_modelled: The keys of settings that users expect and the model lacks, each with an explanation.
         restart: How a process is restarted after `Host.exit`, unless the scenario sets `nodes.restart`.
             "kubelet": after 1 s, and then with a back-off from 10 s to 5 min. "systemd": after 100 ms, but at
             most five starts in 10 s. "never". An int is a fixed delay in nanoseconds.
@@ -673,7 +678,8 @@ class ProtocolSpec:
     workload: Workload | None = None
     runner: Runner | None = None
     notices: Callable[[Any], Iterable[str]] = lambda parameters: ()
-    loss_notice: str = ""
+    loss_notice: Callable[[Any], str] = lambda parameters: ""
+    not_modelled: tuple[tuple[str, str], ...] = ()
     restart: RestartPolicy = "systemd"
 
     def assumed(self, parameters: Any) -> Assumptions:
@@ -766,6 +772,8 @@ NOTES: dict[str, tuple[str, ...]] = {
     "acquiring": ("token",),
     "leader_known": ("leader", "term"),  # first heard of that leader in that term
     "term_seen": ("term",),  # the node's own term (Raft's current_term) is now this
+    # Whether the leader has a quorum of followers, where it can lose them although all are up and reachable.
+    "followed_by_quorum": ("has_quorum",),
     # The replicated log. Entries are `Entry` objects, and indices start at 1.
     "appended": ("prev_index", "prev_term", "entries"),  # to the node's log, after prev_index
     "truncated": ("from_index",),  # the entries from this index on were removed

@@ -253,6 +253,8 @@ class Connection:
         # which RTO = SRTT + 4 RTTVAR = 3 R (2.2).
         if not self._retransmissions:
             self._rto = max(MINIMUM_RTO, 3 * (self.ends.host.now() - self._sent_at))
+        elif self.ends.timestamps:  # the acknowledgement is taken to echo the last retransmission
+            self._rto = max(MINIMUM_RTO, 3 * (self.ends.host.now() - self.deadline + self._rto))
 
 
 # All connections of a process -------------------------------------------------------------------
@@ -274,6 +276,7 @@ class Connections:
         "handlers",
         "host",
         "timer",
+        "timestamps",
     )
 
     def __init__(
@@ -282,8 +285,10 @@ class Connections:
         delivered: Callable[[Connection, Any], None],
         closed: Callable[[Connection], None],
         offers: Callable[[str], bool] = lambda service: True,
+        timestamps: bool = False,
     ) -> None:
         self.host = host
+        self.timestamps = timestamps  # RFC 7323: any acknowledgement of new data ends the back-off
         self._offers = offers  # whether a service currently accepts connections
         self._delivered = delivered
         self._closed = closed

@@ -14,6 +14,7 @@ from typing import Any
 from leadersim.annual.arrivals import YEAR_S
 from leadersim.loading import from_dict
 from protocols.api import SECOND
+from sim.errors import UserError
 from sim.rng.distributions import Histogram
 from sim.run import simulate, topology_of
 from sim.scenario import Scenario
@@ -41,12 +42,18 @@ def with_slow_fsyncs(
         quiet: Its keys, without faults and conditions.
         start_ns: The time by which its cluster has started.
         does_harm: Tells whether an entry of `faults:`, given without its timing, has any consequence.
+
+    Raises:
+        UserError: The servers never sync and there is no fault, so that nothing would be estimated.
     """
     histogram, group = scenario.disk.fsync, topology_of(scenario).group
     assert isinstance(histogram, Histogram)
     per_second = _fsyncs_per_second(quiet, group.servers, start_ns)
     if not per_second:
-        _log.info("%s: the servers never sync in this scenario; slow fsyncs need a workload", scenario.name)
+        idle = "the servers never sync in this scenario; slow fsyncs need a workload"
+        if not scenario.faults:
+            raise UserError(f"{scenario.source}: {idle}, such as `workload: database-primary`")
+        _log.info("%s: %s", scenario.name, idle)
         return scenario
     are_contenders = group.servers == group.contenders
     leader, anyone = ("leader", "a contender") if are_contenders else ("a server", "a server")

@@ -13,6 +13,7 @@ durations are nanoseconds. An election with the status `ok` has all the keys of 
 | vault | vault-cluster | performance_multiplier | |
 
 Kubernetes also has `release_on_cancel` if the file or the program decides it; it overrides the preset.
+Consul also has `raft_prevote_disabled` if the file sets it.
 
 No field contains text from a file other than the names of objects and settings, so all may be printed.
 """

@@ -38,7 +38,7 @@ def make_spec(
         ),
         check=check,
         notices=notices,
-        loss_notice=WITHOUT_TCP,
+        loss_notice=lambda parameters: WITHOUT_TCP if parameters.servers > 1 else "",
         term_name="revision",
         exclusive_leadership=exclusive,
         presets=PRESETS,

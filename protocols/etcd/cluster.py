@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from protocols.api import MS, SECOND, Preset, parameter
+from protocols.etcd.streams import StreamingRaft
 from protocols.lease.base import seconds
 from protocols.raft import product_spec
 from protocols.raft.parameters import ETCD_3_5, ETCD_RELEASES, RaftParameters, check_features, inherited
@@ -119,4 +120,5 @@ SPEC = product_spec(
     _check,
     lambda parameters: timer_notices(parameters.heartbeat_interval, parameters.election_timeout),
     tuple(map(_release, ETCD_RELEASES)),
+    StreamingRaft,
 )

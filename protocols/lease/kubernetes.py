@@ -691,5 +691,6 @@ SPEC = ProtocolSpec(
     conditions=conditions,
     presets=PRESETS,
     notices=notices,
+    not_modelled=(("servers", "the model has one API server, and `nodes` counts the controller's replicas"),),
     restart="kubelet",
 )

@@ -60,6 +60,8 @@ def make_spec(
         check=check,
         term_name="term",
         presets=PRESETS,
+        # Each of these switches imitates a product, whereas the paper's algorithm has no TCP to miss.
+        loss_notice=lambda raft: WITHOUT_TCP if raft.tick or raft.polled_contact or raft.idle_timeout else "",
         guarantees=("term_origin", "answer_origin", "needless_truncation"),
         conditions=conditions,
     )
@@ -78,23 +80,28 @@ def product_spec(
     check: Callable[[Any], Iterable[str]],
     notices: Callable[[Any], Iterable[str]] = lambda parameters: (),
     presets: tuple[Preset, ...] = (),
+    over_tcp: type[Raft] | None = None,
 ) -> ProtocolSpec:
     """Return the specification of a product that runs Raft, and has settings and rules of its own.
 
     The dataclass `parameters` has a field `nodes`, and a property `raft` that returns the `RaftParameters`
-    which its settings amount to.
+    which its settings amount to. `over_tcp` is the server for scenarios with packet loss or resets.
     """
 
-    def create(host: Host, group: Group, settings: Any, storage: RaftStorage, **parts: Any) -> Raft:
-        return Raft(host, group, settings.raft, storage, **parts)
+    def role(server: type[Raft]) -> Role:
+        def create(host: Host, group: Group, settings: Any, storage: RaftStorage, **parts: Any) -> Raft:
+            return server(host, group, settings.raft, storage, **parts)
+
+        return server_role(process=create)
 
     return replace(
-        make_spec(name, process=create),
+        make_spec(name),
+        roles=(replace(role(over_tcp), create_lossless=role(Raft).create) if over_tcp else role(Raft),),
         summary=summary,
         parameters=parameters,
         check=check,
         notices=notices,
-        loss_notice=WITHOUT_TCP,
+        loss_notice=lambda settings: "" if over_tcp else WITHOUT_TCP,
         presets=presets,
         conditions=lambda settings: conditions(settings.raft),
     )

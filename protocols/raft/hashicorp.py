@@ -1,7 +1,8 @@
 """hashicorp/raft, and the servers of Consul, Vault and Nomad that run it, with the names of their settings.
 
-Sources: hashicorp/raft 1.7.3 and 1.8.0, `config.go`; Consul, `agent/config/builder.go`; Vault 1.20,
-`physical/raft/raft.go` and `vault/ha.go`; Nomad 1.10, `command/agent/agent.go` and `command.go`.
+Sources: hashicorp/raft 1.7.3 and 1.8.0, `config.go`; Consul, `agent/config/builder.go` and `default.go`;
+Vault 1.20, `physical/raft/raft.go` and `vault/ha.go`; Nomad 1.10, `command/agent/agent.go` and `command.go`;
+the changelogs of Vault and Nomad.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
-from protocols.api import MS, SECOND, parameter
+from protocols.api import MS, SECOND, ProtocolSpec, parameter
 from protocols.lease.base import seconds
 from protocols.raft import product_spec
 from protocols.raft.parameters import HASHICORP_1_7, RaftParameters, inherited
@@ -100,6 +101,11 @@ def _multiplier(default: int, key: str, limits: str) -> Any:
     return parameter(default, "count", f"{doc} for the leader. {limits}", minimum=1, kind="election_timeout")
 
 
+def _pre_vote(product: str, release: str) -> Any:
+    doc = f"{product} has pre-vote since {release}, and no setting for it. false simulates an older release."
+    return parameter(True, "flag", doc)
+
+
 def _scaled(nodes: int, multiplier: int, **settings: Any) -> RaftParameters:
     """Return the library's defaults with the three timeouts multiplied."""
     default = LibraryParameters()
@@ -134,11 +140,18 @@ class ConsulParameters(_Product):
 
     nodes: int = inherited("nodes", 3)
     raft_multiplier: int = _multiplier(5, "performance.raft_multiplier", f"At most {MULTIPLIER_MAX}.")
+    raft_prevote_disabled: bool = parameter(
+        False,
+        "flag",
+        "raft_prevote_disabled: elections have no pre-vote, and a failover takes about half as long again. "
+        "true also simulates releases from before June 2024, which have neither pre-vote nor this setting.",
+    )
 
     @property
     def raft(self) -> RaftParameters:
         """The settings of the model. A server does not leave on SIGTERM (`leave_on_terminate`)."""
-        return replace(_scaled(self.nodes, self.raft_multiplier), snapshot_entries=16384)
+        scaled = _scaled(self.nodes, self.raft_multiplier, pre_vote=not self.raft_prevote_disabled)
+        return replace(scaled, snapshot_entries=16384)
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,12 +160,15 @@ class NomadParameters(_Product):
 
     nodes: int = inherited("nodes", 3)
     raft_multiplier: int = _multiplier(1, "server.raft_multiplier", f"At most {MULTIPLIER_MAX}.")
+    pre_vote: bool = _pre_vote("Nomad", "1.9")
 
     @property
     def raft(self) -> RaftParameters:
         """The settings of the model. Nomad scales CommitTimeout too, and does not leave on SIGTERM."""
         commit_timeout = self.raft_multiplier * LibraryParameters().commit_timeout
-        return _scaled(self.nodes, self.raft_multiplier, commit_timeout=commit_timeout)
+        return _scaled(
+            self.nodes, self.raft_multiplier, commit_timeout=commit_timeout, pre_vote=self.pre_vote
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,11 +179,13 @@ class VaultParameters(_Product):
     performance_multiplier: int = _multiplier(
         5, 'performance_multiplier in storage "raft"', "It has no limit."
     )
+    pre_vote: bool = _pre_vote("Vault", "1.18")
 
     @property
     def raft(self) -> RaftParameters:
         """The settings of the model. On SIGTERM, Vault releases its HA lock by a leadership transfer."""
-        return replace(_scaled(self.nodes, self.performance_multiplier), on_stop="transfer")
+        scaled = _scaled(self.nodes, self.performance_multiplier, pre_vote=self.pre_vote)
+        return replace(scaled, on_stop="transfer")
 
 
 def _check_multiplier(parameters: ConsulParameters | NomadParameters) -> Iterator[str]:
@@ -183,15 +201,21 @@ def _timeouts(parameters: _Product) -> Iterator[str]:
     )
 
 
-CONSUL = product_spec(
-    "consul-cluster", "Leader election among Consul servers", ConsulParameters, _check_multiplier, _timeouts
+def _agent_spec(name: str, summary: str, parameters: type) -> ProtocolSpec:
+    leaving = "a server that leaves the cluster on SIGTERM is not modelled, only the default of false"
+    spec = product_spec(name, summary, parameters, _check_multiplier, _timeouts)
+    return replace(spec, not_modelled=(("leave_on_terminate", leaving),))
+
+
+CONSUL = _agent_spec(
+    "consul-cluster", "Leader election among Consul servers on hashicorp/raft 1.7 and later", ConsulParameters
 )
-NOMAD = product_spec(
-    "nomad-cluster", "Leader election among Nomad servers", NomadParameters, _check_multiplier, _timeouts
+NOMAD = _agent_spec(
+    "nomad-cluster", "Leader election among the servers of Nomad 1.9 and later", NomadParameters
 )
 VAULT = product_spec(
     "vault-cluster",
-    "Leader election among Vault servers with integrated storage (Raft)",
+    "Leader election among the servers of Vault 1.18 and later with integrated storage (Raft)",
     VaultParameters,
     lambda parameters: (),
     _timeouts,

@@ -290,6 +290,13 @@ class Leader:
         learner: Learner | None = connection.owner
         if learner is not None:
             learner.closed_at = self.host.now()
+            self._note_quorum()
+
+    def _note_quorum(self) -> None:
+        """Report whether it can commit. Without a quorum, it still leads until the end of the tick."""
+        if self.peer.serving:
+            synced = {each.server for each in self.learners if each.up_to_date and each.closed_at is None}
+            self.host.note("followed_by_quorum", 1 + len(synced) >= self.peer.majority)
 
     # Discovery ----------------------------------------------------------------------------------
 
@@ -385,6 +392,7 @@ class Leader:
         if acked and learner.forwarding and not learner.up_to_date:
             learner.up_to_date = True
             learner.connection.send(UpToDate(self.history.committed))
+            self._note_quorum()
 
     # Broadcast ----------------------------------------------------------------------------------
 

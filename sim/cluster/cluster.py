@@ -282,4 +282,5 @@ class Cluster:
 
 def _creator(cluster: Cluster, role: Any) -> Create:
     group, parameters = cluster.group, cluster.parameters
-    return lambda host, storage: role.create(host, group, parameters, storage)
+    create = role.create_lossless if role.create_lossless and cluster.topology.is_lossless else role.create
+    return lambda host, storage: create(host, group, parameters, storage)

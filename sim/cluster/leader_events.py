@@ -20,8 +20,8 @@ class LeaderEvents:
     """
 
     __slots__ = (
-        "_group", "_leader", "_nodes", "_numbering", "_pending", "_replaced", "_served", "_timeout_ns",
-        "_trace", "_unconfirmed", "newest_answer",
+        "_deserted", "_group", "_leader", "_nodes", "_numbering", "_pending", "_replaced", "_served",
+        "_timeout_ns", "_trace", "_unconfirmed", "newest_answer",
     )  # fmt: skip
 
     def __init__(
@@ -47,6 +47,9 @@ class LeaderEvents:
         self._replaced: dict[str, tuple[int, int]] = {}
         # For each leader that writes to a store: its term, and its unconfirmed requests as (number, time).
         self._unconfirmed: dict[str, tuple[int, deque[tuple[int, int]]]] = {}
+        # For each leader without a quorum of followers: its term, and since when.
+        self._deserted: dict[str, tuple[int, int]] = {}
+        trace.listen("followed_by_quorum", self.followed_by_quorum)
         trace.listen("campaigned", self.campaigned)
         trace.listen("leader_known", self.leader_known)
         trace.listen("led", self.led)
@@ -65,6 +68,19 @@ class LeaderEvents:
         """Record that a contender learned of a leader."""
         if node in self._group.contenders:
             self._trace.add_event(LeaderKnown(self._trace.now, node, leader, self._number(term)))
+
+    def followed_by_quorum(self, node: str, has_quorum: bool) -> None:
+        """Record the time without a quorum as a stall, unless the workload does not use the log."""
+        term = self._nodes[node].leading_term
+        if has_quorum:
+            self._end_desertion(node)
+        elif term is not None and node in self._group.contenders and not self._group.resources:
+            self._deserted.setdefault(node, (term, self._trace.now))
+
+    def _end_desertion(self, node: str) -> None:
+        term, since_ns = self._deserted.pop(node, (0, self._trace.now))
+        if since_ns < self._trace.now:
+            self._trace.add_event(Stalled(self._trace.now, node, term, since_ns))
 
     def _number(self, term: int) -> int:
         return term if self._numbering is None else self._numbering.of(term)
@@ -94,6 +110,7 @@ class LeaderEvents:
         After a crash, and for requests to a store, only a wait beyond the client timeout is a stall.
         """
         self._end_store_wait(node)
+        self._end_desertion(node)
         if node in self._replaced:
             self._trace.add_event(Stalled(self._trace.now, node, *self._replaced.pop(node)))
         if node == self._leader[0]:
@@ -179,7 +196,7 @@ class LeaderEvents:
             waits_since = self._replaced[node][1]
         elif node in self._unconfirmed and self._unconfirmed[node][1]:
             waits_since = min(since_ns for _, since_ns in self._unconfirmed[node][1])
-        return self._is_overdue(waits_since)
+        return node in self._deserted or self._is_overdue(waits_since)
 
     def answered(self, client: str, node: str, term: int) -> None:
         """Record the first successful answer that a client receives from a new term."""
@@ -193,7 +210,7 @@ class LeaderEvents:
             self._stalled_since(*self._leader, self._pending[0][1])
         for node in list(self._unconfirmed):
             self._end_store_wait(node)
-        for node, waited in self._replaced.items():
+        for node, waited in (*self._replaced.items(), *self._deserted.items()):
             self._trace.add_event(Stalled(self._trace.now, node, *waited))
 
 

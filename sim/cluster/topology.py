@@ -11,7 +11,9 @@ from protocols.api import Group, ProtocolSpec, Role, Workload, effective_fields,
 from sim.cluster.end_of_run import RECOVERY_TIMERS, longest_timer
 from sim.engine.network.latency import FirstDraws
 from sim.engine.network.spec import LinkSpec
+from sim.faults.network import ResetConnections
 from sim.rng.distributions import Constant
+from sim.scenario.notices import has_packet_loss
 from sim.schema import selectors
 from sim.schema.quantities import written_duration
 from sim.trace.records import RunStarted
@@ -60,6 +62,12 @@ class Topology:
         declared_ns = longest_timer(self.parameters)
         is_known = declared_ns and self.protocol.runner is None
         return declared_ns if is_known else max(declared_ns, *self.protocol.times_ns)
+
+    @cached_property
+    def is_lossless(self) -> bool:
+        """Whether no link loses packets at random, and no connection is reset."""
+        has_resets = any(isinstance(fault, ResetConnections) for fault in self.scenario.faults)
+        return not has_resets and not has_packet_loss(self.scenario.network, self.scenario.faults)
 
     @cached_property
     def start_record(self) -> RunStarted:

@@ -146,6 +146,7 @@ def _component(kind: str, written: Any, context: Context) -> Component:
     declared = [field.name for field in fields(spec.parameters)]
     option_keys = [key for key in known_keys(spec) if key not in declared]
     block_options = {key: written[key] for key in option_keys if key in written}
+    _check_modelled(spec, [key for key in written if key not in declared])
     with collect_errors() as at:
         with at("unsafe"):
             unsafe = _plain(bool, "true or false")(written.get("unsafe", False))
@@ -166,6 +167,15 @@ def _component(kind: str, written: Any, context: Context) -> Component:
         advice = "; `unsafe: true` in this block allows it"
         raise validation_error(((), sentence.rstrip(".") + advice) for sentence in broken)
     return Component(kind, name, parameters, unsafe, broken, block_options.get("preset", ""))
+
+
+def _check_modelled(spec: Any, unknown: list[str]) -> None:
+    """Reject the unknown keys for which a suggestion of another key would mislead."""
+    reasons = dict(getattr(spec, "not_modelled", ()))
+    if any(role.name == "server" for role in getattr(spec, "roles", ())):
+        reasons.setdefault("servers", f"`leadersim show {spec.name}` lists its settings")
+    if errors := [((key,), f"unknown key '{key}'; {reasons[key]}") for key in unknown if key in reasons]:
+        raise validation_error(errors)
 
 
 def _check_effects(parameters: Any, written: Container[str], preset_values: Container[str]) -> None:

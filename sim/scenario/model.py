@@ -11,12 +11,12 @@ from pydantic.json_schema import GenerateJsonSchema
 from pydantic_core import core_schema
 
 from sim.faults import Fault, FaultField, check_occurrences, conflicts
-from sim.faults.network import Degrade
 from sim.faults.triggers import Trigger
 from sim.scenario import validation
 from sim.scenario.components import Protocol, Workload
 from sim.scenario.expectations import Expect, Preconditions, expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
+from sim.scenario.notices import of_combinations
 from sim.scenario.upgrade import VERSION
 from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
 from sim.schema.links import Network
@@ -291,12 +291,8 @@ class Scenario(Model):
         """Remarks on the settings, such as a value that the real program rounds, or an unsafe default."""
         spec, parameters = self.protocol.spec, self.protocol.parameters
         of_faults = (line for fault in self.faults for line in fault.notices(spec, parameters))
-        degraded = (fault.degrade for fault in self.faults if isinstance(fault, Degrade))
-        has_loss = any(
-            each.loss and each.loss.fraction for each in (self.network, *self.network.links, *degraded)
-        )
-        of_loss = [spec.loss_notice] if has_loss and spec.loss_notice else []
-        return tuple(dict.fromkeys((*spec.notices(parameters), *of_faults, *of_loss, *self._notices)))
+        combined = of_combinations(self.protocol, self.workload, self.faults, self.network, self.nodes)
+        return tuple(dict.fromkeys((*spec.notices(parameters), *of_faults, *combined, *self._notices)))
 
     @property
     def written(self) -> dict[str, Any]:

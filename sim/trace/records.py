@@ -154,7 +154,8 @@ class MembersChanged:
 class Stalled:
     """A leader's write exceeded the client timeout, or was left uncommitted in its log when it stepped down.
 
-    The record is written when the write is confirmed, when the leadership ends, or at the end of the run.
+    The record is written when the write is confirmed, when the leadership ends, or at the end of the run. It
+    also covers the time in which a ZooKeeper leader had no quorum of followers, and so could commit no write.
     """
 
     at_ns: int

@@ -60,6 +60,16 @@ def check(parameters: Parameters) -> Iterable[str]:
         yield "reads must be at most 100%"
 
 
+def notices(parameters: Parameters, protocol: ProtocolSpec) -> Iterable[str]:
+    """Yield a line for each setting of the external store, if the protocol's log is the store."""
+    for name in ("fenced", "work"):
+        if getattr(parameters, name) and keeps_log(protocol) and not parameters.external:
+            yield (
+                f"workload.{name} has no effect, because the log of {protocol.name} is the store; "
+                "`external: true` uses a store outside the cluster"
+            )
+
+
 class Primary(Application):
     """Executes the clients' commands on an external store, one at a time for each key."""
 
@@ -241,4 +251,5 @@ SPEC = WorkloadSpec(
     resources=_resources,
     attach=_attach,
     anomalies=BUILT_IN["database-primary"],
+    notices=notices,
 )

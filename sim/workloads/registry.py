@@ -92,6 +92,8 @@ class WorkloadSpec:
     clients: Callable[[Any], tuple[str, ...]] = lambda parameters: ()
     resources: Callable[[Any, ProtocolSpec], tuple[str, ...]] = lambda parameters, protocol: (RESOURCE,)
     anomalies: Mapping[str, str] = field(default_factory=dict)  # as in `BUILT_IN`
+    notices: Callable[[Any, ProtocolSpec], Iterable[str]] = lambda parameters, protocol: ()
+    """Yields a line for each setting that has no effect with this protocol."""
 
 
 def keeps_log(protocol: ProtocolSpec) -> bool:

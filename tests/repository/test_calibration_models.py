@@ -20,7 +20,7 @@ from tests.mutants.raft import MUTANTS
 from tests.support.scenarios import scenario_file
 from tests.tools.calibration import models
 from tests.tools.calibration.experiments import Series, Settings, calibrate, overrides
-from tests.tools.calibration.measured import KEYS, OWN, UNSEEN, Group, Hit, column, hit_of, read
+from tests.tools.calibration.measured import CONSUL, KEYS, OWN, UNSEEN, Group, Hit, column, hit_of, read
 from tests.tools.calibration.measures import acknowledged_writes
 from tests.tools.calibration.models import MODELS, experiment, silent_after_ms
 
@@ -124,10 +124,10 @@ def test_a_cut_that_does_not_say_which_way_is_refused() -> None:
 
 def test_every_measured_group_has_a_model() -> None:
     """Each of its settings is one that the model knows."""
-    found = [experiment(group) for group in (*read(OWN), *read(UNSEEN))]
+    found = [experiment(group) for group in (*read(OWN), *read(UNSEEN), *read(CONSUL))]
 
-    assert [each.reason for each in found] == [""] * 18
-    assert sum(len(each.series) for each in found) == 26  # some compare more than the time to a leader
+    assert [each.reason for each in found] == [""] * 22
+    assert sum(len(each.series) for each in found) == 30  # some compare more than the time to a leader
 
 
 def test_models_are_of_different_faults() -> None:
@@ -382,7 +382,7 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
 @pytest.mark.soak
 def test_models_agree_with_what_was_measured() -> None:
     """In all trials: hundreds of runs of each."""
-    found = calibrate([experiment(group) for group in (*read(OWN), *read(UNSEEN))])
+    found = calibrate([experiment(group) for group in (*read(OWN), *read(UNSEEN), *read(CONSUL))])
 
     assert [(part.series.name, row) for part in found for row in part.rows if row.verdict == "miss"] == []
 

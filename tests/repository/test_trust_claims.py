@@ -12,7 +12,7 @@ import yaml
 from leadersim.accuracy import of_protocols
 from tests.support.paths import ROOT
 from tests.support.scenarios import scenario_file
-from tests.tools.calibration.measured import OWN, UNSEEN, Group, read, third
+from tests.tools.calibration.measured import CONSUL, OWN, UNSEEN, Group, read, third
 from tests.tools.calibration.models import experiment
 
 TRUST, README = ROOT / "docs" / "trust.md", ROOT / "README.md"
@@ -48,7 +48,7 @@ def repeated() -> list[tuple[Group, Group]]:
 
 def measured_protocols() -> set[str]:
     """Return the protocols that the calibration runs for the measured data."""
-    groups = read(OWN) + read(UNSEEN)
+    groups = read(OWN) + read(UNSEEN) + read(CONSUL)
     scenarios = {series.scenario for group in groups for series in experiment(group).series}
     files = map(scenario_file, scenarios)
     return {yaml.safe_load(file.read_text("utf-8"))["protocol"]["name"] for file in files}

@@ -32,7 +32,7 @@ _VARIABLE = re.compile(r"\$\{[^{}\n]*\}|\$\w+")
 _YAML = re.compile(r"""---|%YAML|- |\{\s*($|["}])|\[\s*($|\{)|["']?[\w./-]+["']?:(\s|$)""")
 _HCL = re.compile(
     r'^[ \t]*"?((storage|ha_storage|backend) +"?\w+"?\s*\{|(server|performance)"?[ =]*(\{|true|false)'
-    r"|(bootstrap_expect|raft_multiplier)\b)",
+    r"|(bootstrap_expect|raft_prevote_disabled|raft_multiplier)\b)",
     re.MULTILINE,
 )
 _RELEVANT = re.compile(

@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import PurePath
 
 from leadersim.checking.readers.documents import Document, replicas
-from leadersim.checking.readers.draft import Draft, unwritten
+from leadersim.checking.readers.draft import Draft, unwritten, value_of
 from leadersim.checking.readers.processes import KEYED, Entry, Process, in_file
 from protocols.raft.hashicorp import CONSUL, NOMAD, VAULT
 
@@ -19,6 +19,7 @@ OTHER_LOCKS = ("consul", "dynamodb", "etcd", "gcs", "mysql", "postgresql", "span
 
 
 _HCL = "{name} = {value}"
+_NO_PRE_VOTE = "raft_prevote_disabled"
 _CLIENT = "this agent is not a server; pass the configuration of a server"
 
 
@@ -68,6 +69,10 @@ def _read(draft: Draft, documents: list[Document], *block: str, elsewhere: str =
         entry = None
     template = _template(documents[0]) if documents else _HCL
     draft.take(key, entry, unwritten(key, getattr(spec.parameters(), key), "count", template), elsewhere)
+    if draft.system == "consul" and (disabled := _last(documents, _NO_PRE_VOTE)):
+        draft.take(_NO_PRE_VOTE, disabled, unwritten(_NO_PRE_VOTE, False, "flag", template))
+    if (leaves := _last(documents, "leave_on_terminate")) and value_of(leaves, "flag"):
+        draft.notes.append("leave_on_terminate is not simulated: a stopped server stays in the cluster")
     if misplaced := _last(documents, key):
         draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
     draft.cluster = (
@@ -109,7 +114,7 @@ def _nomad(document: Document) -> Draft:
 
 def _consul(files: list[Document], processes: list[Process]) -> Iterator[Draft]:
     """Yield the servers. Consul merges the files of a folder, so those without `server` apply to all."""
-    paths = ("server",), ("bootstrap_expect",), ("performance", "raft_multiplier")
+    paths = ("server",), ("bootstrap_expect",), ("performance", "raft_multiplier"), (_NO_PRE_VOTE,)
     files = [document for document in files if any(_last([document], *path) for path in paths)]
     parts = [document for document in files if not _last([document], "server")]
     for process in processes:

@@ -14,6 +14,7 @@ class Consul(System):
     title, protocol, member_noun = "Consul", "consul-cluster", "server"
     timers = ("raft_multiplier",)
     concerns = ("pause", "peer_latency")
+    releases = "a release with pre-vote"
 
     @property
     def timeout_ns(self) -> int:
@@ -34,6 +35,12 @@ class Consul(System):
         """Return the multiplier."""
         return None if timeout_ns % SECOND else {self.timers[0]: timeout_ns // SECOND}
 
+    def assumptions(self) -> list[str]:
+        """Return which releases are simulated, unless the file shows it."""
+        if "raft_prevote_disabled" in self.values:
+            return []
+        return [f"{self.releases} (older ones have no pre-vote, and fail over more slowly)"]
+
     def start(self) -> dict[str, Any]:
         """Skip the wait for the first election."""
         return {"faults": [{"at": "0s", "campaign": "n1"}]}
@@ -43,6 +50,7 @@ class Nomad(Consul):
     """The servers of a Nomad region."""
 
     title, protocol = "Nomad", "nomad-cluster"
+    releases = "release 1.9 or later"
 
 
 class Vault(Consul):
@@ -50,7 +58,9 @@ class Vault(Consul):
 
     title, protocol = "Vault", "vault-cluster"
     timers = ("performance_multiplier",)
+    releases = "release 1.18 or later"
 
     def assumptions(self) -> list[str]:
-        """Return what the failover time leaves out."""
-        return ["a new leader serves at once (Vault's own setup as the active node takes longer)"]
+        """Return the releases, and what the failover time leaves out."""
+        setup = "a new leader serves at once (Vault's own setup as the active node takes longer)"
+        return [*super().assumptions(), setup]

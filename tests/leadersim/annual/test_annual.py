@@ -339,6 +339,14 @@ def test_the_tail_of_an_fsync_histogram_becomes_elections() -> None:
     assert estimate.figures["failovers"].causes["slow fsync"] > 0.95
 
 
+def test_a_histogram_without_fsyncs_or_faults_is_refused() -> None:
+    """An idle etcd never syncs, so nothing would be estimated."""
+    disk = {"fsync": {"histogram": {"buckets": {"2ms": 999, "5s": 1000}}}}
+
+    with pytest.raises(UserError, match="need a workload"):
+        leadersim.year({"duration": "1h", "protocol": "etcd-cluster", "disk": disk}, jobs=1)
+
+
 def test_incidents_do_not_strike_the_first_leader_of_a_queue() -> None:
     """Its timers are in step with those of its session, unlike those of every later leader."""
     incidents = Incidents.of(scenario(protocol={"name": "etcd-election", "ttl": "10s", "servers": 1}))

@@ -384,3 +384,12 @@ def test_damaged_files_raise_nothing_and_show_no_secret(text: str, damage: str, 
 def test_a_secret_in_place_of_a_value_is_not_shown(name: str, tmp_path: Path) -> None:
     text = re.sub(r"""(?<=[=: "'])\d+(m?s)?(?=["'\s]|$)""", SECRET, (SAMPLES / name).read_text("utf-8"))
     summary(written(tmp_path, text))
+
+
+def test_consul_passes_on_raft_prevote_disabled_and_notes_leave_on_terminate(tmp_path: Path) -> None:
+    """The setting may be in another file of the folder."""
+    found = written(tmp_path, "server = true\nleave_on_terminate = true", "raft_prevote_disabled = true")
+
+    (election,) = found.elections
+    assert election.settings["raft_prevote_disabled"].value
+    assert "leave_on_terminate is not simulated" in election.notes[0]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pickle
-from statistics import median
+from statistics import mean, median
 from typing import Any
 
 import pytest
@@ -11,6 +11,7 @@ import pytest
 from leadersim import run
 from leadersim.loading import from_dict
 from sim.scenario import Scenario, ScenarioError
+from sim.trace.records import FaultStarted, Followed
 from tests.support.raft import measured
 
 CRASH = {"duration": "8s", "faults": [{"at": "4s", "crash": "leader"}]}
@@ -81,3 +82,38 @@ def test_a_leader_that_stops_does_not_choose_a_dead_successor() -> None:
     )
 
     assert max(measured(scenario, "downtime", seed) for seed in range(12)) < 0.1
+
+
+def test_heavy_packet_loss_blocks_the_streams_and_deposes_leaders() -> None:
+    """In two such runs, etcd 3.4.23 had seven elections. The limits are the 95 % interval of that rate."""
+    faults = [{"at": "10s", "degrade": {"loss": "20%"}, "for": "4min"}]
+    workload = {"name": "database-primary", "rate": "5/s"}
+    lossy = from_dict(
+        {"duration": "250s", "protocol": "etcd-cluster", "workload": workload, "faults": faults}
+    )
+
+    lost = [sum(type(record) is Followed for record in run(lossy, seed=seed).records) for seed in range(3)]
+
+    assert 1.4 < mean(lost) < 7.2
+
+
+def test_members_dial_again_after_a_reset_and_keep_their_leader() -> None:
+    """A reader dials after 100 ms, which is far less than the election timeout."""
+    faults = [{"at": at, "reset_connections": "leader"} for at in ("4s", "4200ms", "11s")]
+
+    records = run({"duration": "14s", "protocol": "etcd-cluster", "faults": faults}).records
+
+    assert [record.noun for record in records if type(record) is FaultStarted] == ["connection reset"] * 3
+    assert not any(type(record) is Followed for record in records)
+
+
+def test_a_silent_stream_is_replaced_instead_of_waiting_for_its_back_off() -> None:
+    """After 30 s, the next retransmission is 21 s away. The follower is needed for a majority 4 s later."""
+    faults = [
+        {"at": "0s", "campaign": "n1"},
+        {"at": "3s", "isolate": "n2", "for": "30s"},
+        {"at": "37s", "crash": "n3"},
+    ]
+    keys = {"duration": "42s", "protocol": "etcd-cluster", "network": {"loss": "0.01%"}, "faults": faults}
+
+    assert not any(type(record) is Followed for record in run(keys).records)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from statistics import mean
+from statistics import mean, median
 from typing import Any
 
 import pytest
@@ -115,3 +115,27 @@ def test_only_vault_hands_over_on_sigterm(name: str, hands_over: bool) -> None:
     stopped = scenario(name, {"at": "25s", "stop": "leader"}, "26s")
 
     assert (measured(stopped, "downtime") < 0.1) == hands_over
+
+
+@pytest.mark.parametrize(
+    ("name", "settings"),
+    [
+        ("consul-cluster", {"raft_prevote_disabled": True}),
+        ("nomad-cluster", {"pre_vote": False}),
+        ("vault-cluster", {"pre_vote": False}),
+    ],
+)
+def test_pre_vote_can_be_turned_off(name: str, settings: dict[str, Any]) -> None:
+    """Only Consul has a setting for it. For the others it selects an older release."""
+    assert scenario(name).protocol.parameters.raft.pre_vote
+    assert not scenario(name, **settings).protocol.parameters.raft.pre_vote
+
+
+def test_consul_without_pre_vote_fails_over_as_measured() -> None:
+    """The median of 36 trials with Consul 1.7.3 is 3.2 s. With pre-vote the model takes 2 s."""
+    fault = {"at": "6s..8s", "crash": "leader"}
+    crash = scenario("consul-cluster", fault, raft_multiplier=1, raft_prevote_disabled=True)
+
+    assert median(measured(crash, "failover_time", seed) for seed in range(40)) == pytest.approx(
+        3.2, rel=0.15
+    )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from leadersim import run
 from protocols.api import Entry, NodeId, Request
 from protocols.tcp import Open, Segment
 from protocols.testing import Bench, LedNow
@@ -260,3 +261,19 @@ def test_a_late_word_to_an_earlier_leadership_does_not_keep_the_next_from_starti
 
     assert bench.leader("n2").listening
     assert bench.hosts["n2"].timers["limit"].after_ns is not None
+
+
+def test_a_leader_whose_followers_have_left_is_an_outage_without_a_workload() -> None:
+    """It still says that it leads, as ZooKeeper 3.8.0 does. Losing one follower of two changes nothing."""
+
+    def downtime(seed: int, **keys: str) -> Any:
+        faults = [{"at": "10s..12s", "reset_connections": "leader", **keys}]
+        scenario = {
+            "duration": "16s",
+            "protocol": {"name": "zookeeper-ensemble", "nodes": 3},
+            "faults": faults,
+        }
+        return run(scenario, seed=seed).metrics["downtime"]
+
+    assert all(downtime(seed) > 0 for seed in range(6))
+    assert downtime(0, to="a follower") == 0

@@ -1,8 +1,8 @@
 """Tables of failovers measured on real systems, with one row per trial, grouped by system and fault.
 
-failover.csv was measured on one Linux host, and so was unseen.csv, to which nothing was ever fitted. Other
-tables need the same columns. Times are milliseconds from the fault. Rows of one group with the same text in a
-column `event` were caused by one fault, and count once.
+failover.csv was measured on one Linux host, and so were unseen.csv and consul.csv, to which nothing was ever
+fitted. Other tables need the same columns. Times are milliseconds from the fault. Rows of one group with the
+same text in a column `event` were caused by one fault, and count once.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing import Literal
 
 from sim.errors import UserError
 
-OWN, UNSEEN = (Path(__file__).with_name(name) for name in ("failover.csv", "unseen.csv"))
+OWN, UNSEEN, CONSUL = (Path(__file__).with_name(f"{name}.csv") for name in ("failover", "unseen", "consul"))
 KEYS = ("system", "version", "experiment", "members", "fault", "settings")
 """Columns that the trials of a group have in common."""
 

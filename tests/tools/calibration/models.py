@@ -217,6 +217,20 @@ def etcd_lock(group: Group, hit: Hit) -> Settings:
     }
 
 
+# Consul -------------------------------------------------------------------------------------------------
+
+
+def consul(group: Group, hit: Hit) -> Settings:
+    """Return how Consul's servers are set."""
+    known = configured(group, {"raft_multiplier": 5, PRE_VOTE: 1, DELAY: 0})
+    return {
+        "protocol.nodes": group.members,
+        "protocol.raft_multiplier": int(known["raft_multiplier"]),
+        "protocol.raft_prevote_disabled": not known[PRE_VOTE],
+        **network(known[DELAY]),
+    }
+
+
 # PySyncObj ----------------------------------------------------------------------------------------------
 
 _PYSYNCOBJ = {
@@ -406,6 +420,9 @@ MODELS: tuple[Model, ...] = (
     _members("leader cut off, incoming", "etcd-cut-in", LEADER, STEP_DOWN, OVERLAP, trials=500),
     _members("leader cut off, outgoing", "etcd-cut-out", LEADER, STEP_DOWN, OVERLAP, trials=500),
     Model("pysyncobj", "kill -9 leader", "calibration/pysyncobj-kill", pysyncobj, (LEADER,), in_a_row=True),
+    Model("consul", "kill -9 leader", "calibration/consul-kill", consul, (ROW,), trials=300),
+    # It hands nothing over.
+    Model("consul", "SIGTERM leader", "calibration/consul-kill", consul, (ROW,), trials=300),
     Model("etcd-lock", "kill -9 lock holder", "calibration/etcd-lock", etcd_lock, (LEASE,)),
     Model("etcd-lock", "SIGSTOP lock holder", "calibration/etcd-lock", etcd_lock, (LEASE,)),
     Model("etcd-lock", "kill -9 lock holder and etcd leader", "calibration/etcd-lock", etcd_lock, (LEASE,)),

@@ -16,9 +16,14 @@ NEVER_SPLIT = "never has split brain"
 """Listed among the measures if the library has split brain in a combination and the model never does."""
 
 _LOSS = (
-    "The Raft models exchange datagrams. In TCP, a packet that is lost several times delays all later ones, "
-    "so at 20 % packet loss the libraries lose their leader in up to a third of the runs, and the models do "
+    "This model exchanges datagrams. In TCP, a packet that is lost several times delays all later ones, "
+    "so at 20 % packet loss the library loses its leader in up to a third of the runs, and the model does "
     "not. A run with packet loss prints a notice about this."
+)
+_TIMESTAMPS = (
+    "The library runs on a simulated TCP that stays backed off after a retransmission. The model's streams "
+    "end the back-off at the next acknowledgement, as Linux does with timestamps, and so lose the leader "
+    "less often. Measurements of etcd on Linux agree with the model."
 )
 _BACK_OFF = (
     "After a partition, TCP waits for its next retransmission, which can be seconds away. Without pre-vote, "
@@ -26,8 +31,8 @@ _BACK_OFF = (
     "its term."
 )
 _STREAMS = (
-    "etcd closes the stream to a peer after 5 s of silence, and has to connect again. The model has no "
-    "streams. This matters most with election timeouts of several seconds."
+    "etcd closes the stream to a peer after 5 s of silence, and has to connect again. Without packet "
+    "loss the model has no streams. This matters most with election timeouts of several seconds."
 )
 _TRANSFER = (
     "A transfer takes 15 ms in the library and 7 ms in the model, which opens no connections between the "
@@ -39,9 +44,9 @@ KNOWN = {
     "hashicorp-raft: packet loss, default": Difference(_ELECTIONS, _LOSS),
     "hashicorp-raft: packet loss, heartbeat_timeout=1100ms election_timeout=1100ms "
     "leader_lease_timeout=1030ms pre_vote=false": Difference(_ELECTIONS, _LOSS),
-    "etcd-raft: packet loss, default": Difference((*_ELECTIONS, NEVER_SPLIT), _LOSS),
+    "etcd-raft: packet loss, default": Difference(_ELECTIONS, _TIMESTAMPS),
     "etcd-raft: packet loss, heartbeat_interval=230ms election_timeout=2130ms": Difference(
-        (*_ELECTIONS, NEVER_SPLIT), _LOSS
+        _ELECTIONS, _TIMESTAMPS
     ),
     "hashicorp-raft: follower partitioned, pre_vote=false": Difference(("failover",), _BACK_OFF),
     "etcd-raft: follower partitioned, pre_vote=false": Difference(("failover",), _BACK_OFF),

@@ -1,0 +1,112 @@
+"""The TCP streams between the members of etcd.
+
+Each member dials every peer, and reads that peer's messages from the connection. A lost packet therefore
+delays all later messages, heartbeats included, until TCP has retransmitted it.
+
+Source: etcd `server/etcdserver/api/rafthttp`, `stream.go` and `peer.go`. etcd has a second stream for log
+entries. Without a stream it posts each message in an HTTP request of its own, which is a datagram here.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any, cast
+
+from protocols.api import MS, SECOND, Group, Host, NodeId, message
+from protocols.raft.log import RaftStorage
+from protocols.raft.parameters import RaftParameters, timeouts
+from protocols.raft.server import Raft
+from protocols.tcp import Connection, Connections
+
+READ_TIMEOUT = 5 * SECOND
+"""The silence after which a reader dials again (`ConnReadTimeout`). Writers break it three times as often."""
+REDIAL = 100 * MS
+"""The time between a failure and the next attempt (`DialRetryFrequency`)."""
+
+
+@message
+class StreamRequest:
+    """Asks a peer to write its messages to this connection (GET /raft/stream)."""
+
+
+@message
+class LinkHeartbeat:
+    """Keeps an idle stream from timing out."""
+
+
+class _StreamHost:
+    """The host as Raft sees it: a message to a peer takes that peer's stream if there is one."""
+
+    def __init__(self, host: Host, writers: dict[NodeId, Connection]) -> None:
+        self._host, self._writers = host, writers
+        self.id, self.now, self.random, self.save = host.id, host.now, host.random, host.save
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._host, name)
+
+    def send(self, to: NodeId, message: Any) -> None:
+        if to in self._writers:
+            self._writers[to].send(message)
+        else:
+            self._host.send(to, message)
+
+
+class StreamingRaft(Raft):
+    """A Raft server that exchanges its messages over etcd's streams."""
+
+    def __init__(
+        self, host: Host, group: Group, parameters: RaftParameters, storage: RaftStorage, **parts: Any
+    ) -> None:
+        self._writers: dict[NodeId, Connection] = {}
+        self._readers: dict[NodeId, Connection] = {}
+        super().__init__(cast(Host, _StreamHost(host, self._writers)), group, parameters, storage, **parts)
+        self._connections = Connections(host, self._on_payload, self._on_closed, timestamps=True)
+        self.handlers.update(self._connections.handlers)
+        self._dial_timeout_ns = SECOND + timeouts(parameters)[0]  # `PeerDialTimeout`
+        self._link_timer = host.timer("link heartbeat", self._on_link_timer)
+        self._read_timers = {
+            peer: host.timer(f"stream from {peer}", partial(self._keep_reading, peer))
+            for peer in group.servers
+            if peer != host.id
+        }
+
+    def start(self) -> None:
+        """Start Raft, and dial all peers."""
+        super().start()
+        self._on_link_timer()
+        for peer in self._read_timers:
+            self._keep_reading(peer)
+
+    def _on_link_timer(self) -> None:
+        self._link_timer.set(READ_TIMEOUT // 3)
+        for writer in self._writers.values():
+            writer.send(LinkHeartbeat())
+
+    def _keep_reading(self, peer: NodeId) -> None:
+        """Dial `peer` if its stream has ended or timed out, and look again when it can next time out."""
+        reader, timer = self._readers.get(peer), self._read_timers[peer]
+        if reader is not None and reader.is_open:
+            limit_ns = READ_TIMEOUT if reader.opened else self._dial_timeout_ns
+            left_ns = reader.heard_at + limit_ns - self.host.now()
+            if left_ns > 0:
+                timer.set(left_ns)
+                return
+            self._connections.close(reader)
+        reader = self._readers[peer] = self._connections.open(peer)
+        reader.send(StreamRequest())
+        timer.set(min(self._dial_timeout_ns, READ_TIMEOUT))
+
+    def _on_payload(self, connection: Connection, payload: Any) -> None:
+        peer = connection.peer
+        if handler := self.handlers.get(type(payload)):
+            handler(peer, payload)
+        elif type(payload) is StreamRequest:
+            if peer in self._writers:
+                self._connections.close(self._writers[peer])
+            self._writers[peer] = connection
+
+    def _on_closed(self, connection: Connection) -> None:
+        if connection.opener:
+            self._read_timers[connection.peer].set(REDIAL)
+        elif self._writers.get(connection.peer) is connection:
+            del self._writers[connection.peer]

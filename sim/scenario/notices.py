@@ -1,0 +1,72 @@
+"""Notices about combinations of settings that have less effect than their names suggest."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sim.faults.base import Fault
+from sim.faults.disk_and_clock import DiskFault
+from sim.faults.network import Degrade
+from sim.faults.process import SLOW_BASE_NS, Crash, Restart, Slow
+from sim.rng.distributions import Constant
+from sim.scenario.components import Component
+from sim.scenario.hardware import Nodes
+from sim.schema.links import Network
+from sim.schema.quantities import written_duration
+from sim.schema.selectors import candidates
+from sim.workloads.registry import keeps_log
+
+
+def has_packet_loss(network: Network, faults: tuple[Fault, ...]) -> bool:
+    """Return whether any link loses packets at random at some time. Partitions do not count."""
+    degraded = (fault.degrade for fault in faults if isinstance(fault, Degrade))
+    links = (network, *network.links, *degraded)
+    return any(each.loss and each.loss.fraction for each in links)
+
+
+def of_combinations(
+    protocol: Component, workload: Component | None, faults: tuple[Fault, ...], network: Network, nodes: Nodes
+) -> Iterator[str]:
+    """Yield the notices that depend on more than one block of the scenario."""
+    spec = protocol.spec
+    if has_packet_loss(network, faults) and (line := spec.loss_notice(protocol.parameters)):
+        yield line
+    if workload is not None and spec.workload is None:
+        yield from workload.spec.notices(workload.parameters, spec)
+    is_restarted = any(isinstance(fault, Restart) for fault in faults)
+    for fault in faults:
+        match fault:
+            case Slow() if nodes.service_time == Constant(0):
+                yield (
+                    f"slow: nodes.service_time is not set, so the factor multiplies an assumed "
+                    f"{written_duration(SLOW_BASE_NS)} per message, which gives "
+                    f"{written_duration(round(fault.factor * SLOW_BASE_NS))}; for a server that answers "
+                    "slowly, use `degrade` with a latency"
+                )
+            case Crash(restart_after=None) if nodes.restart not in (None, "never") and not is_restarted:
+                yield (
+                    "crash: the killed process stays down, because nodes.restart applies only to a process "
+                    "that exits by itself; a real supervisor restarts it, so give the crash a restart_after"
+                )
+            case DiskFault() if fault.disk.kind in ("stall", "fsync", "next_fsync") and spec.workload is None:
+                yield from _idle_disks(protocol, workload, fault)
+
+
+def _idle_disks(protocol: Component, workload: Component | None, fault: DiskFault) -> Iterator[str]:
+    """Yield a line if the targets of a fault that delays writes have none, or only those of elections."""
+    from protocols.lease.base import EmptyStorage
+    from protocols.testing import group_of
+
+    spec = protocol.spec
+    group = group_of(spec, protocol.parameters)
+    targets = set(candidates(fault.disk.of, group))
+    if not targets or not targets <= set(group.contenders):
+        return
+    if keeps_log(spec):
+        if workload is None or workload.spec.resources(workload.parameters, spec):
+            yield (
+                "disk: no client writes to the log in this scenario, so a slow disk delays only elections "
+                "and changes of membership; the workload database-primary writes to it"
+            )
+    elif all(role.storage is EmptyStorage for role in spec.roles if role.name == "contender"):
+        yield f"disk: a contender of {spec.name} writes nothing to its disk, so this fault has no effect"

@@ -1,0 +1,79 @@
+"""Settings that have no effect in combination with others get a notice or a true refusal."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from leadersim.loading import from_dict
+from sim.scenario import ScenarioError
+
+SLOW = {"faults": [{"at": "1s", "slow": "servers", "factor": "1000x", "for": "1s"}]}
+STALL = {"faults": [{"at": "1s", "disk": {"of": "leader", "stall": True}, "for": "1s"}]}
+SERVER_STALL = {"faults": [{"at": "1s", "disk": {"of": "servers", "stall": True}, "for": "1s"}]}
+CRASH = {"at": "1s", "crash": "leader"}
+KUBELET = {"nodes": {"restart": "kubelet"}}
+FENCED = {"name": "database-primary", "fenced": True}
+LOSS = {"network": {"loss": "1%"}}
+
+
+@pytest.mark.parametrize(
+    ("protocol", "phrase", "keys", "cure"),
+    [
+        ("kubernetes", "10us per message, which gives 10ms", SLOW, {"nodes": {"service_time": "1ms"}}),
+        ("etcd-cluster", "fenced has no effect", {"workload": FENCED}, {"protocol": "kubernetes"}),
+        (
+            "etcd-cluster",
+            "work has no effect",
+            {"workload": FENCED | {"work": "150ms"}},
+            {"workload": FENCED | {"work": "150ms", "external": True}},
+        ),
+        ("etcd-cluster", "no client writes to the log", STALL, {"workload": "database-primary"}),
+        (
+            "raft",
+            "no client writes",
+            STALL | {"workload": "external-store"},
+            {"workload": "database-primary"},
+        ),
+        ("kubernetes", "writes nothing to its disk", STALL, SERVER_STALL),
+        (
+            "kubernetes",
+            "stays down",
+            KUBELET | {"faults": [CRASH]},
+            {"faults": [CRASH | {"restart_after": "1s"}]},
+        ),
+        ("kubernetes", "stays down", KUBELET | {"faults": [CRASH]}, {"nodes": {}}),
+        ({"name": "raft", "preset": "etcd-3.5"}, "use TCP", LOSS, {"protocol": "raft"}),
+        (
+            {"name": "database-row", "replicas": 1, "synchronous": True},
+            "TCP",
+            LOSS,
+            {"protocol": "database-row"},
+        ),
+    ],
+)
+def test_a_notice_appears_only_where_it_is_true(
+    protocol: Any, phrase: str, keys: dict[str, Any], cure: dict[str, Any]
+) -> None:
+    """`cure` replaces the keys that make the setting ineffective."""
+    values = {"duration": "5s", "protocol": protocol, **keys}
+
+    assert phrase in " ".join(from_dict(values).notices)
+    assert phrase not in " ".join(from_dict(values | cure).notices)
+
+
+@pytest.mark.parametrize(
+    ("name", "key", "phrase"),
+    [
+        ("kubernetes", "servers", "one API server"),
+        ("database-row", "servers", "lists its settings"),
+        ("raft", "servers", "did you mean 'nodes'"),
+        ("consul-cluster", "leave_on_terminate", "is not modelled"),
+        ("nomad-cluster", "leave_on_terminate", "is not modelled"),
+    ],
+)
+def test_a_setting_that_the_model_lacks_is_explained(name: str, key: str, phrase: str) -> None:
+    """`nodes` counts the servers only where they are the contenders."""
+    with pytest.raises(ScenarioError, match=phrase):
+        from_dict({"duration": "5s", "protocol": {"name": name, key: 3}})
