@@ -27,11 +27,11 @@ def test_stale_writes_of_a_service_are_counted_with_their_line() -> None:
     )
 
 
-def test_a_stalled_store_is_an_outage_for_declared_writes() -> None:
-    """The store is paused for 10 s. The leader writes every 0.1 s, with a break of 0.5 s between batches."""
+def test_declared_writes_that_are_not_confirmed_are_an_outage() -> None:
+    """For 10 s no write arrives, though the store is up. The leader writes at least every 0.6 s."""
     calm, stalled = (
         leadersim.run(scenario("PAYING", faults)).metrics
-        for faults in ([], [{"at": "20s", "pause": "r1", "for": "10s"}])
+        for faults in ([], [{"at": "20s", "degrade": {"to": "r1", "loss": "99.99%"}, "for": "10s"}])
     )
 
     assert calm["downtime"] == 0
