@@ -14,7 +14,7 @@ from leadersim.checking.election import Configuration, Election, Metrics, Settin
 from leadersim.checking.measurements import Figure, Measurements, figure_names
 from leadersim.checking.readers import read
 from leadersim.checking.requirements import PERIODS_MAX, Advice, Requirement, advise, neighbours
-from leadersim.checking.systems import SYSTEMS
+from leadersim.checking.systems import PROGRAMS, SYSTEMS
 from leadersim.checking.systems.base import System
 from protocols.api import SECOND
 from sim.errors import ScenarioError, UserError
@@ -93,7 +93,9 @@ class Assessment:
     def changes(self, other: System) -> list[str]:
         """Return the settings that turn this configuration into another, ready to paste."""
         return [
-            self.settings[key].spelled(new) for key, new in other.settings if new != self.system.values[key]
+            self.settings[key].spelled(new)
+            for key, new in other.settings
+            if new != self.system.values[key] and key not in other.derived
         ]
 
     def translated(self, text: str) -> str:
@@ -147,7 +149,7 @@ def _completed(
     found.notes += election.notes
     if election.status != "ok":
         return found
-    product = SYSTEMS[election.system]
+    product = PROGRAMS.get(election.program, SYSTEMS[election.system])
     for key, usual in product.client_settings.items():
         given = getattr(options, key)
         found.settings[key] = (

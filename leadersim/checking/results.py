@@ -104,7 +104,7 @@ def check(
     """Measure the elections that configuration files describe, like the command `leadersim check`.
 
     Each election is put through a standard battery of faults, with fixed seeds. The result gives its failover
-    time, the faults that its leader survives, and those that risk split brain. It takes 10 to 30 CPU seconds.
+    time, the faults that its leader survives, and those that risk split brain. It takes 10 to 60 CPU seconds.
 
     Args:
         files: Manifests or configuration files of a Kubernetes controller, etcd, ZooKeeper, Consul, Vault or

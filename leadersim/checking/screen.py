@@ -56,15 +56,22 @@ def headline(found: Assessment) -> list[str]:
         return [f"{_OBSTACLES.get(found.status, 'This cannot be checked')}: {found.obstacle}."]
     system, figures = found.system, found.figures()
     times = f"{figures['failover.p50'].text} (p99 {figures['failover.p99'].text})"
-    limits = [
-        (figures[f"survives.{name}"], PROBES[name].noun.format(system.coordinator))
-        for name in system.concerns
-    ]
-    survived = [f"{f.text} of {noun}" if f.value else f"no {noun}" for f, noun in limits]
-    lines = [
-        f"When the leader dies, failover takes {times}.",
-        f"The leader survives {' and '.join(survived)}.",
-    ]
+    limits = {
+        PROBES[name].noun.format(system.coordinator): figures[f"survives.{name}"] for name in system.concerns
+    }
+    survived = " and ".join(f"{limit.text} of {noun}" for noun, limit in limits.items() if limit.value)
+    fatal = " or ".join(noun for noun, limit in limits.items() if not limit.value)
+    tolerance = [f"The leader survives {survived}."] * bool(survived)
+    tolerance += [f"Any {fatal} can cost the leader its role."] * bool(fatal)
+    lines = [f"When the leader dies, failover takes {times}.", " ".join(tolerance)]
+    for key in system.client_settings:
+        setting = found.settings[key]
+        assumed = "an assumed " * (setting.origin == "guessed")
+        lines[0] = f"When the elected client dies, failover takes {times}, with {assumed}{setting.spelled()}."
+    if "ensemble" in system.traits:
+        own = found.measured.failover(system, "server_dead")
+        median, tail = (own.format(own.percentile(name)) for name in ("p50", "p99"))
+        lines[0] += f" {system.coordinator}'s own failover takes {median} (p99 {tail})."
     if "standby" not in system.traits:
         lines[0] = f"When the only replica is killed, it leads again after {times}."
         return [
@@ -125,7 +132,7 @@ def _timer_rows(found: Assessment, systems: Sequence[System]) -> list[list[str]]
         [setting.name or key, *(setting.text(system.values[key]) for system in systems)]
         for key, setting in found.settings.items()
         if len({system.values.get(key, setting.value) for system in systems}) > 1
-        and all(key in system.values for system in systems)
+        and all(key in system.values and key not in system.derived for system in systems)
     ]
 
 
@@ -153,6 +160,11 @@ def _verdict(found: Assessment) -> Iterator[Block]:
     if recommended := found.advice.recommended:
         yield _lines(["These values meet all requirements:"])
         yield _lines(found.changes(recommended), "code")
+        yield _lines([
+            f"{setting.name} is set in the code of the clients."
+            for key, setting in recommended.client_settings.items()
+            if recommended.values[key] != found.system.values[key]
+        ])  # fmt: skip
         if recommended.condition and not _is_exclusive(recommended):
             yield _lines([_guarantee(found, recommended)])
     else:

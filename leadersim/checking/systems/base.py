@@ -41,6 +41,8 @@ class System(ABC):
     protocol: ClassVar[str]
     timers: ClassVar[tuple[str, ...]]
     """The settings that `retimed` may change."""
+    derived: ClassVar[tuple[str, ...]] = ()
+    """The timers that the program computes from the others, so that a user cannot set them."""
     concerns: ClassVar[tuple[str, ...]]
     """The probes that its operators ask about most."""
     coordinator: ClassVar[str] = ""

@@ -66,3 +66,22 @@ class Kubernetes(System):
         lines = [f"the leader {release} its Lease when it stops (ReleaseOnCancel)"]
         lines += ["an API server that is down refuses connections"]
         return lines + ["the only replica is restarted after 1 s"] * (self.members == 1)
+
+
+class IngressNginx(Kubernetes):
+    """ingress-nginx, whose only timer is `--election-ttl` (internal/ingress/controller/status.go)."""
+
+    derived = ("renew_deadline", "retry_period")
+
+    def retimed(self, timeout_ns: int) -> Values | None:
+        """Return the TTL, with a half and a quarter of it."""
+        timers = dict(zip(self.timers, (timeout_ns, timeout_ns // 2, timeout_ns // 4), strict=True))
+        return super().retimed(timeout_ns) and timers
+
+    def shapes(self) -> list[System]:
+        """Return the only proportions that it has."""
+        return [self]
+
+    def faster_stop(self) -> str:
+        """Return nothing, because it has no option that releases the Lease."""
+        return ""

@@ -199,3 +199,19 @@ def test_names_from_files_are_not_markup(run: Run) -> None:
     result = leadersim.check("<b>@x.yaml")
 
     assert ("<b>" in result.to_html(), r"\<b\>\@x" in result.to_markdown()) == (False, True)
+
+
+@pytest.mark.slow
+def test_a_recommendation_for_ingress_nginx_holds_when_its_only_flag_is_set(run: Run) -> None:
+    def write(*flags: str) -> None:
+        container = {"name": "c", "image": "registry.k8s.io/ingress-nginx/controller:v1.11.2", "args": flags}
+        spec = {"replicas": 2, "template": {"spec": {"containers": [container]}}}
+        Path("a.yaml").write_text(json.dumps({"kind": "Deployment", "spec": spec}))
+
+    arguments = ("a.yaml", "--require", "failover.p99 < 20s", "--json")
+    write("/nginx-ingress-controller")
+    [flag] = json.loads(run(*arguments)[1])["elections"][0]["recommended"]
+    write("/nginx-ingress-controller", flag)
+
+    assert flag.startswith("--election-ttl=")
+    assert run(*arguments)[0] == 0
