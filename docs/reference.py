@@ -28,7 +28,8 @@ LINKS = {  # from where the repository has a page to where the site has it
     "../docs/": "../",
     "../scenarios/README.md": "reference/scenarios.md",
     "leases.md": "kubernetes.md",
-    "trust.md": "measure.md",
+    "trust.md": "measure.md#can-i-trust-it",
+    "modelling.md": "measure.md#modelling-decisions",
     "glossary.md": "measure.md#glossary",
     "upgrading.md": "reference/scenarios.md#upgrading-from-10",
     "gallery.md": "#how-libraries-fare",
@@ -120,7 +121,7 @@ def scenarios() -> Iterator[str]:
         if about.get("type") == "object" and about not in faults:
             yield f"\n### {name.strip('_')}\n\n{about['description']}\n"
             yield from _keys(about["properties"], about.get("required", ()))
-    yield from ("", "```{include} ../upgrading.md", ":heading-offset: 1", "```")
+    yield from ("", "```{include} ../upgrading.md", ":heading-offset: 1", ":relative-docs: measure.md", "```")
 
 
 def _type(about: dict[str, Any]) -> dict[str, Any]:
@@ -222,7 +223,7 @@ def _documented(name: str, value: Any) -> str:
         text = str(GoogleDocstring(value.__doc__ or "", Config(napoleon_use_ivar=True)))
         return _directive(f"py:data:: {name}\n\n{indent(text, '   ')}")
     if isinstance(value, type) and value.__module__ != "builtins":
-        inherited = "\n   :inherited-members: Model" * (value is leadersim.Scenario)
+        inherited = "\n   :inherited-members: Model, BaseModel" * (value is leadersim.Scenario)
         return _directive(f"autoclass:: {name}\n   :members:{inherited}")
     # The module's docstring explains its constants and type aliases.
     return _directive(f"autofunction:: {name}" if isfunction(value) else f"py:data:: {name}")

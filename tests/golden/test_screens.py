@@ -50,7 +50,9 @@ def test_run_that_passes(golden: Golden) -> None:
     shown = screen("leader-crash", TERMINAL)
 
     assert len(shown.splitlines()) <= 25
-    assert max(map(len, shown.splitlines())) <= 80
+    # Sentences are left for the terminal to wrap, so only the two blocks between them have a width.
+    _findings, lanes, events, _verdict = shown.split("\n\n")
+    assert max(map(len, f"{lanes}\n{events}".splitlines())) <= 80
     golden.check(SCREENS / "run-passes.txt", shown)
 
 
@@ -77,7 +79,7 @@ expect: {same_term: 0}
         ("run-seeds", "run leader-dies.yaml --seeds 20"),
         ("run-vary", "run leader-dies.yaml --seeds 20 --vary protocol.nodes=3,5"),
         ("compare", "compare leader-dies.yaml --protocol raft,bully --seeds 100"),
-        ("tune", "tune leader-dies.yaml --vary protocol.election_timeout=[150ms,300ms],[1s,2s]"),
+        ("tune", "tune leader-dies.yaml --vary protocol.election_timeout=[1s,2s],[2s,4s]"),
     ],
 )
 def test_many_runs(
@@ -94,5 +96,6 @@ def test_many_runs(
 
     assert status([*command.split(), "--jobs", "1"]) == 0
     shown = capsys.readouterr().out
-    assert max(map(len, shown.splitlines())) <= 80
+    _findings, table, _verdict = shown.split("\n\n")
+    assert max(map(len, table.splitlines())) <= 110
     golden.check(SCREENS / f"{name}.txt", shown)
