@@ -74,6 +74,7 @@ class Node:
     items: list[Node] = field(default_factory=list)
     source: Sequence[str] = ()
     problem: str = ""
+    written: str = ""  # the text that it is a part of, if variables were expanded in that
 
     def __bool__(self) -> bool:
         return bool(self.text or self.keys or self.items)
@@ -101,7 +102,7 @@ class Node:
 
     def saying(self, text: str) -> Node:
         """Return a scalar with another text at the same place."""
-        return Node(text, self.location, source=self.source, problem=self.problem)
+        return Node(text, self.location, source=self.source, problem=self.problem, written=self.written)
 
     def place_of(self, word: str) -> Location:
         """Return the last line of this scalar that has the word outside a comment."""
@@ -339,7 +340,8 @@ def _hcl(document: Document) -> Node:
 
     lexer = Lexer()
     lexer.input(_VARIABLE.sub(UNKNOWN, "\n".join(document.lines)))
-    tokens = (token for token in iter(lexer.token, None) if token.type != "COMMA")
+    line = 1
+    tokens = (token for token in iter(lexer.token, None) if (line := token.lineno) and token.type != "COMMA")
 
     root = Node(location=document.location)
     try:
@@ -347,7 +349,8 @@ def _hcl(document: Document) -> Node:
             _hcl_attribute(root, key, tokens, document)
     except (ValueError, StopIteration, IndexError, RecursionError):
         remedy = RENDER if UNKNOWN in "".join(document.lines) else "correct this line"
-        raise Unreadable(f"{document.at(lexer.lex.lineno - 1)}: not valid HCL; {remedy}") from None
+        line = lexer.lex.lineno if lexer.lex.lineno < len(document.lines) else line  # not past the end
+        raise Unreadable(f"{document.at(line - 1)}: not valid HCL; {remedy}") from None
     return root
 
 

@@ -75,8 +75,7 @@ class Draft:
     def refuse(self, status: Status, reason: str) -> Draft:
         """Record why it cannot be simulated. The first reason stands."""
         if self.status == "ok":
-            start = f"{self.program or 'the program'} would not start: " if status == "invalid" else ""
-            self.status, self.reason = status, start + reason
+            self.status, self.reason = status, reason
         return self
 
     def parsed(self, entry: Entry, unit: Unit) -> int | None:
@@ -110,6 +109,11 @@ class Draft:
     def ignore(self, entry: Entry, why: str) -> None:
         """Note a setting that is written but not read."""
         self.notes.append(f"{printable(entry.name)} (line {place(entry).line}) has no effect, because {why}")
+
+    def uncounted(self, source: Entry | str) -> None:
+        """Note that the file sets the number of members in a way that cannot be read."""
+        what = source if isinstance(source, str) else f"{printable(source.name)} (line {place(source).line})"
+        self.notes.append(f"the number of members in {what} could not be read; give it with --members")
 
     def validate(self, check: Callable[..., Iterable[str]]) -> Draft:
         """Apply the protocol's rules to the values, and report the first broken one in the file's names."""

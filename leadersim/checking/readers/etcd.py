@@ -76,7 +76,7 @@ def _of_process(process: Process, files: list[Document]) -> Draft:
         for document in process.files(files, config.node.text):
             document.used = True
             return _read(draft, _keys(document), "{}", KEYED, process)
-        return _read(draft, {}, "{}", KEYED, process, in_file(config.node.text))
+        return _read(draft, {}, "{}", KEYED, process, in_file(config))
     for name in filter(variables.__contains__, flags):
         both = " and ".join(f"{e.name} (line {place(e).line})" for e in (flags[name], variables[name]))
         # Units for older releases have `--initial-cluster=${ETCD_INITIAL_CLUSTER}`, and
@@ -86,6 +86,7 @@ def _of_process(process: Process, files: list[Document]) -> Draft:
             draft.refuse("invalid", f"both {both} are set; remove one")
         else:
             draft.notes.append(f"etcd 3.4 and later do not start with both {both}")
+    draft.notes += process.notes
     prefix, template = process.flag_style
     pattern = f"{prefix}{{}}"
     if not flags.keys() & UNITS.keys() and (
@@ -153,6 +154,8 @@ def _count_members(draft: Draft, entries: dict[str, Entry], process: Process | N
         draft.members = len(names)
     elif process:
         draft.members = process.replicas
+    if names and not is_plain and not draft.members:
+        draft.uncounted(entries["initial-cluster"])
 
 
 def metrics(text: str, file: str) -> Metrics | None:

@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import PurePath
 
 from leadersim.checking.readers.documents import Document, replicas
-from leadersim.checking.readers.draft import Draft, unwritten, value_of
+from leadersim.checking.readers.draft import Draft, place, unwritten, value_of
 from leadersim.checking.readers.processes import KEYED, Entry, Process, in_file
 from protocols.raft.hashicorp import CONSUL, NOMAD, VAULT
 
@@ -67,6 +67,8 @@ def _read(draft: Draft, documents: list[Document], *block: str, elsewhere: str =
     entry = _last(documents, *block, key)
     if entry and entry.node.text == "0" and draft.system == "nomad":
         entry = None
+    if whole := _last(documents, *block):  # text in place of the block
+        elsewhere = f"may be set by the value of {whole.name} (line {place(whole).line}); write the block out"
     template = _template(documents[0]) if documents else _HCL
     draft.take(key, entry, unwritten(key, getattr(spec.parameters(), key), "count", template), elsewhere)
     if draft.system == "consul" and (disabled := _last(documents, _NO_PRE_VOTE)):
@@ -95,6 +97,9 @@ def _vault(document: Document) -> Iterator[Draft]:
     for key, kind in [path for path in found if document.root.all(*path)][:1]:
         block = document.root.all(key, kind)[0]
         draft = Draft("vault", document.label, block.location, "Vault", members=replicas(document.outer))
+        for _, owner in document.outer[:1]:
+            if owner["kind"].text == "Vault" and owner["spec"]["size"]:  # the operator of Bank-Vaults
+                _count(draft, Entry("size", owner["spec"]["size"]))
         if kind == "raft":
             draft.members_at_least = 0 if draft.members else len(block.all("retry_join"))
             yield _read(draft, [document], key, kind)
@@ -106,7 +111,8 @@ def _vault(document: Document) -> Iterator[Draft]:
 
 def _nomad(document: Document) -> Draft:
     expected, enabled = (_last([document], "server", key) for key in ("bootstrap_expect", "enabled"))
-    draft = Draft("nomad", document.label, document.location, "Nomad", members=_count(expected))
+    draft = Draft("nomad", document.label, document.location, "Nomad")
+    _count(draft, expected)
     if enabled and enabled.node.text == "false":
         return draft.refuse("disabled", _CLIENT)
     return _read(draft, [document], "server")
@@ -137,12 +143,15 @@ def _consul_process(process: Process, files: list[Document]) -> Iterator[Draft]:
     path = config.node.text if config else next(mounted, "")
     places = [node.location for node in process.variables.values()]
     inline = [file for file in files if any(node.location in places for _, node in file.outer[-1:])]
+    is_folder = path and not path.endswith((".json", ".hcl"))  # a file with another name is another agent's
     beside = [
-        file for file in files if path and _folder(file) in (_folder(process.document), process.location.file)
+        file
+        for file in files
+        if is_folder and _folder(file) in (_folder(process.document), process.location.file)
     ]
     documents = process.files(files, path) + inline or beside
     role, expected = _last(documents, "server"), process.flag("bootstrap-expect")
-    elsewhere = in_file(path) if path and not documents else ""
+    elsewhere = in_file(config or path) if path and not documents else ""
     if any(flag.name.endswith("-hcl") and "raft_multiplier" in flag.node.text for flag in process.flags):
         elsewhere = "is set by -hcl; pass that text as a file"
     is_server = process.flag("server") or expected or (role and role.node.text != "false")
@@ -155,9 +164,11 @@ def _consul_server(
 ) -> Draft:
     for document in documents:
         document.used = True
-    draft.members = _count(expected or _last(documents, "bootstrap_expect"))
+    _count(draft, expected or _last(documents, "bootstrap_expect"))
     return _read(draft, documents, "performance", elsewhere=elsewhere)
 
 
-def _count(entry: Entry | None) -> int | None:
-    return entry.node.count or None if entry else None
+def _count(draft: Draft, entry: Entry | None) -> None:
+    draft.members = entry.node.count or None if entry else None
+    if entry and entry.node.count is None:
+        draft.uncounted(entry)

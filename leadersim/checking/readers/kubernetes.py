@@ -161,6 +161,7 @@ def _of_process(process: Process, blocks: Blocks) -> Iterator[Draft]:
         names = [(name, process.variable_template) for name in _VIP_VARIABLES]
         elsewhere = elsewhere or process.more_variables
     draft = Draft("kubernetes", process.name, process.location, members=process.replicas)
+    draft.notes += process.notes
     # The pods of one ReplicaSet have the same name here.
     draft.cluster = (
         process.name,
@@ -169,9 +170,9 @@ def _of_process(process: Process, blocks: Blocks) -> Iterator[Draft]:
         *(entry.node.text for entry in entries),
     )
     if config and not files and program.name:
-        elsewhere = in_file(path)
+        elsewhere = in_file(config)
     elif config and not files:
-        draft.notes.append(f"any timer that is guessed {in_file(path)}")
+        draft.notes.append(f"any timer that is guessed {in_file(config)}")
     yield _read(draft, program, entries, names, elsewhere)
 
 

@@ -33,10 +33,13 @@ QUOTED, LISTED = '{name}: "{value}"', '{{name: {name}, value: "{value}"}}'
 
 _SHELL_VARIABLE = re.compile(r"\$\{(\w+)(?::?[-=?][^{}]*)?\}|\$(\w+)")
 _POD_VARIABLE = re.compile(r"\$\((\w+)\)")
-_WHOLE_VARIABLE = re.compile(rf"\$[{{(]?[A-Za-z_]\w*[}})]?|{UNKNOWN}")
-_ASSIGNMENT = re.compile(r"([A-Za-z_]\w*)=(.*)", re.DOTALL)
+_WHOLE_VARIABLE = re.compile(rf"\$\{{.*\}}|\$\(?[\w@*]+\)?|{UNKNOWN}\w*")
+_MANY_FLAGS = re.compile(r"(?i)OPTS|ARGS|OPTIONS|FLAGS|PARAMS|EXTRA|[@*]")
+_SWITCH = re.compile(r"-+((enable|disable)-.*|.*(elect|election|pre-vote|-auth|auto-tls)|debug|server|ui)")
+_ASSIGNMENT = re.compile(r"([A-Za-z_]\w*)(\+?)=(.*)", re.DOTALL)
+_STATEMENT = re.compile(r"""(?:"[^"]*"|'[^']*'|\$\([^()]*\)|`[^`]*`|(?<!\S)#.*|\\.|[^;])+|;;""")
 _WRAPPER = re.compile(
-    r"exec|env|ENV|export|sudo|nohup|then|else|do|\$|--|dumb-init|tini|.*go-runner|hyperkube"
+    r"exec|env|ENV|export|local|readonly|sudo|nohup|then|else|do|\$|--|dumb-init|tini|.*go-runner|hyperkube"
 )
 _OPTIONS = re.compile(r"(\w+?)_(?:EXTRA_)?(?:OPTS|ARGS|OPTIONS|FLAGS)")
 _COMPONENTS = {
@@ -83,6 +86,7 @@ class Process:
         variable_template: The template of a variable in this file.
         more_flags: If it may have flags that cannot be seen, where they are, and the remedy.
         more_variables: The same for variables.
+        notes: What makes the values that can be seen uncertain.
     """
 
     name: str
@@ -100,6 +104,7 @@ class Process:
     variable_template: str = ASSIGNED
     more_flags: str = ""
     more_variables: str = ""
+    notes: tuple[str, ...] = ()
 
     @property
     def version(self) -> tuple[int, int] | None:
@@ -132,9 +137,15 @@ def basename(path: str) -> str:
     return path.rpartition("/")[2]
 
 
-def in_file(path: str) -> str:
-    """Return the remedy for settings in a file that was not named."""
-    return f"may be set in {printable(path)}; pass that file too"
+def in_file(path: str | Entry) -> str:
+    """Return the remedy for settings in a file that was not named. It never has the value of a variable."""
+    text = path if isinstance(path, str) else path.node.text
+    if isinstance(path, Entry) and path.node.written:
+        pattern = rf"""(?:{re.escape(path.name)}[= ]+|^(?=[^\s=]+$))["']?([^\s"';]+)"""
+        found = set(re.findall(pattern, path.node.written))
+        text = found.pop() if len(found) == 1 else "..."
+    shown = text if printable(re.sub(r"\$[{(]?\w{1,50}[})]?", "-", text)) != "..." else "..."
+    return f"may be set in {shown}; pass that file too, under the same name"
 
 
 def processes(documents: list[Document], errors: dict[str, list[str]]) -> list[Process]:
@@ -171,6 +182,11 @@ def _of_tree(base: Process, documents: list[Document], objects: Objects) -> Iter
     listed = [word for item in base.document.root.items for word in (item["value"] or item).each]
     if any(word.text.startswith("--") for word in listed):
         yield _with_flags(replace(base), listed)
+    commands = base.document.root.keys
+    if all(node.text for node in commands.values()):  # a Procfile
+        for name, node in commands.items():
+            here = replace(base, name=printable(name), location=node.location)
+            yield from _script(here, iter([node] * bool(re.match(r"\S+ +-", node.text))), documents)
     done: set[Node] = set()
     for trail in base.document.trails:
         if any(node in done for _, node in trail):
@@ -203,12 +219,13 @@ def _expanded(
     result = node.saying(node.text)
 
     def value(match: re.Match[str]) -> str:
-        found = variables.get(match[match.lastindex or 0], Node(match[0]))
+        found = variables.get(name := match[match.lastindex or 0], Node(match[0]))
         budget.spend(len(found.text))  # variables that refer to each other grow exponentially
         result.problem = found.problem or result.problem
-        return found.text
+        result.written = node.written or node.text
+        return UNKNOWN + name if found.text == UNKNOWN else found.text  # the name says if it holds flags
 
-    result.text = pattern.sub(value, node.text)
+    result.text = pattern.sub(value, re.sub(r'("?)\$\{(\w+)\[[@*]\]\}\1', r"${\2}", node.text))
     return result
 
 
@@ -248,26 +265,55 @@ def _script(
 ) -> Iterator[Process]:
     """Yield the commands of a shell script. Every assignment is taken to be exported."""
     base, has_etcd = replace(base, variables=dict(base.variables), is_in_script=True), False
-    for line in lines:
-        command: list[Node] = []
-        for word in [*_words(_expanded(line, base.variables, base.document.budget)), Node(";")]:
-            if word.text.strip(";&|") or not word.text:
-                if not command and (assignment := _ASSIGNMENT.fullmatch(word.text)):
-                    base.variables[assignment[1]] = word.saying(assignment[2])
-                elif command or not _WRAPPER.fullmatch(basename(word.text)):
-                    command.append(word)
-                continue
-            if len(command) > 1 and command[0].text in (".", "source"):
-                _include(base, command[1].text, documents)
-            elif command:
-                here = replace(base, location=line.location if is_file else base.location)
-                for process in _command(replace(here, variables=dict(base.variables)), command, documents):
-                    has_etcd |= process.runs("etcd")
-                    is_prose = is_file and len(command) > 1 and not process.flags and not process.image
-                    yield from [] if is_prose else [process]
-            command = []
+    for command in _commands(lines, base.variables, base.document.budget):
+        if len(command) > 1 and command[0].text in (".", "source"):
+            _include(base, Entry(command[0].text, command[1]), documents)
+            continue
+        here = replace(base, location=command[0].location if is_file else base.location)
+        for process in _command(replace(here, variables=dict(base.variables)), command, documents):
+            has_etcd |= process.runs("etcd")
+            is_prose = is_file and len(command) > 1 and not process.flags and not process.image
+            yield from [] if is_prose else [process]
     if is_file and not has_etcd:
         yield from _environment(base)
+
+
+def _commands(lines: Iterator[Node], variables: dict[str, Node], budget: Budget) -> Iterator[list[Node]]:
+    """Yield the words of each command, and apply the assignments. Those of a branch are unknown after it."""
+    branches: list[set[str]] = []
+    array = ""  # the name of one whose parenthesis is open
+    for statement in (line.saying(text) for line in lines for text in _STATEMENT.findall(line.text)):
+        command, is_chained, chained = list[Node](), False, set[str]()
+        words = _words(_expanded(statement, variables, budget))
+        start = " ".join(word.text for word in words[:2]) + " "
+        if branches and re.match("(else|elif|fi|esac|done|;;) ", start):
+            _forget(branches[-1] if start.startswith(("el", ";")) else branches.pop(), variables)
+        branches += [set()] if re.match("((then|else|do) )?(if|case|for|while|until) ", start) else []
+        for word in [*words, Node(";")]:
+            if word.text and not word.text.strip(";&|"):
+                yield from [command] if command else []
+                command, is_chained = [], True
+            elif array:
+                variables[array].text += f" {word.text.removesuffix(')')}"
+                array *= not word.text.endswith(")")
+            elif not command and (assignment := _ASSIGNMENT.fullmatch(word.text)):
+                name, plus, value = assignment.groups()
+                if value.startswith("("):
+                    array, value = name * (not value.endswith(")")), " " + value.strip("()")
+                variables[name] = word.saying(variables.get(name, Node()).text * len(plus) + value)
+                (chained if is_chained else branches[-1] if branches else set()).add(name)
+            elif word.text.endswith(")") and (not command or command[0].text == "case"):  # its pattern
+                command = []
+            elif command or not _WRAPPER.fullmatch(basename(word.text)):
+                command.append(word)
+        _forget(chained, variables)
+
+
+def _forget(names: set[str], variables: dict[str, Node]) -> None:
+    while names:
+        node = variables[name := names.pop()]
+        problem = f"depends on a condition at line {node.location.line}; write the value out"
+        variables[name] = replace(node, text=UNKNOWN, problem=problem)
 
 
 def _command(base: Process, words: list[Node], documents: list[Document]) -> Iterator[Process]:
@@ -288,7 +334,7 @@ def _command(base: Process, words: list[Node], documents: list[Document]) -> Ite
 
 def _container(base: Process, words: list[Node], documents: list[Document]) -> Iterator[Process]:
     """Yield the process of `docker run`."""
-    base, rest = replace(base, variables={}, more_variables=""), iter(words)
+    base, rest = replace(base, variables={}, more_variables="", notes=()), iter(words)
     for word in rest:
         option, has_value, value = word.text.partition("=")
         if not option.startswith("-"):
@@ -298,7 +344,7 @@ def _container(base: Process, words: list[Node], documents: list[Document]) -> I
         if option in ("-e", "--env"):
             base.variables |= _pairs(Node(items=[word.saying(value)]))
         elif option == "--env-file":
-            _include(base, value, documents)
+            _include(base, Entry(option, word.saying(value)), documents)
 
 
 def _with_flags(process: Process, words: list[Node]) -> Process:
@@ -307,12 +353,13 @@ def _with_flags(process: Process, words: list[Node]) -> Process:
         name, equals, value = word.text.partition("=")
         if name.startswith("-"):
             node = word.saying(value if equals else following.text)
-            node.problem = node.problem if equals else following.problem
+            if not equals:
+                node.problem, node.written = following.problem, following.written
             process.flags.append(Entry(name, node, process.flag_style[1], is_bare=not equals))
-        elif _WHOLE_VARIABLE.fullmatch(word.text) and (not is_value or _OPTIONS.search(word.text[:100])):
+        elif _WHOLE_VARIABLE.fullmatch(word.text) and (not is_value or _MANY_FLAGS.search(word.text)):
             remedy = process.more_variables or "may be set by a variable; write the flags out"
-            process.more_flags = word.problem or remedy
-        is_value = name.startswith("-") and not equals
+            process.more_flags = re.sub("^comes from", "may be set in", word.problem) or remedy
+        is_value = name.startswith("-") and not equals and not _SWITCH.fullmatch(name)
     return process
 
 
@@ -349,14 +396,16 @@ def _environment(base: Process) -> Iterator[Process]:
         yield _with_flags(replace(base, executable=executable, installer="environment"), words)
 
 
-def _include(process: Process, path: str, documents: list[Document]) -> None:
+def _include(process: Process, path: Entry, documents: list[Document]) -> None:
     """Add the variables of an environment file, if the user has named it."""
     for document in documents:
-        if document.name == basename(path) and (variables := _dotenv(document)) is not None:
+        if document.name == basename(path.node.text) and (variables := _dotenv(document)) is not None:
             process.variables |= variables
             document.used = True
             return
     process.more_variables = process.more_variables or in_file(path)
+    if process.variables:
+        process.notes += (f"other values for the variables {in_file(path)}",)
 
 
 def _unit(base: Process, documents: list[Document]) -> Iterator[Process]:
@@ -366,7 +415,7 @@ def _unit(base: Process, documents: list[Document]) -> Iterator[Process]:
         if key == "Environment":
             base.variables |= _pairs(Node(items=_words(line.saying(value))))
         elif key == "EnvironmentFile" and value:
-            paths.append(value.lstrip("-"))
+            paths.append(Entry(key, Node(value.lstrip("-"))))
         elif key == "ExecStart":
             command = line.saying(value.lstrip("-@+!:"))
     for path in paths:  # they override Environment, wherever they stand
@@ -458,7 +507,8 @@ def _pod_variables(process: Process, container: Node, objects: Objects) -> None:
 def _service(process: Process, service: Node, documents: list[Document]) -> Iterator[Process]:
     def interpolated(node: Node) -> Node:
         """Compose takes `$NAME` from the caller's environment, and leaves `$$NAME` to the container."""
-        text = re.sub(r"\$(\$|\{[^{}]*\}|\w+)", lambda match: "$" if match[1] == "$" else UNKNOWN, node.text)
+        pattern = r"\$(?:(\$)|\{(\w*+)[^{}]*\}|(\w+))"
+        text = re.sub(pattern, lambda match: match[1] or UNKNOWN + (match[2] or match[3] or ""), node.text)
         problem = "depends on a variable; pass the output of `docker compose config`"
         return replace(node, text=text, problem=problem if "$" in node.text else "")
 
@@ -475,10 +525,13 @@ def _service(process: Process, service: Node, documents: list[Document]) -> Iter
     )
     process.variable_template = KEYED if service["environment"].keys else ASSIGNED
     for file in service["env_file"].each:
-        _include(process, file.text or file["path"].text, documents)
+        _include(process, Entry("env_file", file["path"] or file), documents)
     if service["extends"]:
         process.more_flags = "may be set in the extended service; pass the output of `docker compose config`"
-    process.variables |= {name: interpolated(node) for name, node in _pairs(service["environment"]).items()}
+    for name, node in _pairs(service["environment"]).items():
+        line = process.document.lines[node.location.line - process.document.location.line :][:1]
+        is_null = not node and not re.search("''|\"\"", "".join(line))  # it is taken from the caller
+        process.variables[name] = node.saying(UNKNOWN) if is_null else interpolated(node)
     yield from _command(process, words(service["entrypoint"]) + words(service["command"]), documents)
 
 
@@ -513,6 +566,8 @@ def _control_plane(base: Process, node: Node) -> Iterator[Process]:
         process = replace(base, name=executable, executable=executable, location=(block or node).location)
         block = block["local"] or block
         process.image = f":{block['imageTag'].text}" if block["imageTag"] else block["image"].text
+        process.variables = _pairs(block["extraEnvs"] or block["extra_env"])
+        process.variable_template = LISTED if block["extraEnvs"] else ASSIGNED
         if base.installer != "k3s" and not (block["external"] or block["external_urls"]):
             yield _with_arguments(process, block["extraArgs"] or block["extra_args"])
         elif base.installer == "k3s" and (
@@ -549,6 +604,6 @@ def _with_arguments(process: Process, arguments: Node) -> Process:
     if arguments:
         process.flag_style = ("", QUOTED if arguments.keys else LISTED if first.keys else ASSIGNED)
     process.flags = [Entry(name, node, process.flag_style[1]) for name, node in _pairs(arguments).items()]
-    if any(UNKNOWN in flag.name or "{{" in flag.name for flag in process.flags):
+    if any(re.search(rf"{UNKNOWN}|[${{]", flag.name) for flag in process.flags):
         process.more_flags = "may be set by a template; render it first"
     return process

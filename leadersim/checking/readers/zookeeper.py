@@ -64,7 +64,9 @@ def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]
         if any(re.match(r"(group|weight)\.", key) for key in found):
             draft.refuse("unsupported", "quorums of groups or weights are not simulated; only majorities are")
         entries = {key: Entry(name, found[name]) for key, (name, _) in SETTINGS.items() if name in found}
-        yield _read(draft, entries, servers, _PROPERTIES, ASSIGNED, {})
+        inserted = [f"{key}=" for key in found if key.startswith((UNKNOWN, "${"))]  # whole lines
+        elsewhere = "may be set by a template; render it first" if inserted else ""
+        yield _read(draft, entries, servers + inserted, _PROPERTIES, ASSIGNED, {}, elsewhere=elsewhere)
     for document in dynamic:
         if not document.used:
             draft = Draft("zookeeper", document.label, document.location, "ZooKeeper")
@@ -116,6 +118,8 @@ def _of_container(process: Process) -> Draft:
         draft.cluster = (process.location.file, len(servers))
     elif (listed and not servers) or (process.replicas or 0) > 1 or process.flag("servers"):
         servers, draft.members = [UNKNOWN], process.replicas
+        if not draft.members and (source := process.flag("servers") or process.variable(f"{prefix}SERVERS")):
+            draft.uncounted(source)
     if "zoo.cfg" in process.mounts or not (image or entries):
         return draft.refuse("unresolved", f"tickTime {in_file('zoo.cfg')}")
     template = process.variable_template
@@ -124,7 +128,9 @@ def _of_container(process: Process) -> Draft:
 
 def _count(draft: Draft, servers: list[str]) -> None:
     if any(re.search(rf"{UNKNOWN}|[${{%]", server.partition("=")[0]) for server in servers):
-        return  # a loop of a template
+        if servers != [UNKNOWN]:  # a loop of a template
+            draft.uncounted("the `server.N` lines")
+        return
     observers = sum(":observer" in server.lower() for server in servers)
     draft.members = max(1, len(servers) - observers)
     draft.cluster = draft.cluster or (frozenset(servers) if len(servers) > 1 else None)
