@@ -15,9 +15,17 @@ from pathlib import Path
 
 from leadersim.checking.election import Configuration, Location, Metrics
 from leadersim.checking.readers import etcd, hashicorp, kubernetes, unsupported, zookeeper
-from leadersim.checking.readers.documents import RENDER, UNKNOWN, Budget, Document, Unreadable, parse
-from leadersim.checking.readers.draft import merged
-from leadersim.checking.readers.processes import processes
+from leadersim.checking.readers.documents import (
+    RENDER,
+    UNKNOWN,
+    Budget,
+    Document,
+    Unreadable,
+    parse,
+    written_replicas,
+)
+from leadersim.checking.readers.draft import Draft, merged
+from leadersim.checking.readers.processes import Process, processes
 from sim.files import read_file
 
 READERS = (etcd.read, kubernetes.read, zookeeper.read, hashicorp.read, unsupported.read)
@@ -48,13 +56,14 @@ def read(paths: Iterable[str | os.PathLike[str]]) -> Configuration:
             errors[file].append(str(error))
     started = processes(documents, errors)
     drafts = [draft for reader in READERS for draft in reader(documents, started)]
+    _note_unread_replicas(drafts, documents)
     files = list(errors)
     drafts.sort(key=lambda draft: (files.index(draft.location.file), draft.location.line))
     useful = {draft.location.file for draft in drafts} | {found.location.file for found in metrics}
     useful |= {document.location.file for document in documents if document.used}
     for file in files:
         if file not in useful and not errors[file]:
-            errors[file].append(_nothing_in(file, documents))
+            errors[file].append(_nothing_in(file, documents, started))
     return Configuration(
         tuple(merged(drafts)), tuple(metrics), tuple(found[0] for found in errors.values() if found)
     )
@@ -80,10 +89,26 @@ def _text(path: str, file: str) -> str:
     return re.sub("\r\n?", "\n", text)
 
 
-def _nothing_in(file: str, documents: list[Document]) -> str:
+def _note_unread_replicas(drafts: list[Draft], documents: list[Document]) -> None:
+    trails = {trail[-1][1].location: found.outer + trail for found in documents for trail in found.trails}
+    for draft in drafts:
+        node = written_replicas(trails.get(draft.location, ()))
+        if draft.members is None and node and node.count is None:
+            draft.uncounted(f"the replica count (line {node.location.line})")
+
+
+def _nothing_in(file: str, documents: list[Document], started: list[Process]) -> str:
     files = (document for document in documents if document.location.file == file and not document.outer)
     if any(UNKNOWN in line for document in files for line in document.lines):
         return f"{file}: found no election in this template; {RENDER}"
+    if names := list(
+        dict.fromkeys(p.name for p in started if p.location.file == file and p.image and p.name)
+    ):
+        seen = ", ".join(names[:5]) + ", ..." * (len(names) > 5)
+        return (
+            f"{file}: found no election in the containers {seen}; if a program elects a leader by default, "
+            f"add --leader-elect to its arguments, or {kubernetes.WRITE_OUT}"
+        )
     return (
         f"{file}: found no election; pass a manifest or configuration of a Kubernetes controller, etcd, "
         "ZooKeeper, Consul, Vault or Nomad"

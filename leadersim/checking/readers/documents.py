@@ -29,14 +29,14 @@ _STATEMENT = re.compile(
     r"(?:\{%|<%(?!=)|%\{|\{\{(?=-? *(?:if|range|else|end)\b))[-~+ ]*+(\w*+)[^{}<>\n]*[}>]+"
 )
 _VARIABLE = re.compile(r"\$\{[^{}\n]*\}|\$\w+")
-_YAML = re.compile(r"""---|%YAML|- |\{\s*($|["}])|\[\s*($|\{)|["']?[\w./-]+["']?:(\s|$)""")
+_YAML = re.compile(r"""---|%YAML|- |\{\s*($|["}])|\[\s*($|\{)|(\{\s*)?["']?[\w./-]+["']?:(\s|$)""")
 _HCL = re.compile(
     r'^[ \t]*"?((storage|ha_storage|backend) +"?\w+"?\s*\{|(server|performance)"?[ =]*(\{|true|false)'
     r"|(bootstrap_expect|raft_prevote_disabled|raft_multiplier)\b)",
     re.MULTILINE,
 )
 _RELEVANT = re.compile(
-    r"(?i)leader.?elect|lease.?duration|election.timeout|heartbeat.interval|initial.cluster|tickTime|server\.\d"
+    r"(?i)leader.?elect|lease.?duration|renew.?deadline|election.timeout|heartbeat.interval|initial.cluster|tickTime|server\.\d"
     r'|ClusterConfiguration|_multiplier|bootstrap_expect|storage"?[ :{]+"|"server"|ExecStart|sentinel monitor'
     r"|containers:|ETCD_"
 )
@@ -167,10 +167,17 @@ def dotted(trail: Trail) -> str:
     return ".".join(dict.fromkeys(printable(key) for key, _ in trail if key))
 
 
-def replicas(trail: Trail) -> int | None:
+def written_replicas(trail: Trail) -> Node:
     """Return the replica count that is nearest to the end of a trail, as in Helm values."""
-    counts = (node[key] for _, node in reversed(trail) for key in ("replicas", "replicaCount"))
-    return next(filter(None, counts), Node()).count
+    nodes = [node for _, node in reversed(trail)]
+    if any(key == "sidecars" for key, _ in trail):  # those of a CSI driver run in its controller's pod
+        nodes += [node["controller"] for node in nodes]
+    return next(filter(None, (node[key] for node in nodes for key in ("replicas", "replicaCount"))), Node())
+
+
+def replicas(trail: Trail) -> int | None:
+    """Return that count, if it is a number."""
+    return written_replicas(trail).count
 
 
 def parse(document: Document, errors: list[str], depth: int = 0) -> Iterator[Document]:
@@ -327,6 +334,8 @@ def _pair_up(node: Node) -> None:
         if key.text != "<<":
             node.keys[key.text] = value
         for merged in value.each if key.text == "<<" else ():
+            if merged.text:  # it could add any setting
+                raise Unreadable(f"{key.location}: what is merged here is not in the file; write it out")
             for name, inherited in merged.keys.items():
                 node.keys.setdefault(name, inherited)
 

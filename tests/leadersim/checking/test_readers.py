@@ -191,7 +191,7 @@ FORMS = {
     ),
     "another lease": (
         pod("image: a, args: [--leader-elect, --cluster-lease-duration=40s]"),
-        "kubernetes 1 15000? 10000? 2000?",
+        "kubernetes 1 unresolved",
     ),
     "unknown timer": (pod("image: a, args: [--leader-election-ttl=40s]"), "kubernetes 1 unresolved"),
     "a guess that does not fit": (
