@@ -3,7 +3,7 @@ schema: 2
 name: answer-clock-drift
 description: The classic answer to clock drift is a lease with synchronised clocks. A clock that exceeds the drift bound causes split brain.
 duration: 90s
-protocol: {name: lock-server, nodes: 3, ttl: 10s, rate_bound: 1%}
+protocol: {name: lock-server, nodes: 3, ttl: 10s}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: external-store, rate: 10/s, work: 20ms}

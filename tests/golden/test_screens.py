@@ -79,7 +79,11 @@ expect: {same_term: 0}
         ("run-seeds", "run leader-dies.yaml --seeds 20"),
         ("run-vary", "run leader-dies.yaml --seeds 20 --vary protocol.nodes=3,5"),
         ("compare", "compare leader-dies.yaml --protocol raft,bully --seeds 100"),
-        ("tune", "tune leader-dies.yaml --vary protocol.election_timeout=[1s,2s],[2s,4s]"),
+        (
+            "tune",
+            "tune leader-dies.yaml --protocol etcd-cluster --set duration=20s --set faults.0.at=10s..12s "
+            "--vary protocol.election_timeout=1s,2s",
+        ),
     ],
 )
 def test_many_runs(
