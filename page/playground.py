@@ -43,7 +43,8 @@ TARGET = (
     "--only-binary=:all:",
 )
 PURE = ("annotated-types", "pydantic", "PyYAML", "simpy", "typing-extensions", "typing-inspection")
-UNUSED = {"tests", "testing", "random", "f2py", "fft", "ma", "polynomial", "v1", "cli", "sboms"}
+UNUSED = {"tests", "testing", "random", "f2py", "fft", "ma", "polynomial", "v1", "sboms"}
+UNUSED |= {"annual", "checking", "cli", "diagnosis", "fuzzing", "hosted"}
 """Folders that the page never imports. They make up a third of the size."""
 WAITING = """<main><div class="headline">
 <h1>Starting Python in your browser.</h1>
