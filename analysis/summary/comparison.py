@@ -230,7 +230,9 @@ class Comparison:
             return f"{_and(names)} tie{among}: no significant difference{runs} in {goal} ({value})."
         equals = [other for other in others if not self._is_worse(other, best[0], self.goal)]
         avoided = [t for other in equals for t in _topics(other) if t not in _topics(best[0])]
-        if not others:
+        if not others and any(summary.status == "pass" for summary in group if summary not in best):
+            why = f"is the only one that can be ranked; {goal} {value} in {self._runs:,} runs"
+        elif not others:
             why = f"is the only one that passes and recovers in all {self._runs:,} runs; {goal} {value}"
         elif avoided and not (self.goal == "failed_writes" and avoided == ["failed requests"]):
             why = f"ties in {goal} ({value}), but has no {avoided[0]}"

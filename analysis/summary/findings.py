@@ -362,7 +362,8 @@ class _Writer:
             text += f", {per_run:.0f} times per run" * (per_run >= 1.5)
         elif count > 1:
             cause = worst.label.partition(" ")[2]
-            text = f"{count:,} outages; the longest, {cause}, lasted {self._up_to(longest)}"
+            noun = "failovers" if all(row["kind"] == "failover" for row in rows) else "outages"
+            text = f"{count:,} {noun}; the longest lasted {self._up_to(longest)}, {cause}"
         else:
             is_same = any(row["kind"] == "interruption" for row in rows)
             text = f"{worst.label}: {self._up_to(longest)}"
@@ -438,9 +439,8 @@ class _Writer:
             )
             if worst["exceeded_by"]:
                 tolerated = f"with a {name} of at most {limit}" if assumed else f"without any {name}"
-                text = (
-                    f"{summary.protocol} is only safe {tolerated}; it was {measured} ({worst['worst_of']})."
-                )
+                largest = f"the largest was {measured} ({worst['worst_of']})"
+                text = f"{summary.protocol} is only safe {tolerated}; {largest}."
                 yield Finding("margin", text, worst["seed"])
             elif worst["bound"] != "delay" or worst["measured"] >= assumed / 10:  # every run has some delay
                 used.append(f"{name} {measured} (limit {limit})")

@@ -232,7 +232,7 @@ class _Text:
         """Return a sentence that names the necessary faults."""
         necessary = self.diagnosis.necessary
         if not self._faults:
-            return f"It takes no fault to get {self.failure}: {self._frequency()}."
+            return f"It takes no injected fault to get {self.failure}: {self._frequency()}."
         if not necessary:
             return f"No single fault explains {self.failure}: {self._frequency()}."
         causes = [self._named(ablation, " or the ") for ablation in necessary]
