@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 import sys
 from pathlib import Path
 
@@ -16,6 +17,11 @@ collect_ignore_glob = ["data/results/*"]  # inputs of tests; many of them do not
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False
 os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(ROOT / ".cache" / "hypothesis"))
+
+# A background job or nohup ignores these, and so would the programs that tests start and then interrupt.
+for name in {"SIGHUP", "SIGINT", "SIGQUIT"} & signal.Signals.__members__.keys():
+    if signal.getsignal(signal.Signals[name]) == signal.SIG_IGN:
+        signal.signal(signal.Signals[name], signal.default_int_handler)
 
 # The same examples every time, so that a red test is red for everybody; `make soak` looks for new ones.
 settings.register_profile("fixed", derandomize=True, deadline=None)

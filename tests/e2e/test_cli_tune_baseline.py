@@ -56,6 +56,15 @@ def test_tune_finds_the_fastest_timeout_that_passes(folder: Path) -> None:
     assert "No failure in 100 runs can still mean one in 28" in done.stdout
 
 
+def test_tune_does_not_say_that_a_setting_failed_if_it_only_was_not_tested(folder: Path) -> None:
+    """With the longer timeout, the first leader comes after more than half of the run."""
+    timeouts = "protocol.election_timeout=[100ms,200ms],[2100ms,2200ms]"
+    options = ("--set", "duration=4s", "--set", "faults=[]", "--seeds", "30")
+    headline = leadersim(folder, "tune", "toy.yaml", "--vary", timeouts, *options).stdout.splitlines()[0]
+
+    assert headline.startswith("Use election_timeout=[100ms,200ms]: it is the only one that can be ranked")
+
+
 def test_tune_does_not_advise_after_few_runs(folder: Path) -> None:
     """It says how many it needs; exit code 3. Where nothing passes, it is 1."""
     few, hopeless = tune(folder, "--seeds", "20", "--json"), tune(folder, "--set", "expect.leader_changes=9")
