@@ -336,11 +336,9 @@ class _Writer:
         if sentences:
             # One run in twenty may be unlucky enough to have no leader yet when a fault strikes.
             is_void = bool(missed) or self._none_struck or len(slow) > summary.runs // 20
-            seed, topics = (
-                missed[0]["seed"] if missed else _highest(slow),
-                ("faults tested nothing",) * is_void,
-            )
-            yield Finding("untested", " ".join(sentences), seed, is_void, topics)
+            seed = missed[0]["seed"] if missed else _highest(slow)
+            topic = "faults tested nothing" if missed or self._none_struck else "late first leader"
+            yield Finding("untested", " ".join(sentences), seed, is_void, (topic,) * is_void)
 
     def outages(self) -> Iterator[Finding]:
         rows = self._summary.rows("outages")

@@ -57,12 +57,13 @@ def test_tune_finds_the_fastest_timeout_that_passes(folder: Path) -> None:
 
 
 def test_tune_does_not_say_that_a_setting_failed_if_it_only_was_not_tested(folder: Path) -> None:
-    """With the longer timeout, the first leader comes after more than half of the run."""
-    timeouts = "protocol.election_timeout=[100ms,200ms],[2100ms,2200ms]"
-    options = ("--set", "duration=4s", "--set", "faults=[]", "--seeds", "30")
-    headline = leadersim(folder, "tune", "toy.yaml", "--vary", timeouts, *options).stdout.splitlines()[0]
+    """With the longer timeout, the first election takes over a third of the run."""
+    timeouts = "protocol.election_timeout=[100ms,200ms],[1500ms,2s]"
+    options = ("--set", "duration=4s", "--set", "faults=[]")
+    lines = leadersim(folder, "tune", "toy.yaml", "--vary", timeouts, *options).stdout.splitlines()
 
-    assert headline.startswith("Use election_timeout=[100ms,200ms]: it is the only one that can be ranked")
+    assert lines[0].startswith("Use election_timeout=[100ms,200ms]: it is the only one that can be ranked")
+    assert lines[1] == "Late first leader: election_timeout=[1500ms,2s]."
 
 
 def test_tune_does_not_advise_after_few_runs(folder: Path) -> None:
