@@ -23,6 +23,7 @@ Example:
 from __future__ import annotations
 
 import sys
+from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
@@ -168,16 +169,21 @@ _REPLACEMENTS = {
 __all__ = [*_HOMES]
 
 
+@cache
+def _home(name: str) -> object:
+    """Import and return the module that defines a public name."""
+    import_module("leadersim.errors")  # gives the exceptions their public module name
+    home = _HOMES[name]
+    if find_spec(f"leadersim.{home.split('.')[1]}") is None:
+        home = home.removeprefix("leadersim.")  # in a checkout, that package is beside this one
+    # Unlike getattr, `fromlist` also finds a submodule that has not been imported yet.
+    return __import__(home, fromlist=[name])
+
+
 def _resolve(name: str) -> Any:
     """Import and return a public name."""
     if name in _HOMES:
-        import_module("leadersim.errors")  # gives the exceptions their public module name
-        home = _HOMES[name]
-        if find_spec(f"leadersim.{home.split('.')[1]}") is None:
-            home = home.removeprefix("leadersim.")  # in a checkout, that package is beside this one
-        # Unlike getattr, `fromlist` also finds a submodule that has not been imported yet.
-        globals()[name] = getattr(__import__(home, fromlist=[name]), name)
-        return globals()[name]
+        return getattr(_home(name), name)
     if name in _SUBMODULES:
         return import_module(f"leadersim.{name}")
     if name == "__version__":

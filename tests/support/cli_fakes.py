@@ -147,11 +147,12 @@ def install(
 ) -> None:
     """Let the commands find these scenarios, whatever they look for, and run them so."""
     files = {Path(f"{number}-{each.name}.yaml"): each for number, each in enumerate(scenarios)}
+    # First, because this imports a module that would keep the replaced `load` for good.
+    patch.setattr("leadersim.runner.single.run", lambda scenario, seed, trace: execute(scenario, seed))
     patch.setattr("sim.scenario.find", lambda arguments: list(files))
     patch.setattr(
         "leadersim.loading.load", lambda path, overrides=(), protocol=None, trusted=True: files[path]
     )
-    patch.setattr("leadersim.runner.single.run", lambda scenario, seed, trace: execute(scenario, seed))
 
 
 def words(command: str) -> list[str]:

@@ -97,6 +97,7 @@ ALLOWED = {
     "sim/hosted/isolation.py": {"time.tzset"},
     "sim/hosted/process.py": {"time.timezone", "time.altzone"},
     "sim/hosted/servers": {"datetime.datetime.now", "time.monotonic", "uuid.uuid4"},
+    "sim/hosted/writes.py": {"id"},  # only to drop duplicates from an ordered list
 }
 # It replaces all of them for the services that it runs, and has to name them.
 ANSWERS = "sim/hosted/stdlib_patches.py"
