@@ -836,6 +836,7 @@ NOTES: dict[str, tuple[str, ...]] = {
     # The replicated log. Entries are `Entry` objects, and indices start at 1.
     "appended": ("prev_index", "prev_term", "entries"),  # to the node's log, after prev_index
     "truncated": ("from_index",),  # the entries from this index on were removed
+    "acknowledged": ("server", "index"),  # the leader now counts that server's copy of its log up to index
     "committed": ("index", "term"),  # commit index, and the term of the node that reports it
     "applied": ("first_index", "entries"),  # to the state machine, in order
     "restored": ("index", "term"),  # the state machine was replaced by a snapshot up to index
@@ -848,6 +849,7 @@ NOTES: dict[str, tuple[str, ...]] = {
     "znode_created": ("path", "session"),  # an ephemeral node of that session
     "znode_removed": ("path", "session", "deleted"),  # deleted: explicitly, not by expiry
     "session_renewed": ("session", "length"),  # the leader extended it to `length` ns from now
+    "session_inherited": ("session", "length"),  # a new leader lets it last for `length` ns from now
     "session_expired": ("session",),  # the leader found it expired, and will close it
     # The process detected that the condition of a guarantee (`ProtocolSpec.conditions`) no longer holds.
     "condition_broken": ("property",),

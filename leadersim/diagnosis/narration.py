@@ -49,9 +49,10 @@ _NOTES = {
     "truncated": "truncates its log from index {0}",
     "restored": "restores a snapshot up to index {0}",
     "session_renewed": "renews session {0} for {1}",
+    "session_inherited": "gives session {0} another {1}",
     "session_expired": "finds session {0} expired",
 }
-SILENT_NOTES = ("appended", "term_seen", "leader_known", "acquiring")
+SILENT_NOTES = ("appended", "acknowledged", "term_seen", "leader_known", "acquiring")
 """Notes that are not shown, because the writes and messages of the same step say the same."""
 
 

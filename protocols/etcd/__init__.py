@@ -8,13 +8,17 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from protocols.api import Process, ProtocolSpec, Role
+from protocols.api import Assumptions, Process, ProtocolSpec, Role
 from protocols.etcd.election import BlindPut, Contender, KeyPerNode
-from protocols.etcd.parameters import PRESETS, EtcdParameters, check, conditions, notices
+from protocols.etcd.parameters import PRESETS, EtcdParameters, check, conditions, lessor_conditions, notices
 from protocols.etcd.service import EtcdService
 from protocols.etcd.store import EtcdMachine
 from protocols.lease.base import EmptyStorage
 from protocols.raft import WITHOUT_TCP, server_role
+
+
+def _naive_conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
+    return {"token_order": None, **lessor_conditions(parameters)}
 
 
 def make_spec(
@@ -43,7 +47,7 @@ def make_spec(
         exclusive_leadership=exclusive,
         presets=PRESETS,
         guarantees=("session_lifetime",),
-        conditions=(lambda parameters: {"token_order": None}) if exclusive else conditions,
+        conditions=_naive_conditions if exclusive else conditions,
     )
 
 

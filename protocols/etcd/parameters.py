@@ -204,7 +204,13 @@ def conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
         clock_rate_ppm=round(parameters.rate_bound * 1_000_000), pause_ns=parameters.pause_bound
     )
     guarantees = {"exclusive_leadership": bounds if exclusive else None, **service_conditions(parameters)}
+    guarantees |= lessor_conditions(parameters)
     return guarantees | ({"convergence": None} if _batches_end_sessions(parameters) else {})
+
+
+def lessor_conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
+    """Return the guarantee that lapses if a renewal overtakes a checkpoint; see `Lessor._renew`."""
+    return {"session_lifetime": Assumptions()} if parameters.lease_checkpoint_interval else {}
 
 
 def _batches_end_sessions(parameters: EtcdParameters) -> bool:

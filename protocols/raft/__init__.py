@@ -62,7 +62,7 @@ def make_spec(
         presets=PRESETS,
         # Each of these switches imitates a product, whereas the paper's algorithm has no TCP to miss.
         loss_notice=lambda raft: WITHOUT_TCP if raft.tick or raft.polled_contact or raft.idle_timeout else "",
-        guarantees=("term_origin", "answer_origin", "needless_truncation"),
+        guarantees=("term_origin", "answer_origin", "needless_truncation", "durable_acknowledgement"),
         conditions=conditions,
     )
 

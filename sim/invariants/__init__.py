@@ -51,6 +51,7 @@ OPT_IN: tuple[type[Invariant], ...] = (
     leadership.AnswerOrigin,
     log.SameMembers,
     log.NeedlessTruncation,
+    log.DurableAcknowledgement,
     sessions.PrimaryOrder,
     sessions.EphemeralLifetime,
     sessions.SessionLifetime,

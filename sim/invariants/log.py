@@ -293,6 +293,27 @@ def _holds(log: ReplicatedLog | None, index: int, entry: Entry) -> bool:
     return index < log.first_index or same_entry(log.entry(index), entry)
 
 
+class DurableAcknowledgement(Invariant):
+    """A leader counts only the entries that a server has on its disk (Raft §5.3, Figure 2).
+
+    A leader never sends such entries again, so a server that loses them in a crash stays behind. That needs
+    a crash at the right moment, so the disk is checked directly. A server that has moved to a newer term may
+    have replaced the entries since it replied.
+    """
+
+    name = "durable_acknowledgement"
+
+    def acknowledged(self, node: str, server: str, index: int) -> None:
+        """Check that the log on the server's disk reaches `index`."""
+        log = self.view.durable_log(server)
+        if log is None or index <= log.last_index:
+            return
+        vote = self.view.durable_vote(server)
+        if vote is None or vote[0] <= self.history.leading.get(node, 0):
+            evidence = f"{node} counts index {index} as saved by {server}, which has saved {log.last_index}"
+            self.violated((node, server), (node, server), evidence)
+
+
 class DurableTerm(Invariant):
     """The term on a server's disk is at least that of the last entry on its disk (Raft §5.1, Figure 2).
 

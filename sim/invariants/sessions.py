@@ -106,11 +106,12 @@ class EphemeralLifetime(Invariant):
 
 
 class SessionLifetime(Invariant):
-    """A leader never expires a session early, and never renews a session that it has expired.
+    """No leader ends a session before its deadline, or renews a session that it has expired.
 
     Clients rely on both (Gray and Cheriton, "Leases", SOSP 1989). Such a bug only rarely makes two clients
-    lead, so the server is checked directly, against its own monotonic clock however much that drifts. Each
-    new leader starts afresh, because an expiry may have been lost with the previous leader.
+    lead, so the server is checked directly, against its own monotonic clock however much that drifts. A new
+    leader owes each session the time that remains on its predecessor's clock. It may renew a session that
+    its predecessor found expired, because that decision may have been lost.
     """
 
     name = "session_lifetime"
@@ -119,10 +120,26 @@ class SessionLifetime(Invariant):
         super().__init__(history, report)
         # The deadline of each session, by leader. None means that the session has expired.
         self._deadlines: defaultdict[str, dict[int, int | None]] = defaultdict(dict)
+        self._newest: tuple[int, str] | None = None  # the term and name of the newest leader
 
     def service_led(self, node: str, term: int) -> None:
-        """Forget the deadlines from the node's earlier leaderships."""
-        self._deadlines[node] = {}
+        """Move the deadlines of the previous leader to the new leader's clock."""
+        inherited: dict[int, int | None] = {}
+        if self._newest is not None and self._newest[0] < term:
+            previous = self._newest[1]
+            offset = self.view.clock(node) - self.view.clock(previous)
+            inherited = {key: at + offset for key, at in self._deadlines[previous].items() if at is not None}
+        self._deadlines[node] = inherited
+        self._newest = max(self._newest or (term, node), (term, node))
+
+    def session_inherited(self, node: str, session: int, duration: int) -> None:
+        """Check that the new leader's deadline is not earlier than the one that the client was given."""
+        deadline, planned = self._deadlines[node].get(session), self.view.clock(node) + duration
+        if deadline is not None and planned < deadline:
+            evidence = (
+                f"the new leader {node} shortened session {session} by {(deadline - planned) / 1e9:.3g} s"
+            )
+            self.violated((node, session), (node,), evidence)
 
     def session_renewed(self, node: str, session: int, duration: int) -> None:
         """Check that the session has not expired, and record its new deadline."""

@@ -216,7 +216,11 @@ def test_leaders_2_a_command_is_appended_and_answered_when_it_is_applied() -> No
 
     assert [e.to for e in asked + own + second if isinstance(e, Sent) and e.to == "c1"] == []
     assert [(e.to, e.message.outcome) for e in third if isinstance(e, Sent)] == [("c1", "ok")]
-    assert notes(third) == [("committed", 2, 1), ("applied", 2, (raft.log.entry(2),))]
+    assert notes(third) == [
+        ("acknowledged", "n3", 2),
+        ("committed", 2, 1),
+        ("applied", 2, (raft.log.entry(2),)),
+    ]
 
 
 def test_leaders_3_a_follower_gets_what_it_lacks_from_next_index_on() -> None:

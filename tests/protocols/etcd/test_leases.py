@@ -6,11 +6,13 @@ from typing import Any
 
 import pytest
 
+from leadersim import run
 from protocols.api import MS
 from protocols.etcd.leases import Lease, Lessor
 from protocols.etcd.messages import LeaseCheckpoint, LeaseRevoke
 from protocols.etcd.parameters import EtcdParameters
-from protocols.testing import RecordingHost
+from protocols.testing import Noted, RecordingHost
+from sim.trace import records
 from tests.support.etcd import EtcdBench, S
 
 
@@ -58,6 +60,33 @@ def test_new_primary_gives_every_lease_its_ttl_and_more() -> None:
 def test_new_primary_goes_on_from_a_checkpoint() -> None:
     """The remaining time that was replicated counts in place of the TTL."""
     assert Primary(remaining_ns=3 * S).lessor.expiry[7] == 4 * S
+
+
+def test_leader_becomes_primary_after_its_first_commit() -> None:
+    """A commit takes one round trip, and only then has the leader applied all earlier checkpoints."""
+    protocol = {"name": "etcd-election", "nodes": 1}
+    faults = [{"at": "5s", "crash": "service leader"}]
+    case = {"duration": "10s", "protocol": protocol, "network": {"latency": "20ms"}, "faults": faults}
+    result = run(case, trace="full")
+    elected = [record for record in result.records if type(record) is records.ServiceLed][-1]
+    [promoted] = [note for note in result.details if getattr(note, "note", "") == "session_inherited"]
+
+    assert promoted.at_ns - elected.at_ns >= 40 * MS
+
+
+@pytest.mark.parametrize("applied", [False, True])
+def test_renewal_that_overtakes_a_checkpoint_voids_the_guarantees(applied: bool) -> None:
+    """Renew looks only at the applied checkpoint. One that is still being replicated stays in force."""
+    made = Primary(lease_checkpoint_interval=2 * S)
+    made.lessor.revoked(8)
+    assert made.scan_at(4 * S) == [LeaseCheckpoint(((7, 7 * S),))]
+    for remaining_ns in (7 * S, 0) if applied else ():  # the checkpoint, and the entry that clears it
+        made.leases[7].remaining_ns = remaining_ns
+        made.lessor.recorded(7)
+    made.lessor.renew(7, lambda _: None)
+    notes = [effect.kind for effect in made.host.effects if isinstance(effect, Noted)]
+
+    assert ("session_renewed" in notes, "condition_broken" in notes) == (True, not applied)
 
 
 def test_expired_lease_is_revoked_again_only_after_the_retry_interval() -> None:

@@ -9,6 +9,7 @@ from sim.invariants.base import Invariant
 from sim.invariants.log import (
     CommitOnQuorum,
     CommittedImmutable,
+    DurableAcknowledgement,
     DurableTerm,
     LeaderAppendOnly,
     LeaderCompleteness,
@@ -44,6 +45,12 @@ SAVED: list[Event] = [
 ]
 
 BROKEN: dict[str, Broken] = {
+    "a leader counts an entry that is only in a follower's memory": (
+        DurableAcknowledgement,
+        [("led", "n1", 1), *SAVED, ("acknowledged", "n1", "n2", 3)],
+        ("n1", "n2"),
+        "n1 counts index 3 as saved by n2, which has saved 2",
+    ),
     "a follower removes what it has acknowledged to its present leader": (
         NeedlessTruncation,
         [*SAVED, ("truncated", "n2", 2)],
@@ -367,6 +374,11 @@ LEGAL: dict[str, tuple[type[Invariant], list[Event]]] = {
     "a follower does in a later term": (
         NeedlessTruncation,
         [*SAVED, ("term_seen", "n2", 2), ("truncated", "n2", 2)],
+    ),
+    "a leader counts what is saved": (DurableAcknowledgement, [*SAVED, ("acknowledged", "n1", "n2", 2)]),
+    "a reply arrives after its sender has followed a newer leader": (
+        DurableAcknowledgement,
+        [("led", "n1", 1), *SAVED, ("vote", "n2", 2, None), ("acknowledged", "n1", "n2", 3)],
     ),
     "a follower drops what it has not saved": (NeedlessTruncation, [*SAVED, ("truncated", "n2", 3)]),
     "a leader that crashed does": (LeaderAppendOnly, former_leader("crashed", "n1")),

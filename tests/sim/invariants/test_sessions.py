@@ -104,6 +104,8 @@ def test_ephemeral_lifetime_fires(events: list[Event]) -> None:
 
 
 RENEWED, EXPIRED = ("session_renewed", "s1", 7, 50), ("session_expired", "s1", 7)
+TAKEOVER = [("clock", "s1", 120), ("clock", "s2", 1000), ("service_led", "s2", 2)]
+"""s2 takes over when 30 ns remain, so the session lasts until 1030 on its clock."""
 
 
 @pytest.mark.parametrize(
@@ -113,11 +115,22 @@ RENEWED, EXPIRED = ("session_renewed", "s1", 7, 50), ("session_expired", "s1", 7
         ([("clock", "s1", 150), EXPIRED, RENEWED], ["s1 renewed session 7, which had expired"]),
         ([("clock", "s1", 150), EXPIRED, EXPIRED], []),  # it tries again to close it
         ([("clock", "s1", 150), EXPIRED, ("service_led", "s1", 2), RENEWED], []),
+        ([*TAKEOVER, ("session_inherited", "s2", 7, 30)], []),
+        (
+            [*TAKEOVER, ("session_inherited", "s2", 7, 29)],
+            ["the new leader s2 shortened session 7 by 1e-09 s"],
+        ),
+        ([*TAKEOVER, ("clock", "s2", 1030), ("session_expired", "s2", 7)], []),
+        (
+            [*TAKEOVER, ("clock", "s2", 1028), ("session_expired", "s2", 7)],
+            ["s2 expired session 7 2e-09 s early"],
+        ),
+        ([*TAKEOVER, ("service_led", "s3", 1), ("session_expired", "s3", 7)], []),  # of an older term
         ([("session_expired", "s2", 7), RENEWED], []),  # a deposed leader can close nothing
     ],
 )
 def test_a_session_lasts_as_long_as_its_leader_said(events: list[Event], evidence: list[str]) -> None:
     """It was renewed at 100 for 50."""
-    found = replay((SessionLifetime,), [("clock", "s1", 100), RENEWED, *events])
+    found = replay((SessionLifetime,), [("service_led", "s1", 1), ("clock", "s1", 100), RENEWED, *events])
 
     assert [said for _, _, said in found] == evidence

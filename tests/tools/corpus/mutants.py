@@ -35,7 +35,6 @@ WHY_NOT: dict[str, str] = {
     "E15": "harmless; a contender makes no other key before its resignation is answered",
     "E16": "harmless; each change wakes all that wait, which costs messages",
     "E19": "a lease that ends early costs leaders, and the fuzzer does not check how often they change",
-    "E20": "rare; it needs a long TTL with checkpoints, and both leaders must fail just after a renewal",
     "K08": "harmless; the others wait until the lease is over",
     "R15": "harmless; the next acknowledgement repairs it",
     "R16": "rare; a follower must have entries of its own beyond those that a short message brings",
