@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from sim.faults import Fault
+    pass
 
 WIDTH = 80
 FENCE_IT = "Let the store check fencing tokens: --set workload.fenced=true"
@@ -26,17 +26,6 @@ def wrapped(text: str, indent: str = "") -> str:
 # Faults ---------------------------------------------------------------------------------------------
 
 # The functions below import the fault classes late, so that `--help` starts without pydantic.
-
-
-def after(cause: str, faults: Iterable[Fault]) -> str:
-    """Return the cause of an outage as a noun phrase, such as "a crash".
-
-    `cause` is the name of one of `faults`, "fault" if several kinds were involved, or "" if none was.
-    """
-    from sim.faults.base import with_article
-
-    nouns = {fault.name: fault.noun for fault in faults}
-    return with_article(nouns.get(cause, cause)) if cause else "a loss without a fault"
 
 
 def phrase(entry: Mapping[str, Any]) -> str:

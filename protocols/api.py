@@ -859,9 +859,6 @@ NOTES: dict[str, tuple[str, ...]] = {
 # Admin commands ---------------------------------------------------------------------------------
 
 
-Operation = Literal["transfer", "members"]
-
-
 @message
 class TransferLeadership:
     """Admin command to hand over the leadership (Ongaro's dissertation, §3.10).

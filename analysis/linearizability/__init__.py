@@ -2,8 +2,8 @@
 
 Typical use::
 
-    (line,) = read_histories(file, "history.jsonl")
-    result = check(line.history)
+    (history,) = read_histories(file, "history.jsonl")
+    result = check(history)
 
 The verdict is "linearizable", "not", or "unknown" if the budget runs out. `history` defines operations and
 models, `reading` loads histories, `windows` preprocesses them, `search` looks for a linearization, and

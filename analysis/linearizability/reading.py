@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any, Final
 
 import sim.trace.records
@@ -26,17 +26,9 @@ from sim.trace.records import Record
 _MISSING: Final = object()
 
 
-@dataclass(frozen=True, slots=True)
-class Line:
-    """A history and its line number in the file, starting at 1."""
-
-    number: int
-    history: History
-
-
 def read_histories(
     lines: Iterable[str], name: str, model: str | None = None, conventions: Conventions = PORCUPINE
-) -> list[Line]:
+) -> list[History]:
     """Parse one history from each line, skipping empty lines.
 
     A line is a JSON object `{id, model, init, linearizable, ops}`. An operation is `{proc, f, arg, ret,
@@ -57,7 +49,7 @@ def read_histories(
         if not text.strip():
             continue
         try:
-            histories.append(Line(number, _history(_parse(text), f"line {number}", model, conventions)))
+            histories.append(_history(_parse(text), f"line {number}", model, conventions))
         except HistoryError as error:
             raise HistoryError(f"{name}:{number}: {error}") from None
     return histories

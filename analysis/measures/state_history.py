@@ -153,7 +153,7 @@ class _Nodes:
         if node not in cluster.running:
             return "paused"
         leads = node in cluster.leader_terms or node in cluster.service_leaders
-        if cluster.why_cannot_lead(node) == "partition":
+        if cluster.is_partitioned(node):
             return "leader, partitioned" if leads else "partitioned"
         if leads:
             return "leader" if node in cluster.leader_terms else "service leader"

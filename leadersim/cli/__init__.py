@@ -171,13 +171,13 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
     sys.exit(code)
 
 
-def status(arguments: Sequence[str], command: click.Command = cli) -> int:
-    """Run the command line, or another click command with the same error handling; return the exit code."""
+def status(arguments: Sequence[str]) -> int:
+    """Run the command line and return the exit code."""
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="replace")  # print "?" for characters that the terminal lacks
     try:
-        code = _invoke(list(arguments), command)
+        code = _invoke(list(arguments))
         sys.stdout.flush()
     except BrokenPipeError:
         discard(sys.stdout)
@@ -229,13 +229,13 @@ def report_exception(replay: str = "") -> Exit:
     return code
 
 
-def _invoke(arguments: list[str], command: click.Command) -> int:
-    """Invoke a command, bypassing click's `main`, which exits with 1 on an interruption and on a crash."""
+def _invoke(arguments: list[str]) -> int:
+    """Invoke `cli`, bypassing click's `main`, which exits with 1 on an interruption and on a crash."""
     if "_LEADERSIM_COMPLETE" in os.environ:
         cli.main(arguments, prog_name="leadersim")  # prints the completions and exits
     try:
-        with printing_notices(), command.make_context(command.name, arguments) as context:
-            return int(command.invoke(context) or Exit.PASS)
+        with printing_notices(), cli.make_context(cli.name, arguments) as context:
+            return int(cli.invoke(context) or Exit.PASS)
     except click.exceptions.Exit as exit_request:
         return exit_request.exit_code
     except click.Abort:

@@ -12,7 +12,7 @@ _COMMANDS = {
     "run": ("sim", "simulate", "test", "start"),
     "run --seeds N": ("sweep", "bench", "benchmark", "measure"),
     "run --seed N": ("replay",),
-    "run --dry-run": ("validate", "check", "lint"),
+    "run --dry-run": ("validate", "lint"),
     "run --save-baseline FILE": ("baseline",),
     "compare": ("diff",),
     "tune": ("optimise", "optimize"),

@@ -7,16 +7,9 @@ them. `loading` applies overrides and reports every error with its line and colu
 
 from __future__ import annotations
 
-from sim.errors import Problem, ScenarioError
+from sim.errors import ScenarioError
 from sim.faults import Fault
 from sim.scenario.loading import find, library
 from sim.scenario.model import Scenario
 
-__all__ = [
-    "Fault",
-    "Problem",
-    "Scenario",
-    "ScenarioError",
-    "find",
-    "library",
-]
+__all__ = ["Fault", "Scenario", "ScenarioError", "find", "library"]

@@ -162,21 +162,13 @@ class State:
     def _connected_servers(self, node: str) -> set[str]:
         return {server for server in self.servers if self._connected(node, server)}
 
-    def why_cannot_lead(self, node: str) -> str:
-        """Return why `node` cannot lead, or "" if it can.
-
-        The reasons are "crash", "pause", "partition" (cut links separate it from a majority) and "quorum"
-        (too many servers are down for a majority).
-        """
-        if node not in self.live:
-            return "crash"
-        if node not in self.running:
-            return "pause"
+    def is_partitioned(self, node: str) -> bool:
+        """Return whether cut links, and not failed servers, keep a running node from a majority."""
         if self.has_quorum(node):
-            return ""
+            return False
         if node not in self._servers and not self.independent:
-            return "partition" if any(map(self.has_quorum, self.servers)) else "quorum"
-        return "quorum" if self._is_majority(self._connected_servers(node)) else "partition"
+            return any(map(self.has_quorum, self.servers))
+        return not self._is_majority(self._connected_servers(node))
 
     def has_partial_partition(self) -> bool:
         """Return whether a link is cut in one direction only, or between two nodes that a third connects."""

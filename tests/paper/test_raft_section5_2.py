@@ -20,8 +20,6 @@ from tests.support.raft import (
     vote,
 )
 
-ALL = ("n1", "n2", "n3", "n4", "n5")
-
 
 def roles(bench: RaftBench) -> list[str]:
     """Return the roles of all servers, in order."""

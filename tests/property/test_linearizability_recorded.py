@@ -19,7 +19,7 @@ def recorded(name: str) -> tuple[History, ...]:
     path = FOLDER / name
     if not path.is_file():
         pytest.skip(f"the recorded histories ({name}) are not here; they are not part of the repository")
-    return tuple(line.history for line in read_histories(path.read_text("utf-8").splitlines(), name))
+    return tuple(read_histories(path.read_text("utf-8").splitlines(), name))
 
 
 @pytest.mark.parametrize("name", FILES)

@@ -91,12 +91,11 @@ def history(
 def _read(path: Path, model: str | None, conventions: Conventions) -> list[History]:
     try:
         with path.open(encoding="utf-8") as file:
-            lines = linearizability.read_histories(file, str(path), model, conventions)
+            return linearizability.read_histories(file, str(path), model, conventions)
     except OSError as error:
         raise UserError(f"{path}: {error.strerror or error}") from None
     except UnicodeDecodeError as error:
         raise UserError(f"{path}: not UTF-8: {error.reason} at byte {error.start}") from None
-    return [line.history for line in lines]
 
 
 def _judge(history: History, check: Check) -> tuple[Exit, str]:

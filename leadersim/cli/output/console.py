@@ -9,7 +9,7 @@ import os
 import re
 import shutil
 import sys
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import chdir
 from dataclasses import dataclass
 from difflib import get_close_matches
@@ -298,18 +298,3 @@ def drawn(parts: Iterable[object], look: Look, width: int = 10_000) -> str:
     for part in parts:
         console.print(part)
     return "".join(f"{line.rstrip()}\n" for line in buffer.getvalue().splitlines())
-
-
-def columns(head: Sequence[str], rows: Iterable[Sequence[str]], look: Look) -> str:
-    """Return an aligned table. Trailing columns are dropped until it fits, but two are always kept."""
-    lines = [head, *rows]
-    widths = [max(len(line[i]) for line in lines) for i in range(len(head))]
-    while sum(widths) + 2 + 3 * (len(widths) - 1) > look.width and len(widths) > 2:
-        widths.pop()
-    texts = [
-        "  "
-        + "   ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=False)).rstrip()
-        + "\n"
-        for line in lines
-    ]
-    return (click.style(texts[0], dim=True) if look.color else texts[0]) + "".join(texts[1:])

@@ -26,11 +26,6 @@ class State:
     symbol: str
     plain: str
 
-    @property
-    def label(self) -> str:
-        """The name in the legend."""
-        return self.name.replace("cut off", "partitioned")
-
 
 STATES = (
     State("crashed", "\u00d7", "x"),

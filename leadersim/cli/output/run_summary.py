@@ -149,9 +149,8 @@ def _lanes(result: Result, look: Look) -> Parts:
         yield Text.assemble("".ljust(margin), (marks, "bold red"))
     states = {cell.state for lane in drawn.values() for cell in lane}
     present = [state for state in STATES[:-1] if state in states]
-    keys = [f"{_symbol(state, look)} {state.label}" for state in present] + ["! invariant violated"] * bool(
-        broken
-    )
+    keys = [f"{_symbol(state, look)} {state.name}" for state in present]
+    keys += ["! invariant violated"] * bool(broken)
     yield Text("   ".join(keys), "dim")
     if len(named := roles(result.records)) > 1:
         yield Text("   ".join(named), "dim")

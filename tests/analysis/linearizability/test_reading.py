@@ -25,26 +25,26 @@ LINE: dict[str, Any] = {"id": "h", "model": "register", "init": 0, "linearizable
 
 
 def test_line_is_read_as_it_stands() -> None:
-    """Empty lines are skipped but counted, and unknown keys are ignored."""
+    """Empty lines are skipped, and unknown keys are ignored."""
     text = json.dumps(LINE | {"notes": "more", "ops": [OP | {"key": "k"}]})
-    (line,) = read_histories(["\n", text], "f.jsonl")
+    (history,) = read_histories(["\n", text], "f.jsonl")
 
     expected = Operation(1, "read", None, 3, "ok", 0, 1, "k")
-    assert (line.number, line.history) == (2, History("h", "register", (expected,), 0, True))
+    assert history == History("h", "register", (expected,), 0, True)
 
 
 def test_line_without_id_and_verdict_is_named_by_its_number() -> None:
-    """Both `id` and `linearizable` are optional."""
-    (line,) = read_histories([json.dumps({"model": "set", "ops": []})], "f.jsonl")
+    """Both `id` and `linearizable` are optional. Empty lines are counted."""
+    (history,) = read_histories(["\n", json.dumps({"model": "set", "ops": []})], "f.jsonl")
 
-    assert line.history == History("line 1", "set", (), None, None)
+    assert history == History("line 2", "set", (), None, None)
 
 
 def test_model_can_be_replaced() -> None:
     """A register history is also a valid history of a compare-and-set register."""
-    (line,) = read_histories([json.dumps(LINE)], "f.jsonl", model="cas-register")
+    (history,) = read_histories([json.dumps(LINE)], "f.jsonl", model="cas-register")
 
-    assert line.history.model == "cas-register"
+    assert history.model == "cas-register"
 
 
 @pytest.mark.parametrize(

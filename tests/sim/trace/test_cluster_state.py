@@ -58,13 +58,13 @@ def test_quorum_of_a_node_that_is_no_server_lies_beside_it() -> None:
     assert not world_after(*events, LinksCut(3, isolation("x", "b"))).has_quorum("x")
 
 
-def test_why_cannot_lead_for_a_node_that_is_no_server() -> None:
+def test_a_node_that_is_no_server_is_partitioned_only_from_a_working_service() -> None:
     """The service is there and out of reach, or it has no quorum for anybody."""
     start = Started(1, "x", 0)
 
-    assert world_after(start, LinksCut(2, isolation("x"))).why_cannot_lead("x") == "partition"
-    assert world_after(start, *crash(2, "a"), *crash(2, "b")).why_cannot_lead("x") == "quorum"
-    assert world_after(start, *crash(2, "a"), independent=True).why_cannot_lead("x") == ""
+    assert world_after(start, LinksCut(2, isolation("x"))).is_partitioned("x")
+    assert not world_after(start, *crash(2, "a"), *crash(2, "b")).is_partitioned("x")
+    assert not world_after(start, *crash(2, "a"), independent=True).is_partitioned("x")
 
 
 def test_half_of_the_servers_is_no_quorum() -> None:
@@ -74,13 +74,11 @@ def test_half_of_the_servers_is_no_quorum() -> None:
     assert not world.can_elect()
 
 
-def test_why_cannot_lead_names_what_keeps_a_node_from_leading() -> None:
-    """A crash hides a pause, a pause hides a partition, a partition is not a loss of servers."""
-    assert world_after().why_cannot_lead("a") == ""
-    assert world_after(Paused(1, "a"), *crash(2, "a")).why_cannot_lead("a") == "crash"
-    assert world_after(LinksCut(1, isolation("a")), Paused(1, "a")).why_cannot_lead("a") == "pause"
-    assert world_after(LinksCut(1, isolation("a")), *crash(1, "b")).why_cannot_lead("a") == "partition"
-    assert world_after(*crash(1, "b"), *crash(1, "c")).why_cannot_lead("a") == "quorum"
+def test_a_partition_is_not_a_loss_of_servers() -> None:
+    """Both leave a node without a quorum, but only cut links make it partitioned."""
+    assert not world_after().is_partitioned("a")
+    assert world_after(LinksCut(1, isolation("a")), *crash(1, "b")).is_partitioned("a")
+    assert not world_after(*crash(1, "b"), *crash(1, "c")).is_partitioned("a")
 
 
 def test_a_crash_ends_a_pause_and_a_belief() -> None:
