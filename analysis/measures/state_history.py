@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import groupby
+from operator import attrgetter
 
 from sim.trace.cluster_state import State
 from sim.trace.records import (
@@ -43,20 +45,13 @@ def nodes_of(records: Sequence[Record]) -> list[str]:
     return list(dict.fromkeys((*start.contenders, *start.servers)))
 
 
-def instants(records: Sequence[Record]) -> Iterator[tuple[int, list[Record]]]:
-    """Yield each instant's time and its events.
+def instants(records: Sequence[Record]) -> Iterator[tuple[int, Iterator[Record]]]:
+    """Return each instant's time and its events.
 
     Callers should inspect the state only between instants. A link that heals and is cut again within one
     instant was never usable, and a leader that steps down and crashes within one instant has simply crashed.
     """
-    simultaneous: list[Record] = []
-    for record in records:
-        if simultaneous and record.at_ns != simultaneous[0].at_ns:
-            yield simultaneous[0].at_ns, simultaneous
-            simultaneous = []
-        simultaneous.append(record)
-    if simultaneous:
-        yield simultaneous[0].at_ns, simultaneous
+    return groupby(records, attrgetter("at_ns"))
 
 
 # What each node was over time --------------------------------------------------------------------
@@ -122,7 +117,7 @@ class _Nodes:
         self._candidates: set[str] = set()
         self._crashed: set[str] = set()
 
-    def after(self, simultaneous: Sequence[Record]) -> Iterator[tuple[str, tuple[str, int]]]:
+    def after(self, simultaneous: Iterator[Record]) -> Iterator[tuple[str, tuple[str, int]]]:
         """Apply the events of one instant, and yield each node that changed with its new state and term."""
         if not any([self._apply(record) for record in simultaneous]):
             return

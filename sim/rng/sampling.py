@@ -13,9 +13,8 @@ import numpy as np
 import numpy.typing as npt
 
 from sim.rng.distributions import GRID, Constant, Distribution, Empirical, Histogram, Uniform
-from sim.rng.streams import BLOCK, block_after, words
+from sim.rng.streams import BLOCK, Words, block_after, words
 
-Words = npt.NDArray[np.uint64]
 Values = npt.NDArray[np.int64]
 Transform = Callable[[Words], Values]
 

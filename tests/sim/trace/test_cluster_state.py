@@ -113,7 +113,7 @@ def test_instants_groups_by_time() -> None:
     """Records of one instant come together, in their order."""
     records = recorded(Led(3, "a", 1), Followed(3, "a", 1, "x"))
 
-    assert [(at, len(together)) for at, together in instants(records)] == [(0, 4), (3, 2), (END, 1)]
+    assert [(at, len([*together])) for at, together in instants(records)] == [(0, 4), (3, 2), (END, 1)]
 
 
 def test_records_must_begin_with_the_start_of_the_run() -> None:
