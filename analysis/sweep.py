@@ -245,7 +245,9 @@ def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
     """Load these tables of a sweep directory. Raise TraceError if it is damaged or from another version."""
     description, parts = sweep_files.describe(folder), sweep_files.parts(folder)
     if len(sweep_files.disjoint(parts)) < len(parts):
-        raise TraceError(f"{folder}: parts have runs in common; running it with --resume puts that right")
+        raise TraceError(
+            f"{folder}: some of its files contain the same runs; run the sweep with --resume to repair it"
+        )
     try:
         scenarios = {_summary(each): dict(each["values"]) for each in description["configurations"]}
         summaries, purpose, goal = list(scenarios), description["purpose"], description["goal"]

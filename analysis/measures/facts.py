@@ -7,7 +7,7 @@ from functools import cached_property
 from analysis.measures.election_phases import Election, elections
 from analysis.measures.outages import Transition, transitions
 from analysis.measures.split_brain import Leadership, SplitBrain, leaderships, split_brain
-from analysis.measures.state_history import Band, bands, started
+from analysis.measures.state_history import FaultSpan, fault_spans, started
 from analysis.measures.timeline import Timeline, timeline
 from sim.trace.records import Record, WriteJudged
 from sim.trace.run_data import Run
@@ -62,9 +62,9 @@ class Facts:
         return end_ns if first_ns is None or first_ns > end_ns else end_ns - first_ns
 
     @cached_property
-    def faults(self) -> list[Band]:
+    def faults(self) -> list[FaultSpan]:
         """The occurrences of faults."""
-        return bands(self.run.records)
+        return fault_spans(self.run.records)
 
     @cached_property
     def transitions(self) -> list[Transition]:

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from operator import attrgetter
 from typing import Literal
 
-from analysis.measures.state_history import Band, started
+from analysis.measures.state_history import FaultSpan, started
 from analysis.measures.timeline import Interval, Timeline, overlaps_ns
 from protocols.api import RELEASED
 from sim.trace.records import FaultStarted, Followed, Led, Record, RunStarted, Stalled
@@ -71,7 +71,9 @@ class Transition:
         return 0 if self.fault is None else max(0, self.from_ns - self.fault.at_ns)
 
 
-def transitions(records: Sequence[Record], line: Timeline, faults: Sequence[Band]) -> Iterator[Transition]:
+def transitions(
+    records: Sequence[Record], line: Timeline, faults: Sequence[FaultSpan]
+) -> Iterator[Transition]:
     """Yield the transitions that began within the scenario's `duration`, in time order."""
     start, changes, causes = started(records), line.changes, Causes(started(records), faults)
     led = [record for record in records if type(record) is Led]
@@ -119,12 +121,12 @@ class Causes:
     considered for a fifth of the recovery bound, which by default is twice the protocol's longest timer.
     """
 
-    def __init__(self, start: RunStarted, faults: Sequence[Band]) -> None:
+    def __init__(self, start: RunStarted, faults: Sequence[FaultSpan]) -> None:
         self._start = start
         self._memory_ns = start.recovery_bound_ns // 5 + start.client_timeout_ns
-        self._later = [band for band in reversed(faults) if not band.start.missed]
+        self._later = [span for span in reversed(faults) if not span.start.missed]
         self._first_ns = self._later[-1].from_ns if self._later else None
-        self._near: list[Band] = []
+        self._near: list[FaultSpan] = []
 
     def at(
         self, at_ns: int, leader: str, elected_ns: int = 0, is_stall: bool = False
@@ -139,28 +141,28 @@ class Causes:
         start, timeout_ns = self._start, self._start.client_timeout_ns
         while self._later and self._later[-1].from_ns <= at_ns + timeout_ns:
             self._near.append(self._later.pop())
-        self._near = [band for band in self._near if band.to_ns >= at_ns - self._memory_ns]
-        hit = {node for band in self._near for node in band.start.targets}
+        self._near = [span for span in self._near if span.to_ns >= at_ns - self._memory_ns]
+        hit = {node for span in self._near for node in span.start.targets}
         vital = {leader}
         if 2 * len(hit.intersection(start.servers) - vital) >= len(start.servers):
             vital.update(start.servers)
         if hit.issuperset(start.resources):
             vital.update(start.resources)
 
-        def rank(band: Band) -> tuple[int, int]:
-            fault = band.start
-            if band.to_ns < elected_ns - timeout_ns or (band.from_ns > at_ns and not is_stall):
+        def rank(span: FaultSpan) -> tuple[int, int]:
+            fault = span.start
+            if span.to_ns < elected_ns - timeout_ns or (span.from_ns > at_ns and not is_stall):
                 return 5, 0
             if vital.isdisjoint(fault.targets):
-                is_history = fault.category in _GONE and band.from_ns < max(
+                is_history = fault.category in _GONE and span.from_ns < max(
                     at_ns - self._memory_ns, elected_ns
                 )
-                return 5 if band.from_ns > at_ns or (is_history and band.to_ns > at_ns) else 4, -band.from_ns
-            if band.from_ns > at_ns:
-                return 2, band.from_ns
-            if band.from_ns >= at_ns - timeout_ns:
-                return -(leader in fault.targets), -band.from_ns
-            return (1, -band.from_ns) if band.to_ns > at_ns else (3, -band.to_ns)
+                return 5 if span.from_ns > at_ns or (is_history and span.to_ns > at_ns) else 4, -span.from_ns
+            if span.from_ns > at_ns:
+                return 2, span.from_ns
+            if span.from_ns >= at_ns - timeout_ns:
+                return -(leader in fault.targets), -span.from_ns
+            return (1, -span.from_ns) if span.to_ns > at_ns else (3, -span.to_ns)
 
         best = min(self._near, key=rank, default=None)
         if best is not None and rank(best)[0] < 5:
@@ -178,16 +180,16 @@ _IN_TIMELINE = (*_GONE, "pause", "partition")
 """The categories of faults whose whole effect the timeline sees. Any other fault may prevent a leader."""
 
 
-def recovery_timeouts(start: RunStarted, line: Timeline, faults: Sequence[Band]) -> Iterator[Interval]:
+def recovery_timeouts(start: RunStarted, line: Timeline, faults: Sequence[FaultSpan]) -> Iterator[Interval]:
     """Yield each period without an effective leader or an obstacle that lasted for the recovery bound."""
-    obstacles = [band for band in faults if band.start.category not in _IN_TIMELINE and not band.start.missed]
+    obstacles = [span for span in faults if span.start.category not in _IN_TIMELINE and not span.start.missed]
     for since, to in line.unobstructed:
         if to - since < start.recovery_bound_ns:
             continue
-        for band in obstacles:
-            if band.to_ns > max(since, band.from_ns) and band.from_ns < to:
-                if band.from_ns - since >= start.recovery_bound_ns:
-                    yield since, band.from_ns
-                since = band.to_ns
+        for span in obstacles:
+            if span.to_ns > max(since, span.from_ns) and span.from_ns < to:
+                if span.from_ns - since >= start.recovery_bound_ns:
+                    yield since, span.from_ns
+                since = span.to_ns
         if to - since >= start.recovery_bound_ns:
             yield since, to

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from analysis.measures.outages import Causes
-from analysis.measures.state_history import Band
+from analysis.measures.state_history import FaultSpan
 from analysis.measures.timeline import Timeline
 from sim.trace.records import Crashed, FaultStarted, Followed, Led, Record, RunStarted, WriteJudged
 
@@ -106,7 +106,7 @@ class SplitBrain:
 
 
 def split_brain(
-    start: RunStarted, line: Timeline, faults: Sequence[Band], writes: Sequence[WriteJudged]
+    start: RunStarted, line: Timeline, faults: Sequence[FaultSpan], writes: Sequence[WriteJudged]
 ) -> Iterator[SplitBrain]:
     """Yield the incidents in time order. `writes` are the stale and the rejected writes of the run.
 

@@ -71,7 +71,7 @@ STATES = (
 
 
 @dataclass(frozen=True, slots=True)
-class Stay:
+class StateSpan:
     """A maximal interval [from, to) in which a node was in one of `STATES`.
 
     `term` is the term in which it was leader, or 0.
@@ -84,7 +84,7 @@ class Stay:
     to_ns: int
 
 
-def stays(records: Sequence[Record]) -> list[Stay]:
+def state_spans(records: Sequence[Record]) -> list[StateSpan]:
     """Return the states of every contender and server, node by node, covering the whole run.
 
     The state "partitioned" means that the node cannot reach a majority of the servers.
@@ -95,17 +95,17 @@ def stays(records: Sequence[Record]) -> list[Stay]:
     for at_ns, simultaneous in instants(records):
         for node, now in nodes.after(simultaneous):
             changes[node].append((at_ns, now))
-    return [stay for node, node_changes in changes.items() for stay in _between(node, node_changes, to_ns)]
+    return [span for node, node_changes in changes.items() for span in _between(node, node_changes, to_ns)]
 
 
-def _between(node: str, changes: Sequence[tuple[int, tuple[str, int]]], to_ns: int) -> Iterator[Stay]:
+def _between(node: str, changes: Sequence[tuple[int, tuple[str, int]]], to_ns: int) -> Iterator[StateSpan]:
     since, now = 0, ("not started", 0)
     for at_ns, new in changes:
         if at_ns > since:
-            yield Stay(node, *now, since, at_ns)
+            yield StateSpan(node, *now, since, at_ns)
         since, now = at_ns, new
     if to_ns > since:
-        yield Stay(node, *now, since, to_ns)
+        yield StateSpan(node, *now, since, to_ns)
 
 
 class _Nodes:
@@ -159,7 +159,7 @@ class _Nodes:
 
 
 @dataclass(frozen=True, slots=True)
-class Band:
+class FaultSpan:
     """One occurrence of a fault, from its start to its end or the end of the run."""
 
     start: FaultStarted
@@ -176,9 +176,9 @@ class Band:
         return self.start.description or " ".join([self.start.action, *self.start.targets])
 
 
-def bands(records: Sequence[Record]) -> list[Band]:
+def fault_spans(records: Sequence[Record]) -> list[FaultSpan]:
     """Return every occurrence of a fault, ordered by its start. An instantaneous fault has no duration."""
-    occurrences: list[Band] = []
+    occurrences: list[FaultSpan] = []
     active: dict[tuple[int, tuple[str, ...]], list[FaultStarted]] = {}
     # A clock step has no FaultEnded event.
     steps = {(r.at_ns, r.node) for r in records if type(r) is ClockChanged and r.step_ns}
@@ -186,10 +186,10 @@ def bands(records: Sequence[Record]) -> list[Band]:
         if type(record) is FaultStarted:
             is_step = record.category == "clock" and any((record.at_ns, n) in steps for n in record.targets)
             if record.at_once or is_step:
-                occurrences.append(Band(record, record.at_ns))
+                occurrences.append(FaultSpan(record, record.at_ns))
             else:
                 active.setdefault((record.fault, record.targets), []).append(record)
         elif type(record) is FaultEnded and active.get((record.fault, record.targets)):
-            occurrences.append(Band(active[record.fault, record.targets].pop(0), record.at_ns))
-    occurrences += [Band(start, records[-1].at_ns) for starts in active.values() for start in starts]
-    return sorted(occurrences, key=lambda band: (band.from_ns, band.start.fault))
+            occurrences.append(FaultSpan(active[record.fault, record.targets].pop(0), record.at_ns))
+    occurrences += [FaultSpan(start, records[-1].at_ns) for starts in active.values() for start in starts]
+    return sorted(occurrences, key=lambda span: (span.from_ns, span.start.fault))

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from analysis.measures.state_history import bands, end_ns, nodes_of, stays
+from analysis.measures.state_history import end_ns, fault_spans, nodes_of, state_spans
 from sim.trace.records import Message, Record, WriteJudged, as_dict
 
 if TYPE_CHECKING:
@@ -57,17 +57,17 @@ def _names(threads: dict[str, int]) -> Iterator[Event]:
 
 
 def _states(records: Sequence[Record], threads: dict[str, int], from_ns: int, to_ns: int) -> Iterator[Event]:
-    for stay in stays(records):
-        since, until = max(stay.from_ns, from_ns), min(stay.to_ns, to_ns)
-        if since < until and stay.state not in ("follower", "not started"):
-            yield _slice(stay.state, NODES, threads[stay.node], since, until - since, {"term": stay.term})
+    for span in state_spans(records):
+        since, until = max(span.from_ns, from_ns), min(span.to_ns, to_ns)
+        if since < until and span.state not in ("follower", "not started"):
+            yield _slice(span.state, NODES, threads[span.node], since, until - since, {"term": span.term})
 
 
 def _faults(records: Sequence[Record], from_ns: int, to_ns: int) -> Iterator[Event]:
-    for number, band in enumerate(bands(records), start=1):
-        since, until = max(band.from_ns, from_ns), min(band.to_ns, to_ns)
+    for number, span in enumerate(fault_spans(records), start=1):
+        since, until = max(span.from_ns, from_ns), min(span.to_ns, to_ns)
         if since <= until:
-            yield _slice(band.description, FAULTS, number, since, until - since, {})
+            yield _slice(span.description, FAULTS, number, since, until - since, {})
 
 
 def _slice(name: str, process: int, thread: int, at_ns: int, duration_ns: int, args: Event) -> Event:

@@ -399,12 +399,12 @@ def sweeps(source: Source) -> list[Sweep]:
     return [*([gather(results)] if results else []), *(item for item in loaded if isinstance(item, Sweep))]
 
 
-def require(rows: pd.DataFrame, columns: Iterable[Any], remedy: str = "") -> None:
+def require(rows: pd.DataFrame, columns: Iterable[Any], advice: str = "") -> None:
     """Raise UserError unless the table has these columns."""
     for name in columns:
         if not isinstance(name, str) or name not in rows.columns:
             choices = ", ".join(str(each) for each in rows.columns if not str(each).startswith("detail."))
-            raise UserError(f"the table has no column {name!r}; {remedy or f'choose from {choices}'}")
+            raise UserError(f"the table has no column {name!r}; {advice or f'choose from {choices}'}")
 
 
 def run_columns(rows: pd.DataFrame) -> list[str]:

@@ -64,7 +64,7 @@ class IncidentRunner:
                 if (description := self._out / "year.json").exists():
                     check_resumable(self._out, "a year", _read(description), identity, self._resume)
                 elif any(self._out.glob("incidents/*.json")):
-                    raise UserError(f"{self._out}: has incidents, but no year.json; take another directory")
+                    raise UserError(f"{self._out}: has incidents, but no year.json; use another directory")
                 write_text(description, _json(identity))
                 self._resume = True  # `Year.compare` adds to the directory
             yield

@@ -198,5 +198,5 @@ class Dispatch:
             heappush(self._waiting, replace(span, start=middle, failures=FAILURES_TO_ISOLATE))
         else:
             (seed,) = self._work(span).seeds
-            rows = crashed(seed, f"the worker died of it: {one_line(error)}")
+            rows = crashed(seed, f"the worker process died in this run: {one_line(error)}")
             yield span, Done(rows, 1, TARGET_S)

@@ -123,7 +123,7 @@ def split_vary(argument: str) -> tuple[str, tuple[str, ...]]:
     if not equals or not path.strip() or not values or written.rstrip().endswith(","):
         raise UserError(f"--vary {argument}: expected path=value,value such as network.loss=0%,5%")
     if len(set(values)) < len(values):
-        raise UserError(f"--vary {argument}: one value stands there twice")
+        raise UserError(f"--vary {argument}: a value is listed twice")
     return path.strip(), values
 
 

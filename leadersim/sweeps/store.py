@@ -105,7 +105,7 @@ class Store:
                     if path.name not in finished:
                         path.unlink(missing_ok=True)
         elif any(self.spans()):
-            raise UserError(f"{self.folder}: has parts of a sweep, but no sweep.json; take another directory")
+            raise UserError(f"{self.folder}: has parts of a sweep, but no sweep.json; use another directory")
         versions = {name: version(name) for name in ("numpy", "simpy", "pyarrow")}
         versions["python"] = platform.python_version()
         contents = {"format": sweep_files.FORMAT, "version": sweep_files.VERSION, **self._identity}
@@ -174,7 +174,7 @@ def check_resumable(
 ) -> None:
     """Raise UserError unless the work that is saved in a directory is to be resumed, and is the same."""
     if not resume:
-        raise UserError(f"{folder} holds {what} already: go on with --resume, or take another")
+        raise UserError(f"{folder} holds {what} already; continue with --resume, or use another directory")
     for name, value in identity.items():
         if saved.get(name) != value:
             raise UserError(f"{folder}: cannot be resumed: {_difference(name, saved.get(name), value)}")
@@ -184,8 +184,8 @@ def _difference(name: str, saved: Any, wanted: Any) -> str:
     if isinstance(saved, dict) and isinstance(wanted, dict):
         key = next(key for key in {**wanted, **saved} if saved.get(key) != wanted.get(key))
         if name == "scenarios":
-            return f"the text of the scenario {key} is another"
+            return f"the text of the scenario {key} has changed"
         if name == "files":
             return f"{key} has changed"
         name, saved, wanted = key, saved.get(key), wanted.get(key)
-    return f"it was begun with {name} = {saved}, this is {name} = {wanted}"
+    return f"it was started with {name} = {saved}, but now has {name} = {wanted}"

@@ -25,9 +25,9 @@ T = TypeVar("T")
 # Settings -----------------------------------------------------------------------------------------
 
 
-def seconds(length_ns: int) -> str:
+def seconds(duration_ns: int) -> str:
     """Format a duration in seconds, for an error message."""
-    return f"{length_ns / 1e9:g} s"
+    return f"{duration_ns / 1e9:g} s"
 
 
 def shortened(length_ns: int, rate_bound: float) -> int:

@@ -50,7 +50,7 @@ JITTER_FRACTION = 16  # structs.JitterFraction
 CLIENT_TIMEOUT = 60 * SECOND  # rpc_client_timeout
 PROBE_INTERVAL = SECOND  # gossip_lan.probe_interval
 ISOLATED_SUSPICIONS = 8
-"""After this many suspicion timeouts, an agent that is cut off has declared all servers failed.
+"""After this many suspicion timeouts, a partitioned agent has declared all servers failed.
 
 Nobody confirms its suspicions, so each lasts six timeouts (SuspicionMaxTimeoutMult). The other two are an
 estimate of the time that it takes to probe every server.
@@ -304,7 +304,7 @@ class Endpoints(NoService):
             self.after(0, self.member.campaign)
 
     def stopped_leading(self) -> None:
-        """Stop all timers, and fail what needs a majority. Blocking queries go on waiting."""
+        """Stop all timers, and fail what needs a majority. Blocking queries keep waiting."""
         self._is_ready = False
         self._renewed_at.clear()
         self._unanswered.clear()

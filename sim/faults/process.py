@@ -187,13 +187,13 @@ class Stop(ProcessFault):
         for role in ignoring(parameters):
             flags = (f.name for f in fields(parameters) if getattr(parameters, f.name) is False)
             changed = ((flag, replace(parameters, **{flag: True})) for flag in flags)
-            cure = next(
+            setting = next(
                 (flag for flag, new in changed if not any(protocol.check(new)) and role not in ignoring(new)),
                 "",
             )
             yield (
                 f"stop: a {role} of {protocol.name} hands nothing over on SIGTERM, so stopping it is the "
-                f"same as killing it{cure and f' (see {cure})'}"
+                f"same as killing it{setting and f' (see {setting})'}"
             )
 
     def record(self, on: ActiveFault) -> FaultStarted:

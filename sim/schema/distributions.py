@@ -32,10 +32,10 @@ VALUES_MAX = 4_000_000
 """A scenario that has read more than this many values from CSV files may not read another column."""
 
 
-def read(value: Any, unit: Quantity[int], context: Context, usual_metric: str = "") -> Distribution:
+def read(value: Any, unit: Quantity[int], context: Context, default_metric: str = "") -> Distribution:
     """Parse a constant or a distribution whose values are quantities of the kind `unit`.
 
-    `usual_metric` is the histogram to take from a file that has several, unless the scenario names one.
+    `default_metric` is the histogram to take from a file that has several, unless the scenario names one.
     """
     if not isinstance(value, Mapping):
         try:
@@ -53,7 +53,7 @@ def read(value: Any, unit: Quantity[int], context: Context, usual_metric: str = 
         if name == "histogram":
             if unit not in DURATIONS:
                 raise ValueError("found a histogram, which only latencies and durations can have")
-            return histograms.read(content, context, usual_metric)
+            return histograms.read(content, context, default_metric)
         if name not in NAMES:
             raise ValueError(f"unknown distribution '{name}'{nearest(name, NAMES)}")
         return _by_fields(BY_FIELDS[name], content, unit)
@@ -124,8 +124,10 @@ def _fault_duration(value: Any, context: Context) -> int | Distribution:
     return distribution.value if isinstance(distribution, Constant) else distribution
 
 
-def _of(unit: Quantity[int], name: str, usual_metric: str = "") -> Syntax:
-    return Syntax(lambda value, context: read(value, unit, context, usual_metric), lambda: schema(unit), name)
+def _of(unit: Quantity[int], name: str, default_metric: str = "") -> Syntax:
+    return Syntax(
+        lambda value, context: read(value, unit, context, default_metric), lambda: schema(unit), name
+    )
 
 
 DurationDistribution = Annotated[Distribution, _of(quantities.duration, "durations")]

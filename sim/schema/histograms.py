@@ -34,8 +34,8 @@ Buckets = dict[float, float]
 """The number of observations up to each bound. Bounds are in nanoseconds, and may be infinite."""
 
 
-def read(content: Any, context: Context, usual_metric: str = "") -> Histogram:
-    """Parse the value of `histogram:`. `usual_metric` is taken from a file with several if none is named."""
+def read(content: Any, context: Context, default_metric: str = "") -> Histogram:
+    """Parse the value of `histogram:`. `default_metric` is used if a file has several and none is named."""
     options = {"file": content} if isinstance(content, str) else content
     if not isinstance(options, Mapping) or ("file" in options) == ("buckets" in options):
         raise ValueError(f"found {describe(content)}, expected a file, or a mapping with file or buckets")
@@ -52,7 +52,7 @@ def read(content: Any, context: Context, usual_metric: str = "") -> Histogram:
         with collect_errors() as at, at("buckets"):
             buckets = _written_buckets(options["buckets"])
     else:
-        source = context.trust.file(options["file"]), options.get("metric", ""), usual_metric
+        source = context.trust.file(options["file"]), options.get("metric", ""), default_metric
         if source not in context.histograms:
             if len(context.histograms) >= FILES_MAX:
                 raise ValueError(f"found more histogram files than the limit of {FILES_MAX} in one scenario")
@@ -81,10 +81,10 @@ def _written_buckets(written: Any) -> Buckets:
     return buckets
 
 
-def _scraped_buckets(path: Path, metric: str, usual_metric: str) -> Buckets:
+def _scraped_buckets(path: Path, metric: str, default_metric: str) -> Buckets:
     """Return a histogram of a file. Its series, such as those of several servers, are added up."""
     lines = bucket_lines(text_of(path))
-    name = _chosen(path, list(lines), metric.removesuffix("_bucket"), usual_metric)
+    name = _chosen(path, list(lines), metric.removesuffix("_bucket"), default_metric)
     return added_up(lines[name], name, path)
 
 
@@ -120,11 +120,11 @@ def added_up(lines: list[str], name: str, path: Path | str) -> Buckets:
     return buckets
 
 
-def _chosen(path: Path, names: list[str], metric: str, usual_metric: str) -> str:
+def _chosen(path: Path, names: list[str], metric: str, default_metric: str) -> str:
     """Return the name of the histogram to read."""
     if not names:
         raise ValueError(f'{path} has no histogram, expected lines such as name_seconds_bucket{{le="0.1"}} 7')
-    name = metric or (usual_metric if usual_metric in names or len(names) > 1 else names[0])
+    name = metric or (default_metric if default_metric in names or len(names) > 1 else names[0])
     if not name:
         raise ValueError(f"{path} has {len(names)} histograms, so `metric` is needed{nearest('', names)}")
     if name not in names:

@@ -72,7 +72,7 @@ class Writer(Application):
 
     def _write(self, term: int) -> None:
         self.calls.write_once(term, ())
-        self.calls.expect_next(2 * self._rate)  # a leader whose clock stands still stops writing
+        self.calls.expect_next(2 * self._rate)  # a leader whose clock is frozen stops writing
 
 
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:

@@ -16,7 +16,7 @@ from matplotlib.text import Text
 
 from analysis import plots, tables
 from analysis.examples import nothing_happened, split_brain, three_elections
-from analysis.measures.state_history import bands
+from analysis.measures.state_history import fault_spans
 from analysis.plots.style import HUES
 from leadersim.cli.commands.report import KINDS as NAMES
 from sim.errors import UserError
@@ -176,11 +176,13 @@ def test_a_wrong_source_raises_our_error(kind: str, source: Callable[[Any], Any]
 
 def test_faults_without_an_end_last_to_the_end() -> None:
     """And one that was ended has its length."""
-    assert [(band.from_ns, band.to_ns) for band in bands(three_elections().records)] == [
+    assert [(span.from_ns, span.to_ns) for span in fault_spans(three_elections().records)] == [
         (10 * 10**9, 30 * 10**9),
         (25 * 10**9, 30 * 10**9),
     ]
-    assert [(band.from_ns, band.to_ns) for band in bands(split_brain().records)] == [(5 * 10**9, 8 * 10**9)]
+    assert [(span.from_ns, span.to_ns) for span in fault_spans(split_brain().records)] == [
+        (5 * 10**9, 8 * 10**9)
+    ]
 
 
 EMPTY: dict[str, tuple[Callable[[], Any], str]] = {

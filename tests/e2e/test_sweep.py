@@ -242,8 +242,11 @@ def test_directory_of_another_sweep_is_not_resumed(toy: Path, tmp_path: Path) ->
     (out / "sweep.json").write_text(json.dumps(told | {"leadersim": "0.0.1+old"}))
     other_code = leadersim("run", toy, "--seeds", "3", "--out", out, "--resume")
 
-    assert (other_seeds.returncode, "seeds = 0..2, this is seeds = 0..3" in other_seeds.stderr) == (2, True)
-    assert (other_text.returncode, "the text of the scenario toy is another" in other_text.stderr) == (
+    assert (other_seeds.returncode, "seeds = 0..2, but now has seeds = 0..3" in other_seeds.stderr) == (
+        2,
+        True,
+    )
+    assert (other_text.returncode, "the text of the scenario toy has changed" in other_text.stderr) == (
         2,
         True,
     )
@@ -277,7 +280,7 @@ sim.run.build = build
 @pytest.mark.parametrize(
     ("action", "told", "code"),
     [
-        ("os.kill(os.getpid(), 9)", "the worker died of it", 70),
+        ("os.kill(os.getpid(), 9)", "the worker process died in this run", 70),
         (
             "raise RuntimeError('a bug of theirs')",
             "RuntimeError: a bug of theirs",

@@ -15,7 +15,7 @@ from analysis.formatting import format_duration
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import ANOMALIES, Metrics
 from analysis.measures.split_brain import Leadership, leaderships
-from analysis.measures.state_history import bands, end_ns, nodes_of, started, stays
+from analysis.measures.state_history import end_ns, fault_spans, nodes_of, started, state_spans
 from sim.trace.records import (
     AnomalyDetected,
     Campaigned,
@@ -74,15 +74,15 @@ def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) ->
         elif type(record) in (Campaigned, Crashed):
             heard.setdefault(record.node, []).append((record.at_ns, NOBODY))
     segments: list[Part] = []
-    for stay in stays(records):
-        role, condition = _ROLES[stay.state]
-        if role == "follows" and stay.term:  # a paused leader still considers itself leader
+    for span in state_spans(records):
+        role, condition = _ROLES[span.state]
+        if role == "follows" and span.term:  # a paused leader still considers itself leader
             role = "leads"
-        reign = places.get((stay.node, stay.term), NOBODY)
+        reign = places.get((span.node, span.term), NOBODY)
         if role == "leads" and reign == NOBODY:
             role = "serves"
-        known = heard.get(stay.node, []) if role == "follows" else []
-        segments += _split(Part(stay.node, role, condition, reign, stay.from_ns, stay.to_ns), known)
+        known = heard.get(span.node, []) if role == "follows" else []
+        segments += _split(Part(span.node, role, condition, reign, span.from_ns, span.to_ns), known)
     return segments
 
 
@@ -173,14 +173,14 @@ def strikes(records: Sequence[Record]) -> list[Strike]:
         if type(record) is LinksCut:
             lost.setdefault(record.at_ns, Counter()).update(node for link in record.links for node in link)
     occurrences = []
-    for band in (band for band in bands(records) if not band.start.missed):
-        nodes = band.start.targets
-        what = band.start.past.removeprefix("was ").removeprefix("had a ")
-        if band.start.category == "partition" and band.from_ns in lost:
-            links = lost[band.from_ns]
+    for span in (span for span in fault_spans(records) if not span.start.missed):
+        nodes = span.start.targets
+        what = span.start.past.removeprefix("was ").removeprefix("had a ")
+        if span.start.category == "partition" and span.from_ns in lost:
+            links = lost[span.from_ns]
             nodes = nodes or tuple(links)  # a ring partition has no targets
             nodes = tuple(node for node in nodes if links[node] == max(links[other] for other in nodes))
-        occurrences.append(Strike(band.start.fault, what, nodes, band.from_ns, band.to_ns))
+        occurrences.append(Strike(span.start.fault, what, nodes, span.from_ns, span.to_ns))
     return occurrences
 
 

@@ -80,7 +80,7 @@ class ProcessHost:
 
 
 class _Log(logging.Handler):
-    """Records Patroni's reasons, and ends the run if Patroni goes on after a programming error."""
+    """Records Patroni's reasons, and ends the run if Patroni continues after a programming error."""
 
     def __init__(self, daemon: Patroni) -> None:
         super().__init__()
