@@ -604,12 +604,18 @@ for _name, _counter, _doc in (
 @metric("detail.operations.unexplained", unit="fraction")
 def unexplained_failures(facts: Facts) -> Value:
     """Fraction of client commands that failed or timed out, beyond those that the outages account for."""
-    failed = facts.run.tally.failed_fraction()
+    tally = facts.run.tally
+    failed = tally.failed_fraction()
     if failed is None or not facts.period_ns:
         return None
     # A command that is issued shortly before a gap, or while clients look for the new leader, fails too.
     margins_ns = 2 * facts.start.client_timeout_ns * len(facts.timeline.gaps)
-    return max(0.0, failed - ((downtime(facts) or 0) * SECOND + margins_ns) / facts.period_ns)
+    explained = min(1.0, ((downtime(facts) or 0) * SECOND + margins_ns) / facts.period_ns)
+    # Few commands sample the time coarsely. An excess of one, or within three standard deviations of the
+    # number that arrive during the gaps, is chance.
+    count = (tally.ended - tally.early) or tally.ended
+    chance = max(1.0, 3 * (count * explained * (1 - explained)) ** 0.5)
+    return failed - explained if (failed - explained) * count > chance else 0.0
 
 
 def _latency(percent: int, facts: Facts) -> Value:

@@ -109,3 +109,10 @@ def test_a_failover_does_not_last_until_a_rare_write() -> None:
 def test_the_first_primary_does_not_wait_for_a_rare_write() -> None:
     metrics = leadersim.run(scenario({"at": "5s", "power_off": "n1"}, rate="3/min", clients=1)).metrics
     assert (metrics["startup_time"], metrics["failover_time"]) == (0, 10)  # the first write is at 20 s
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_a_request_that_happens_to_meet_the_failover_is_not_the_headline(seed: int) -> None:
+    """With about five requests in a run, each that fails is a fifth of them."""
+    rare = scenario({"at": "12s", "power_off": "n1"}, rate="12/min", arrival="poisson", clients=1)
+    assert leadersim.run(rare, seed=seed).summary.headline.startswith("Failover")
