@@ -681,8 +681,9 @@ class ProtocolSpec:
         replication: Whether the contenders are a primary and its replicas, which store the clients' writes
             themselves and may lose confirmed ones in a failover, as PostgreSQL and Redis do.
         monitors: For servers that only watch a primary, which needs no lease from them, as with Sentinel. A
-            function from the parameters to the number of servers that a failover needs, and the contenders
-            that are never promoted.
+            function from the parameters to the number of servers that a failover needs.
+        never_promoted: A function from the parameters to the setting that keeps contenders from being
+            elected, such as "priority 0", and those contenders.
         daemons: The programs of a contender, if it has several. It then implements `RunsDaemons`.
         read_config: Reads the product's own configuration, which the parameter `config` of the unit "file"
             names. It takes the text of the file or a mapping, and the names of the parameters that the
@@ -727,7 +728,8 @@ class ProtocolSpec:
     independent_servers: bool = False
     quorum: Quorum = "to_elect"
     replication: bool = False
-    monitors: Callable[[Any], tuple[int, tuple[NodeId, ...]]] | None = None
+    monitors: Callable[[Any], int] | None = None
+    never_promoted: Callable[[Any], tuple[str, tuple[NodeId, ...]]] | None = None
     daemons: tuple[Daemon, ...] = ()
     read_config: Callable[[str | Mapping[str, Any], Container[str]], Mapping[str, Any]] | None = None
     times_ns: tuple[int, ...] = (100_000_000,)

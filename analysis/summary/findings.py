@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from statistics import fmean, median
@@ -250,6 +251,7 @@ class _Writer:
         summary, never = self._summary, self._never
         lost, timeouts = self._above_zero("not_recovered"), self._above_zero("recovery_timeouts")
         sentences: dict[str, str] = {}  # by topic
+        obstacles = {seed: text for seed, text in self._above_zero("obstacle").items() if seed in lost}
         if never:
             why = ""
             if never.issubset(summary.values("startup_time")):
@@ -261,17 +263,16 @@ class _Writer:
         if rows := [row for row in summary.rows("outages") if not row["recovered"] and row["seed"] in lost]:
             since = f": no effective leader from {rows[0]['from_s']:.1f} s to the end" * self._is_one
             text = f"The cluster did not recover{self._from(rows)}{self._in_rows(rows)}{since}."
-            obstacles = {summary.values("obstacle").get(row["seed"]) for row in rows}
-            if len(obstacles) == 1 and all(obstacles):
-                text += f" {obstacles.pop()}"
+            for obstacle, runs in Counter(obstacles.values()).most_common(1):
+                text += f" {f'In {runs:,} of them: ' * (runs < len(rows))}{obstacle}"
             sentences["did not recover"] = text
         if late_runs := timeouts.keys() - lost.keys():
             sentences["recovered too late"] = f"No leader within the recovery bound{self._in(late_runs)}."
         if sentences:
             text = " ".join(sentences.values())
-            if timeouts:
-                is_all = timeouts.keys() >= lost.keys()
-                text += f" No fault prevented a leader{'' if is_all else self._in(timeouts)}."
+            if unexplained := timeouts.keys() - obstacles.keys():
+                is_all = unexplained >= lost.keys()
+                text += f" No fault prevented a leader{'' if is_all else self._in(unexplained)}."
             worst = max(timeouts or lost or sorted(never), key=lambda s: summary.values("downtime").get(s, 0))
             metric = "not_recovered" if lost else "recovery_timeouts" if timeouts else ""
             yield Finding("no_leader", text, worst, True, (*sentences,), self._waiting(worst), metric)

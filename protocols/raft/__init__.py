@@ -14,7 +14,7 @@ from typing import Any
 from protocols.api import Group, Host, Preset, ProtocolSpec, Role
 from protocols.client_sessions import KeyValue, StateMachine, with_sessions
 from protocols.raft.log import RaftStorage
-from protocols.raft.parameters import PRESETS, RaftParameters, check, conditions
+from protocols.raft.parameters import PRESETS, RaftParameters, check, conditions, never_promoted
 from protocols.raft.server import Raft
 from protocols.raft.service import Member, NoService, Service
 
@@ -64,6 +64,7 @@ def make_spec(
         loss_notice=lambda raft: WITHOUT_TCP if raft.tick or raft.polled_contact or raft.idle_timeout else "",
         guarantees=("term_origin", "answer_origin", "needless_truncation", "durable_acknowledgement"),
         conditions=conditions,
+        never_promoted=never_promoted,
     )
 
 
@@ -104,6 +105,7 @@ def product_spec(
         loss_notice=lambda settings: "" if over_tcp else WITHOUT_TCP,
         presets=presets,
         conditions=lambda settings: conditions(settings.raft),
+        never_promoted=lambda settings: never_promoted(settings.raft),
     )
 
 

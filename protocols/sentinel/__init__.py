@@ -6,7 +6,14 @@ README.md in this folder maps each rule to its source, function and test.
 from __future__ import annotations
 
 from protocols.api import ProtocolSpec, Role
-from protocols.sentinel.parameters import NOT_MODELLED, SentinelParameters, check, monitors, notices
+from protocols.sentinel.parameters import (
+    NOT_MODELLED,
+    SentinelParameters,
+    check,
+    monitors,
+    never_promoted,
+    notices,
+)
 from protocols.sentinel.redis import Redis, RedisStorage
 from protocols.sentinel.sentinel import Sentinel, SentinelStorage
 
@@ -22,6 +29,7 @@ SPEC = ProtocolSpec(
     term_name="epoch",
     replication=True,
     monitors=monitors,
+    never_promoted=never_promoted,
     notices=notices,
     not_modelled=NOT_MODELLED,
 )

@@ -35,8 +35,8 @@ class State:
 
     __slots__ = (
         "_peers", "_servers", "_voters", "contenders", "cut", "independent", "leader_terms", "live",
-        "monitors_needed", "never_promoted", "quorum", "resources", "running", "served", "servers",
-        "service_leaders", "writers",
+        "monitors_needed", "never_promoted", "never_promoted_by", "quorum", "resources", "running", "served",
+        "servers", "service_leaders", "writers",
     )  # fmt: skip
 
     def __init__(
@@ -49,8 +49,9 @@ class State:
         writers: Sequence[str] = (),
     ) -> None:
         self.writers = tuple(writers)
-        self.monitors_needed = 0  # this and the next are as in RunStarted
+        self.monitors_needed = 0  # this and the next two are as in RunStarted
         self.never_promoted: tuple[str, ...] = ()
+        self.never_promoted_by = ""
         self.servers = tuple(servers)
         self.contenders = tuple(contenders) if contenders and contenders != self.servers else self.servers
         self.resources = tuple(resources)
@@ -74,6 +75,7 @@ class State:
             start.servers, start.contenders, start.resources, start.independent_servers, start.quorum, writers
         )
         state.monitors_needed, state.never_promoted = start.monitors_needed, start.never_promoted
+        state.never_promoted_by = start.never_promoted_by
         return state
 
     def apply(self, record: Record) -> bool:
@@ -101,23 +103,31 @@ class State:
 
     def can_elect(self) -> bool:
         """Return whether some contender runs and reaches the majority that it needs to become leader."""
+        if self.obstacle():
+            return False
         if self.quorum == "none":
             return not self.running.isdisjoint(self.contenders)
         if not self.cut and self.contenders is self.servers:
             return self._is_majority(self.running)
-        return any(map(self.has_quorum, self.contenders)) and not self.obstacle()
+        return any(map(self.has_quorum, self.contenders))
 
     def obstacle(self) -> str:
-        """Return a sentence on why the monitors of a primary cannot promote a replica, or "" if they can."""
-        if not self.monitors_needed:
+        """Return a sentence on why too few monitors or eligible nodes are left for a failover, or ""."""
+        if not (self.monitors_needed or self.never_promoted):
             return ""
         up = self.running & self._servers
         most = max((len(up & self._connected_servers(server)) for server in up), default=0)
         if most < self.monitors_needed:
             has = f"only {most} can take part" if most else "none is running"
             return f"A failover needs {self.monitors_needed} of the {len(self.servers)} sentinels, and {has}."
-        if self.running.isdisjoint({*self.contenders} - {*self.never_promoted}):
-            return "No replica that may be promoted is running."
+        barred = self.never_promoted
+        eligible = [node for node in self.contenders if node not in barred]
+        nobody = "No replica that may be promoted" if self.writers else "No server that may lead"
+        why = f" ({self.never_promoted_by}: {', '.join(barred)})" * bool(barred)
+        if self.running.isdisjoint(eligible):
+            return f"{nobody} is running{why}."
+        if any(map(self.has_quorum, barred)) and not any(map(self.has_quorum, eligible)):
+            return f"{nobody} reaches a majority{why}."
         return ""
 
     def _is_majority(self, nodes: set[str]) -> bool:

@@ -23,7 +23,7 @@ from protocols.lease.base import EmptyStorage
 from sim.errors import UserError, install_command
 from sim.hosted import check_platform, fork_server, servers
 from sim.hosted.patroni.config import read_config
-from sim.hosted.patroni.parameters import PatroniParameters, check, notices
+from sim.hosted.patroni.parameters import PatroniParameters, check, never_promoted, notices
 
 _MODULES = ("greenlet", "h11", "patroni", "etcd", "kazoo")
 
@@ -69,6 +69,7 @@ SPEC = ProtocolSpec(
     check=check,
     term_name="timeline",
     replication=True,
+    never_promoted=never_promoted,
     daemons=(Daemon("patroni", "Patroni"), Daemon("postgres", "PostgreSQL", restarted_by="Patroni")),
     read_config=read_config,
     times_ns=(SECOND, 20 * SECOND),

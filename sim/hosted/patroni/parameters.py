@@ -159,6 +159,15 @@ def check(parameters: PatroniParameters) -> Iterator[str]:
             yield f"{name} must be one of {', '.join(choices)}."
 
 
+def never_promoted(parameters: PatroniParameters) -> tuple[str, tuple[str, ...]]:
+    """Return the tag that forbids a promotion, and the member that has it. See `Tags._bool_tag`."""
+    tags = parameters.config.written.get("tags", {}) if parameters.config else {}
+    is_barred = tags.get("nofailover", tags.get("failover_priority", 1) <= 0)
+    return "nofailover" if "nofailover" in tags else "failover_priority 0", (
+        f"n{parameters.nodes}",
+    ) * is_barred
+
+
 def notices(parameters: PatroniParameters) -> Iterator[str]:
     """Yield what Patroni changes of the settings, and what the simulation leaves out of the file."""
     if parameters.adjustment:

@@ -324,3 +324,12 @@ def test_requests_before_the_first_leader_have_not_failed(tmp_path: Path) -> Non
     file = scenario(tmp_path, f"duration: 8s\nprotocol: {protocol}\nworkload: {{name: database-primary}}")
 
     assert leadersim.run(file).metrics["failed_writes"] == 0
+
+
+def test_servers_that_never_campaign_are_why_there_is_no_leader() -> None:
+    """Two of three Raft servers are a majority, but neither may stand for election."""
+    protocol = {"name": "raft", "nodes": 3, "priorities": "1 0 0"}
+    result = leadersim.run({"duration": "2s", "protocol": protocol, "faults": [{"at": "1s", "crash": "n1"}]})
+
+    assert result.summary.headline.endswith("No server that may lead is running (priority 0: n2, n3).")
+    assert result.metrics["recovery_timeouts"] == 0

@@ -36,7 +36,7 @@ def findings(fault: dict[str, Any], **settings: Any) -> str:
     [
         (["n1", "s3"], {"quorum": 3}, "needs 3 of the 3 sentinels, and only 2"),
         (["n1", "s1"], {"sentinels": 2, "quorum": 1}, "needs 2 of the 2 sentinels, and only 1"),
-        (["n1"], {"replica_priority": "100 0 0"}, "No replica that may be promoted"),
+        (["n1"], {"replica_priority": "100 0 0"}, "may be promoted is running (replica_priority 0: n2, n3)"),
     ],
 )
 def test_the_reason_for_no_failover_is_named(
@@ -68,3 +68,7 @@ def test_rare_writes_have_a_notice() -> None:
 
 def test_a_short_job_has_a_notice() -> None:
     assert "repeats the run" in next(shedlock.notices(shedlock.ShedLockParameters(job_duration=SECOND)))
+
+
+def test_a_partitioned_master_without_an_eligible_replica_awaits_no_failover() -> None:
+    assert "ended too early" not in findings({"partition": [["n1"], ["others"]]}, replica_priority="100 0 0")

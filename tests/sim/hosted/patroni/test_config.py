@@ -18,7 +18,7 @@ from leadersim.loading import from_dict, loads
 from protocols.api import SECOND
 from sim.hosted import patroni
 from sim.hosted.patroni.config import read_config
-from sim.hosted.patroni.parameters import TIMERS, PatroniParameters
+from sim.hosted.patroni.parameters import TIMERS, PatroniParameters, never_promoted
 from sim.scenario import Scenario
 from tests.sim.hosted.patroni.support import needs_patroni, scenario
 from tests.support.paths import ROOT
@@ -245,3 +245,18 @@ def test_the_protocol_is_listed_without_importing_patroni() -> None:
     )
 
     assert subprocess.check_output([sys.executable, "-c", program], cwd=ROOT, text=True) == "set()\n"
+
+
+@pytest.mark.parametrize(
+    ("tags", "nodes"),
+    [
+        ("{nofailover: true, failover_priority: 2}", ("n3",)),
+        ("{failover_priority: 0}", ("n3",)),
+        ("{nofailover: false, failover_priority: 0}", ()),
+        ("{nosync: true}", ()),
+    ],
+)
+def test_the_tags_that_forbid_a_promotion(tags: str, nodes: tuple[str, ...]) -> None:
+    """As in `Tags._bool_tag`."""
+    config = read_config(f"tags: {tags}")["config"]
+    assert never_promoted(PatroniParameters(nodes=3, config=config))[1] == nodes

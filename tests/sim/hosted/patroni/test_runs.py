@@ -206,3 +206,18 @@ def test_the_log_names_the_member_that_defeats_failsafe_mode_and_does_not_repeat
 
     assert any(line.startswith("Request failed to") and line.endswith("/failsafe") for line in lines), lines
     assert lines.count("No standbys available!") <= 2  # at the start, and after the standby has died
+
+
+def test_the_headline_names_the_tag_of_the_only_standby() -> None:
+    config = {"etcd3": {}, "tags": {"nofailover": True}}
+    result = run(short({"at": "8s", "power_off": "leader"}, duration="10s", nodes=2, config=config))
+
+    assert result.summary.headline.endswith("No replica that may be promoted is running (nofailover: n2).")
+
+
+@pytest.mark.soak
+def test_the_headline_quotes_why_no_standby_was_promoted() -> None:
+    lags = {"at": "6s", "cut": {"from": "leader", "to": "followers"}, "for": "11s"}
+    result = run(short(lags, {"at": "16s", "power_off": "leader"}, duration="20s", maximum_lag_on_failover=1))
+
+    assert result.summary.headline.endswith('exceeds maximum replication lag".')
