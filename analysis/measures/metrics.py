@@ -24,7 +24,7 @@ from analysis.measures.facts import Facts
 from analysis.measures.outages import Kind, recovery_timeouts
 from analysis.measures.split_brain import Leadership
 from analysis.measures.timeline import Interval, overlaps_ns, total_ns
-from protocols.api import SECOND
+from protocols.api import RELEASED, SECOND
 from sim.renames import rename_hint
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, MetricInfo, MetricUnit
 from sim.trace.records import (
@@ -33,6 +33,7 @@ from sim.trace.records import (
     AnomalyTotal,
     Campaigned,
     FaultStarted,
+    Followed,
     Led,
     Violated,
     WriteJudged,
@@ -276,7 +277,12 @@ def availability(facts: Facts) -> Value:
 @metric("not_recovered", unit="count")
 def not_recovered(facts: Facts) -> Value:
     """1 if the run ended without an effective leader even after its extension, and otherwise 0."""
-    return int(facts.timeline.changes[-1].leader is None and not facts.was_stopped)
+    last, start = facts.timeline.changes[-1], facts.start
+    # The extension looks for a leader once per client timeout, so it can miss every run of a short job.
+    is_idle = last.at_ns > max(start.duration_ns, facts.duration_ns - start.acquire_bound_ns) and any(
+        record.at_ns == last.at_ns and record.reason in RELEASED for record in facts.of(Followed)
+    )
+    return int(last.leader is None and not facts.was_stopped and not is_idle)
 
 
 @metric("recovery_timeouts", unit="count")

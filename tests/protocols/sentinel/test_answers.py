@@ -72,3 +72,10 @@ def test_a_short_job_has_a_notice() -> None:
 
 def test_a_partitioned_master_without_an_eligible_replica_awaits_no_failover() -> None:
     assert "ended too early" not in findings({"partition": [["n1"], ["others"]]}, replica_priority="100 0 0")
+
+
+def test_a_job_that_is_shorter_than_the_client_timeout_is_no_failure_to_recover() -> None:
+    protocol = {"name": "shedlock", "nodes": 1, "job_duration": "100ms", "lock_at_most_for": "1min"}
+    result = leadersim.run({"duration": "90s", "protocol": protocol})
+
+    assert (result.verdict.status, result.metrics["not_recovered"]) == ("pass", 0)
