@@ -28,7 +28,8 @@ class Check:
     Attributes:
         problems: One line for each file or election that could not be checked, with the remedy.
         status: "error" if there are `problems`; otherwise "fail" if a requirement is not met, a program would
-            not start or a cluster has no stable leader; otherwise "pass".
+            not start or a cluster has no stable leader; otherwise "inconclusive" if a requirement depends on
+            something that is not simulated; otherwise "pass".
     """
 
     def __init__(self, assessments: Sequence[Assessment], errors: Sequence[str]) -> None:
@@ -36,6 +37,8 @@ class Check:
         self._shown = [each for each in assessments if not each.is_problem]
         self.problems = [*errors, *(f"{e.where}: {e.obstacle}" for e in assessments if e.is_problem)]
         self.status = "error" if self.problems else "fail" if any(e.fails for e in assessments) else "pass"
+        if self.status == "pass" and any(each.decidable != each.requirements for each in assessments):
+            self.status = "inconclusive"
 
     def as_dict(self) -> dict[str, Any]:
         """Return what `--json` prints: `status`, `problems` and `elections`, with times in seconds."""

@@ -77,7 +77,7 @@ class DatabaseAssessment(Assessment):
 
     def advise(self) -> Advice:
         """Return the first alternative that meets all requirements, trying single changes first."""
-        failed_first = [each for each, _, _ in sorted(self.outcomes(), key=lambda outcome: outcome[1])]
+        failed_first = sorted(self.decidable, key=lambda each: self.judge(each)[0])
         candidates = [each.system for each in self.system.alternatives()]
         safeguards = {
             key: value

@@ -129,6 +129,10 @@ class System(ABC):
             "down until it returns; to see what three would do, add --members 3"
         )
 
+    def doubt(self, figure: str) -> str:
+        """Return why a figure of the simulation may not be that of the real system, if there is a reason."""
+        return ""
+
     def faster_stop(self) -> str:
         """Return what shortens a graceful stop other than the timers, if anything does."""
         return ""

@@ -164,8 +164,20 @@ class Patroni(Database):
             return ""
         return (
             f"This cluster uses {_OTHER_STORES[self.variant]} as its DCS, which is not simulated. The "
-            "figures are for the same settings on etcd v3, and those of an outage of the DCS may not apply."
+            "figures are for the same settings on etcd v3, and most of them may differ on the real one."
         )
+
+    def doubt(self, figure: str) -> str:
+        """Return the DCS that is not simulated, unless the figure is independent of it.
+
+        Each DCS expires, renews and watches the leader key in its own way. That has no part in what lagging
+        replicas lack, or in a restart of PostgreSQL, unless `primary_start_timeout: 0` makes it a failover.
+        """
+        measure, _, fault = figure.partition(".")
+        is_restart = fault == "process_killed" and self.values["primary_start_timeout"]
+        if self.variant not in _OTHER_STORES or is_restart or (fault == LAGGING.name and measure != "outage"):
+            return ""
+        return f"it depends on the DCS, and etcd v3 was simulated in place of {_OTHER_STORES[self.variant]}"
 
     def cause(self, name: str) -> str:
         """Return why an outage that is shorter than the TTL demotes the primary."""

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import click
 
-from leadersim.cli.output.console import Exit, color_option, json_of, read_duration, say, warn
+from leadersim.cli.output.console import OF_VERDICT, Exit, color_option, json_of, read_duration, say, warn
 from leadersim.cli.output.progress import Line
 from sim.errors import UserError
 from sim.files import check_writable, write_text
@@ -87,7 +87,8 @@ def check(
 
     FILE is a manifest or configuration of a Kubernetes controller, etcd, ZooKeeper, Consul, Vault, Nomad,
     Patroni or Redis Sentinel, or a scrape of etcd's /metrics. The exit code is 1 if a requirement is not met
-    or the program would not start, and 2 if a file or an election could not be read.
+    or the program would not start, 2 if a file or an election could not be read, and 3 if a requirement
+    depends on something that is not simulated.
     """
     from leadersim.checking.judging import Options, assess
     from leadersim.checking.measurements import Measurements
@@ -120,4 +121,4 @@ def check(
         write_text(html, result.to_html())
     if out and (paths := result.save(out)):
         say(f"Wrote {len(paths)} scenarios. Replay one: leadersim run {paths[0]}")
-    return {"pass": Exit.PASS, "fail": Exit.FAIL, "error": Exit.BAD_INPUT}[result.status]
+    return OF_VERDICT.get(result.status, Exit.BAD_INPUT)

@@ -61,7 +61,8 @@ def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run: Run) -
     assert (code, errors) == (0, "")
     assert lines[2].startswith("When the leader dies, failover takes")
     assert "4.9 s of API server latency" in lines[3]  # one step below half of the deadline
-    assert "of pause: use a fencing token" in lines[4]
+    assert lines[4].startswith("A stale leader, which risks split brain, can follow")
+    assert "of pause: use a fencing token" in " ".join(lines[4:6])
     assert "--leader-elect-lease-duration=15s (line 4)" in text
     assert "guaranteed only if no process pauses" in text
     assert "lease_duration" not in text
@@ -123,8 +124,20 @@ def test_an_unresolved_election_hides_no_other_and_equal_ones_are_simulated_once
     Path("b.yaml").write_text(deployment("one") + deployment("two", "$(LEASE)") + deployment("three"))
     code, text, errors = run("b.yaml")
 
-    assert (code, text.count("When the leader dies"), len(ANSWERS)) == (2, 2, known)
+    assert (code, text.count("When the leader dies"), len(ANSWERS)) == (2, 1, known)
+    assert "\n  b.yaml:4: one/manager\n  b.yaml:12: three/manager\n" in text
+    assert "--leader-elect-lease-duration=15s (line 4; line 12)" in text
     assert (errors.count("\n"), "two" in errors) == (1, True)
+
+
+def test_a_shared_report_says_to_which_election_a_note_applies(run: Run) -> None:
+    unknown = deployment("two").replace("replicas: 2, ", "replicas: $(N), ")
+    Path("b.yaml").write_text(deployment("one") + unknown)
+    text = " ".join(run("b.yaml")[1].split())
+
+    assert text.count("When the leader dies") == 1
+    assert "two/manager: the number of members" in text
+    assert "two/manager: 2 replicas (--members)" in text
 
 
 def test_a_configuration_that_would_not_start_is_a_verdict(run: Run) -> None:

@@ -10,6 +10,8 @@ from typing import Any
 import pytest
 
 import leadersim
+from analysis.summary.distribution import Observed
+from leadersim.checking.databases import grid
 from leadersim.checking.systems.patroni import Patroni
 from leadersim.checking.systems.sentinel import Sentinel
 from sim.hosted import patroni
@@ -125,6 +127,37 @@ def test_a_dcs_that_is_not_simulated_is_named() -> None:
     ]
 
     assert [bool(caveat) for caveat in caveats] == [False, False, True, True, True]
+
+
+@pytest.mark.skipif(not patroni.is_installed(), reason="the extra `patroni` is not installed")
+@pytest.mark.parametrize(
+    ("store", "required", "code", "oks"),
+    [
+        ("etcd3", ["failover.max < 40s"], 0, [True]),
+        ("kubernetes", ["failover.max < 40s", "failover.max < 1s"], 3, [None, None]),
+        ("consul", ["survives.coordinator_outage >= 5s", "outage.process_killed < 40s"], 3, [None, True]),
+        ("consul", ["failover.max < 40s", "lost_writes.replication_lag <= 0"], 1, [None, False]),
+    ],
+)
+def test_a_requirement_that_depends_on_a_dcs_that_is_not_simulated_is_inconclusive(
+    run: Run, monkeypatch: pytest.MonkeyPatch, store: str, required: list[str], code: int, oks: list[Any]
+) -> None:
+    """Each run is made up: it has an outage of 30 s, and loses 10 writes unless it is synchronous."""
+
+    def trial(system: Patroni, *_: object) -> grid.Outcome:
+        lost = Observed(0 if system.is_synchronous else 10)
+        return grid.Outcome(True, False, False, Observed(30), lost, lost)
+
+    monkeypatch.setattr(grid, "trial", trial)
+    Path("patroni.yml").write_text(PATRONI.replace("etcd3", store))
+    arguments = ["patroni.yml", *(f"--require={each}" for each in required)]
+    (election,) = json.loads(run(*arguments, "--json")[1])["elections"]
+    found, text, _ = run(*arguments)
+
+    assert (found, [each["ok"] for each in election["requirements"]]) == (code, oks)
+    assert (text.count("INCONCLUSIVE"), "depends on the DCS" in text) == (oks.count(None), None in oks)
+    assert election["recommended"] == (["synchronous_mode: true"] if code == 1 else None)
+    assert "meet all requirements:" not in text
 
 
 @pytest.mark.soak
