@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import asdict
 from functools import cached_property
+from itertools import accumulate, pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -27,10 +28,11 @@ from leadersim.annual.strata import Incidents, measure
 from leadersim.arguments import Overrides, Source, checked, settings
 from leadersim.conclusions import Conclusions, preformatted
 from leadersim.diagnosis.mitigations import Mitigation, mitigations
-from leadersim.loading import load
+from leadersim.loading import from_dict, load
 from leadersim.runner.notebook_progress import progress
 from leadersim.sweeps.grid import Span
 from leadersim.sweeps.store import Row
+from sim.errors import UserError
 from sim.schema.trust import Trusted
 
 if TYPE_CHECKING:
@@ -87,8 +89,8 @@ def year(
         scheduler: The address or scheduler file of a Dask cluster to use instead of local processes.
         resume: Whether to use the incidents in `out`, and simulate only what is missing there. The scenario
             and the code must be the same; `relative_error`, `max_incidents` and `halve` may differ.
-        max_incidents: Stop after about this many incidents even if the target is not reached. The first
-            round, of up to 20 incidents of each kind, always runs.
+        max_incidents: Stop after this many incidents even if the target is not reached. It must cover the
+            first round, of up to 20 incidents of each kind. The reruns of `halve` are not counted.
         trusted: As for `load`.
         watched: Shows the progress. It is called with a label and a function that returns the fraction done,
             and returns a context manager. The default shows a bar in notebooks.
@@ -99,7 +101,8 @@ def year(
     Raises:
         ScenarioError: The scenario or an override is invalid.
         UserError: A fault has no rate or no end, faults are almost always active, or no leader is elected
-            even without faults; `out` cannot be used; or the scheduler cannot be reached.
+            even without faults; `max_incidents` is too small; `out` cannot be used; or the scheduler cannot
+            be reached.
         SweepLost: The scheduler or all of its workers disappeared.
 
     Example:
@@ -109,7 +112,7 @@ def year(
         ...     "protocol": {"name": "kubernetes", "nodes": 2},
         ...     "faults": [{"rate": "12/year", "crash": "leader", "restart_after": "1min"}],
         ... }
-        >>> estimate = leadersim.year(scenario, max_incidents=20, jobs=1)
+        >>> estimate = leadersim.year(scenario, max_incidents=30, jobs=1)
         >>> round(estimate.figures["failovers"].mean)
         12
     """
@@ -131,8 +134,9 @@ class Year:
         scenario: The scenario whose faults were simulated.
         rows: One dictionary per simulated incident: its number (`seed`), its `cause`, its serious
             `findings` and its figures. A figure is None if the incident did not end.
-        trials: With `halve`, the `setting`, `cost`, `changes`, `remaining` findings and `objection` of each
-            setting that was tried, and whether an incident still `fails` with it. Otherwise None.
+        trials: With `halve`, the `setting`, `cost`, `changes`, `remaining` findings, `objection` and
+            `notices` of each setting that was tried, and whether an incident still `fails` with it. Otherwise
+            None.
         relative_error: The target of the simulation.
         has_figures: Whether every kind of incident has been sampled. From then on, even an interrupted
             simulation has figures.
@@ -262,7 +266,7 @@ class Year:
         row = next((row for row in self.rows if row["seed"] == number), None) or self.simulate_incident(
             number
         )
-        return self.incidents.scenario(number, row["calms"])[0]
+        return self.incidents.scenario(number, row["calms"], row["who"])[0]
 
     def simulate_incident(self, number: int) -> Row:
         """Simulate one incident without changing the estimates.
@@ -286,8 +290,11 @@ class Year:
 
         Args:
             relative_error: The target half-width of the confidence intervals, as a fraction of the mean.
-            max_incidents: The approximate limit on the number of simulated incidents.
+            max_incidents: The limit on the number of simulated incidents.
             halve: Whether to try the `mitigations` afterwards.
+
+        Raises:
+            UserError: `max_incidents` does not cover the first round.
         """
         self.relative_error = relative_error
         goals = [name for name in GOALS if name in self.incidents.figures]
@@ -295,6 +302,11 @@ class Year:
             next(size for min_per_year, size in INITIAL_SIZES if kind.per_year >= min_per_year)
             for kind in self.incidents.kinds
         ]
+        if max_incidents < sum(wanted):
+            raise UserError(
+                f"--max-incidents: found {max_incidents}, expected at least {sum(wanted)} to sample each of "
+                f"the {len(wanted)} kinds of incident"
+            )
         with self._runner.running(self.scenario.as_dict()):
             while True:
                 self._take(wanted)
@@ -307,9 +319,10 @@ class Year:
                 ]
                 if left <= 0 or not any(more):
                     break
-                fraction = min(1.0, left / sum(more))
+                # Rounding the running totals, and not each share, keeps the sum within the limit.
+                totals = [total * min(left, sum(more)) // sum(more) for total in accumulate(more, initial=0)]
                 wanted = [
-                    size + -int(-extra * fraction // 1) for size, extra in zip(sizes, more, strict=True)
+                    size + to - since for size, (since, to) in zip(sizes, pairwise(totals), strict=True)
                 ]
             if halve:
                 self.trials = [self._trial(mitigation) for mitigation in self.mitigations() if self.goal]
@@ -375,7 +388,14 @@ class Year:
             objection = f"it adds a new problem ({', '.join(new)})"
         fails = any(finding.disqualifies for row in other.rows for finding in row["findings"])
         changes = self._changes(other)
-        return Trial(mitigation.setting, mitigation.cost, changes, (*other.topics,), objection, fails)
+        before, after = (
+            [*protocol.spec.notices(protocol.parameters)]
+            for protocol in (self.scenario.protocol, from_dict(other.incidents.values).protocol)
+        )
+        notices = tuple(notice for notice in after if notice not in before)
+        return Trial(
+            mitigation.setting, mitigation.cost, changes, (*other.topics,), objection, fails, notices
+        )
 
     @property
     def goal(self) -> str | None:

@@ -22,6 +22,7 @@ class Trial:
         remaining: The topics of the serious findings that the incidents have with it.
         objection: Why it must not be recommended, or "".
         fails: Whether an incident still has a disqualifying finding, such as stale writes.
+        notices: The protocol's remarks that the setting adds, such as that the program uses another value.
     """
 
     setting: str
@@ -30,6 +31,7 @@ class Trial:
     remaining: tuple[str, ...] = ()
     objection: str = ""
     fails: bool = False
+    notices: tuple[str, ...] = ()
 
     def effect(self, figure: str) -> float:
         """Return the relative change of a figure, or 0 if it is negligible or may be chance."""

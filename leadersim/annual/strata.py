@@ -161,8 +161,11 @@ class Incidents:
         """Return the duration quantile of a position. The golden-ratio sequence spreads any prefix evenly."""
         return (0.5 + position * GOLDEN) % 1
 
-    def scenario(self, number: int, calms: int = 1) -> tuple[dict[str, Any], int]:
-        """Return an incident as a scenario mapping, and the time of its first fault in nanoseconds."""
+    def scenario(self, number: int, calms: int = 1, who: str = "") -> tuple[dict[str, Any], int]:
+        """Return an incident as a scenario mapping, and the time of its first fault in nanoseconds.
+
+        `who` replaces the target that the stratum names.
+        """
         position, kind = divmod(number - 1, len(self.kinds))
         stratum, stream = self.kinds[kind], Seed(number).stream("incident")
         first_ns = self.lead_ns + stream.randrange(0, self.jitter_ns)
@@ -180,7 +183,10 @@ class Incidents:
                 **self.values.get("nodes", {}),
                 "start": {"uniform": ("0s", written_duration(SPREAD_NS, "s", MS))},
             },
-            "faults": (*(self._entry(first_ns, strike, stratum.who) for strike in strikes), *self.warm_up),
+            "faults": (
+                *(self._entry(first_ns, strike, who or stratum.who) for strike in strikes),
+                *self.warm_up,
+            ),
         }
         return self.values | changed, first_ns
 
@@ -199,19 +205,24 @@ class Incidents:
         return {"at": timing, **_retargeted(entry, who), **length}
 
 
-def measure(incidents: Incidents, number: int) -> Rows:
+def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
     """Simulate an incident and return its row. Rerun it for longer if it has not ended.
 
     As in the table of runs, a censored figure is None and its lower bound has a column of its own.
     """
     for calms in (1, LONGER):
-        values, first_ns = incidents.scenario(number, calms)
+        values, first_ns = incidents.scenario(number, calms, who)
         run = simulate(from_dict(values), number, digest=False)
         metrics = Metrics(run)
         timeline = metrics.facts.timeline
         is_split = bool(timeline.split_brain) and timeline.split_brain[-1][1] == timeline.to_ns
         if not (is_split or metrics["not_recovered"]):
             break
+    # One of several faults may well find its target gone already.
+    missed = bool(metrics["detail.missed_faults"]) and len(values["faults"]) == 1 + len(incidents.warm_up)
+    if missed and not who and incidents.kinds[(number - 1) % len(incidents.kinds)].who:
+        # The fault strikes any contender, also while none leads, as between two runs of a scheduled job.
+        return measure(incidents, number, ANYONE[0])
     rows = rows_of(metrics, judge(run, (), (), metrics), SUMMARY_METRICS, TABLES)
     summary = Summary(values["name"], metrics.facts.start.protocol).add(rows)
     serious = [finding for finding in summary.findings if finding.is_serious and finding.kind != "untested"]
@@ -219,9 +230,8 @@ def measure(incidents: Incidents, number: int) -> Rows:
         "seed": number,
         "calms": calms,
         "findings": serious,
-        # One of several faults may well find its target gone already.
-        "missed": bool(metrics["detail.missed_faults"])
-        and len(values["faults"]) == 1 + len(incidents.warm_up),
+        "missed": missed,
+        **({"who": who} if who else {}),
         "violations": int(any(finding.kind == "violation" for finding in serious)),
         **dict.fromkeys(incidents.anomalies, 0),
         **figures_of(metrics, first_ns),

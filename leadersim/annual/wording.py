@@ -117,13 +117,25 @@ def findings(year: Estimate) -> Iterator[Finding]:
             f"incidents ({causes}). The downtime does not include that."
         )
         yield Finding("clients", text, first.seed, topics=first.topics)
-    if missed := [row for row in year.rows if row["missed"]]:
-        causes = ", ".join(dict.fromkeys(row["cause"] for row in missed))
-        text = f"The fault hit no node in {len(missed):,} of {len(year.rows):,} incidents ({causes})."
-        yield Finding("untested", text, missed[0]["seed"], True, ("faults tested nothing",))
+    yield from _missed(year.rows, always=True)
     yield Finding("outage", _outages(year.figures["outages"], year.figures["downtime"], len(year.rows)))
     if delays := [seen[name] for name in anomalies if name not in serious]:
         yield Finding("availability", _per_year(delays))
+    yield from _missed(year.rows, always=False)
+
+
+def _missed(rows: Sequence[Row], always: bool) -> Iterator[Finding]:
+    """Yield the faults that always or only sometimes hit no node. As in a run, the former are serious."""
+    hit = {row["cause"] for row in rows if not row["missed"]}
+    if not (missed := [row for row in rows if row["missed"] and (row["cause"] not in hit) == always]):
+        return
+    causes = ", ".join(dict.fromkeys(row["cause"] for row in missed))
+    text = f"The fault hit no node in {len(missed):,} of {len(rows):,} incidents ({causes})."
+    if always:
+        yield Finding("untested", text, missed[0]["seed"], True, ("faults tested nothing",))
+    else:
+        why = "Its target did not exist then, such as a leader while a lock is free. They count as harmless."
+        yield Finding("margin", f"{text} {why}", missed[0]["seed"])
 
 
 def _per_year(figures: Sequence[Yearly]) -> str:
@@ -186,6 +198,7 @@ def screen(year: Estimate) -> str:
     following: list[tuple[str, ...]]
     if year.trials is not None:
         blocks += [[*_advice(year)], _settings(year.trials, [figure.name for figure in seen])]
+        blocks.append([wrapped(f"With {t.setting}, {notice}.") for t in year.trials for notice in t.notices])
         following = [("The year with it", "--set", trial.setting) for trial in year.recommended[:1]]
     else:
         head = ["in a year", "mean", "95 % confidence", "90 % of years", "mostly from"]

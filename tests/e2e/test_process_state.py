@@ -39,7 +39,7 @@ CALLS = (
     "leadersim.report([leadersim.run(TOY)])",
     "leadersim.sweep(TOY, seeds=range(6), jobs=2, out='sweep')",
     "leadersim.fuzz('bully', cases=4, jobs=2)",
-    "leadersim.year(YEARLY, jobs=2, max_incidents=20)",
+    "leadersim.year(YEARLY, jobs=2, max_incidents=22)",
 )
 gc.set_threshold(900, 11, 12)
 for call in CALLS:

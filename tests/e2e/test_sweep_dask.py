@@ -26,6 +26,7 @@ from leadersim.sweeps import dispatch, pools
 from tests.e2e.test_sweep import TOY, content, environment, wait_until
 from tests.support.paths import ROOT
 from tests.support.program import leadersim
+from tests.support.years import first_round_only
 
 pytestmark = pytest.mark.slow
 
@@ -151,10 +152,11 @@ def test_a_year_is_the_local_one_although_a_worker_is_killed(
 ) -> None:
     cluster.scale(2)
     before_call(5, lambda _: cluster.scale(1), monkeypatch)
-    remote = api.year(YEAR, max_incidents=1, scheduler=str(cluster.file))
+    with first_round_only():
+        remote, local = api.year(YEAR, scheduler=str(cluster.file)), api.year(YEAR, jobs=1)
 
     assert len(cluster.workers) == 1
-    assert remote.rows == api.year(YEAR, max_incidents=1, jobs=1).rows
+    assert remote.rows == local.rows
 
 
 def test_own_protocol_is_sent_and_fuzzed_as_here_although_a_worker_is_killed(

@@ -63,7 +63,7 @@ def executed(folder: Path) -> list[str]:
         "run s.yaml --seeds 8 --jobs 2",
         "run s.yaml --seeds 8 --jobs 2 -o out --set description=see:this",
         "tune s.yaml --vary protocol.nodes=3,5 --seeds 100 --jobs 2",
-        "year year.yaml --jobs 2 --max-incidents 20",
+        "year year.yaml --jobs 2 --max-incidents 22",
         "fuzz bully --cases 4 --jobs 2",
         "fuzz protocols.classic.bully:SPEC --cases 4 --jobs 2",
     ],

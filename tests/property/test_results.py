@@ -39,6 +39,7 @@ from tests.property import write_oracle
 from tests.property.generated_scenarios import CLIENT_TIMEOUT_S, WRITE_INTERVAL_S, Written
 from tests.support import screens
 from tests.support.screens import command, says, shows
+from tests.support.years import first_round_only
 
 pytestmark = pytest.mark.slow
 
@@ -135,7 +136,8 @@ def compare(path: Path, protocols: Sequence[str], seeds: int, *more: str) -> scr
 
 def year(path: Path, *more: str) -> screens.Screen:
     """Run `year` with as few incidents as it allows."""
-    return command("year", path, "--max-incidents", 1, *more)
+    with first_round_only():
+        return command("year", path, *more)
 
 
 # The generator and the readers ---------------------------------------------------------------------

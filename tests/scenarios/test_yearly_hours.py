@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 
 from leadersim.annual import Year, year
+from tests.support.years import first_round_only
 from tests.tools.calibration.yearly import SCENARIOS, Comparison, compare, every_hour, is_chance
 
 
@@ -55,9 +56,10 @@ def test_chance_allows_one_figure_of_fifteen_to_be_far_off() -> None:
 
 @pytest.mark.slow
 def test_worker_processes_change_no_number(monkeypatch: pytest.MonkeyPatch) -> None:
-    here = year("frozen-vms", relative_error=1.0, max_incidents=10, jobs=1)
-    monkeypatch.setattr("leadersim.sweeps.pools.SERIAL_S", 0.0)
-    there = year("frozen-vms", relative_error=1.0, max_incidents=10, jobs=2)
+    with first_round_only():
+        here = year("frozen-vms", jobs=1)
+        monkeypatch.setattr("leadersim.sweeps.pools.SERIAL_S", 0.0)
+        there = year("frozen-vms", jobs=2)
 
     assert here.rows == there.rows
     assert here.figures == there.figures

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 @click.option("--show", metavar="worst|N", help="Write the worst incident, or incident N, as a scenario.")
 @click.option(
     "--max-incidents", type=click.IntRange(min=1), metavar="N", default=3000, show_default=True,
-    help="Stop after about N incidents, even if the target is not reached.",
+    help="Stop after N incidents, even if the target is not reached.",
 )  # fmt: skip
 @click.option(
     "--set", "overrides", metavar="K=V", multiple=True,

@@ -27,6 +27,7 @@ from sim.scenario import Scenario
 from sim.schema.quantities import written_duration
 from sim.schema.yaml_document import to_yaml
 from sim.trace.records import Led
+from tests.support.years import first_round_only
 
 S = 1_000_000_000
 FREEZE = {
@@ -333,7 +334,8 @@ def test_the_tail_of_an_fsync_histogram_becomes_elections() -> None:
         workload={"name": "database-primary", "rate": "1/s"},
         disk={"fsync": {"histogram": {"buckets": buckets}}},
     )
-    estimate = leadersim.year({**loaded.as_dict(), "faults": ()}, max_incidents=1, jobs=1)
+    with first_round_only():
+        estimate = leadersim.year({**loaded.as_dict(), "faults": ()}, jobs=1)
 
     assert estimate.figures["failovers"].mean == pytest.approx(189, rel=0.1)
     assert estimate.figures["failovers"].causes["slow fsync"] > 0.95

@@ -14,9 +14,11 @@ from leadersim.annual import Year
 from leadersim.annual.estimator import Change, change
 from leadersim.annual.mitigation import Trial, recommended
 from leadersim.diagnosis.mitigations import Mitigation
+from leadersim.errors import UserError
 from protocols import registry
 from tests.leadersim.annual.test_annual import sample
 from tests.leadersim.fuzzing.test_fuzzing import MUTANT
+from tests.support.years import first_round_only
 
 STORE = {"name": "external-store", "rate": "1/s"}
 PAUSE = {"rate": "0.5/year", "pause": "leader", "for": "40s"}
@@ -25,7 +27,8 @@ PAUSE = {"rate": "0.5/year", "pause": "leader", "for": "40s"}
 def year(protocol: Any, *faults: dict[str, Any], halve: bool = False, **parts: Any) -> Year:
     """Return a year from the first round of incidents."""
     written = {"duration": "1h", "protocol": protocol, "faults": faults, **parts}
-    return leadersim.year(written, max_incidents=1, jobs=1, halve=halve)
+    with first_round_only():
+        return leadersim.year(written, jobs=1, halve=halve)
 
 
 @pytest.fixture(scope="module")
@@ -131,3 +134,41 @@ def test_description_does_not_move_the_result() -> None:
     )
 
     assert one.equals(other)
+
+
+JOB = {"name": "shedlock", "nodes": 1, "lock_at_most_for": "10min", "job_duration": "20s", "interval": "1min"}
+
+
+def test_a_fault_of_any_node_also_hits_one_between_two_jobs() -> None:
+    estimate = year(JOB, {"rate": "1/year", "crash": "each contender", "restart_after": "5s"})
+
+    assert estimate.summary.headline.startswith("Downtime")
+    assert not any(row["missed"] for row in estimate.rows)
+    idle = next(row for row in estimate.rows if row["who"] == "a contender")
+    assert leadersim.run(estimate.incident(idle["seed"])).metrics["detail.missed_faults"] == 0
+
+
+def test_a_fault_of_the_leader_tests_nothing_only_if_it_never_hits() -> None:
+    fault = {"rate": "1/year", "crash": "leader", "restart_after": "5s"}
+    sometimes, never = (
+        year(JOB, fault).summary,
+        year(JOB | {"job_duration": "1s"}, fault | {"rate": "0.1/year"}).summary,
+    )
+
+    assert [finding.kind for finding in sometimes.findings] == ["outage", "margin"]
+    assert never.headline.startswith("The fault hit no node")
+
+
+def test_the_limit_on_incidents_is_kept_or_refused() -> None:
+    """The first round has 20 incidents of a frequent fault, and 2 of faults that coincide."""
+    written = {"duration": "1h", "protocol": JOB, "faults": [{**PAUSE, "rate": "2/year", "for": "5s"}]}
+    with pytest.raises(UserError, match="at least 22"):
+        leadersim.year(written, max_incidents=21, jobs=1)
+    written["faults"] = [{**PAUSE, "rate": "2/year", "for": length} for length in ("5s", "9s")]
+
+    assert len(leadersim.year(written, relative_error=0.001, max_incidents=43, jobs=1).rows) == 43
+
+
+def test_a_setting_that_the_program_changes_is_explained(paused: Year) -> None:
+    """client-go's timeout for a request is half of the renew deadline."""
+    assert "With protocol.renew_deadline=5s, request_timeout is 2.5 s" in str(paused)

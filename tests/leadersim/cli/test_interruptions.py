@@ -23,6 +23,7 @@ from protocols import registry
 from sim.errors import UserError
 from tests.leadersim.fuzzing.test_fuzzing import NOT_FINISHED
 from tests.support.program import leadersim
+from tests.support.years import first_round_only
 
 TOY = "schema: 2\nname: toy\nduration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n"
 
@@ -123,7 +124,8 @@ def test_an_interrupted_year_shows_its_figures_so_far(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """They are those of a year that stops after its first round of incidents."""
-    first_round = leadersim("year", "frozen-vms", "--max-incidents", "1", "--jobs", "1", folder=tmp_path)
+    with first_round_only():
+        first_round = leadersim("year", "frozen-vms", "--jobs", "1", folder=tmp_path)
     monkeypatch.setattr("leadersim.annual.needed", raising(KeyboardInterrupt()))
     done = leadersim("year", "frozen-vms", "--jobs", "1", folder=tmp_path)
 

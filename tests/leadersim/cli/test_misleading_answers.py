@@ -14,6 +14,7 @@ from leadersim.cli.output.console import Exit
 from tests.support import screens
 from tests.support.paths import ROOT
 from tests.support.screens import command, durations, ranked_first, recommended, says, shows
+from tests.support.years import first_round_only
 
 pytestmark = pytest.mark.slow
 
@@ -242,7 +243,8 @@ def test_tune_refuses_a_setting_without_effect() -> None:
 
 def test_year_of_packet_loss() -> None:
     """Four minutes a year without packets. There is no workload, so stale writes are not measured."""
-    screen = command("year", case("y2-packet-loss"), "--max-incidents", 10)
+    with first_round_only():
+        screen = command("year", case("y2-packet-loss"))
 
     assert pytest.approx(4 * 60, rel=0.1) in durations(screen.head)
     assert "not measured" in screen.text

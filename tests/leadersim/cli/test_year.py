@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +15,7 @@ from leadersim.annual import runner
 from leadersim.annual.strata import Incidents, measure
 from leadersim.cli import status
 from tests.leadersim.annual.test_annual import FREEZE
+from tests.support.years import first_round_only
 
 Run = Callable[..., tuple[int, str, str]]
 
@@ -26,6 +27,12 @@ def run(capsys: pytest.CaptureFixture[str]) -> Run:
         return code, *capsys.readouterr()
 
     return command
+
+
+@pytest.fixture
+def first_round() -> Iterator[None]:
+    with first_round_only():
+        yield
 
 
 @pytest.fixture
@@ -93,11 +100,12 @@ def test_a_table_that_a_fault_names_is_read_beside_the_scenario(tmp_path: Path) 
     assert status(["year", str(tmp_path / "slow.yaml"), "--show", "1", "-o", str(tmp_path / "1.yaml")]) == 0
 
 
+@pytest.mark.usefixtures("first_round")
 def test_an_interrupted_year_is_resumed_without_repeating_an_incident(
     run: Run, file: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Chunks have one incident here, so the interruption costs none."""
-    arguments = [file, "--max-incidents", "1", "--jobs", "1", "--json", "--set", "faults.0.rate=0.3/year"]
+    arguments = [file, "--jobs", "1", "--json", "--set", "faults.0.rate=0.3/year"]
     saving, simulated = [*arguments, "--out", str(tmp_path / "year")], list[int]()
 
     def interrupted_once(incidents: Incidents, number: int) -> Any:
