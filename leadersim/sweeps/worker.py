@@ -9,12 +9,12 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from hashlib import blake2b
+from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from threading import Lock
 from typing import Any
 
 import analysis
-import leadersim
 import protocols
 import sim
 from analysis.measures.columns import rows_of
@@ -144,8 +144,12 @@ def fingerprint(folders: Iterable[Path]) -> str:
 
 
 def _code() -> str:
+    try:
+        number = version("leadersim")
+    except PackageNotFoundError:
+        number = "checkout"
     others = (Path(str(package.__file__)).parent for package in (analysis, protocols, sim))
-    return f"{leadersim.__version__}+{fingerprint((Path(__file__).parents[1], *others))}"
+    return f"{number}+{fingerprint((Path(__file__).parents[1], *others))}"
 
 
 CODE: str = _code()
