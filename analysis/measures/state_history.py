@@ -74,12 +74,12 @@ STATES = (
 class StateSpan:
     """A maximal interval [from, to) in which a node was in one of `STATES`.
 
-    `term` is the term in which it was leader, or 0.
+    `term` is the term in which it was leader, or None. A term can be 0.
     """
 
     node: str
     state: str
-    term: int
+    term: int | None
     from_ns: int
     to_ns: int
 
@@ -91,15 +91,18 @@ def state_spans(records: Sequence[Record]) -> list[StateSpan]:
     """
     to_ns = end_ns(records)
     nodes = _Nodes(nodes_of(records), State.of(started(records)))
-    changes: dict[str, list[tuple[int, tuple[str, int]]]] = {node: [] for node in nodes.now}
+    changes: dict[str, list[tuple[int, tuple[str, int | None]]]] = {node: [] for node in nodes.now}
     for at_ns, simultaneous in instants(records):
         for node, now in nodes.after(simultaneous):
             changes[node].append((at_ns, now))
     return [span for node, node_changes in changes.items() for span in _between(node, node_changes, to_ns)]
 
 
-def _between(node: str, changes: Sequence[tuple[int, tuple[str, int]]], to_ns: int) -> Iterator[StateSpan]:
-    since, now = 0, ("not started", 0)
+def _between(
+    node: str, changes: Sequence[tuple[int, tuple[str, int | None]]], to_ns: int
+) -> Iterator[StateSpan]:
+    since = 0
+    now: tuple[str, int | None] = "not started", None
     for at_ns, new in changes:
         if at_ns > since:
             yield StateSpan(node, *now, since, at_ns)
@@ -112,18 +115,18 @@ class _Nodes:
     """The state and term of each node after the events applied so far."""
 
     def __init__(self, nodes: Sequence[str], cluster: State) -> None:
-        self.now: dict[str, tuple[str, int]] = dict.fromkeys(nodes, ("not started", 0))
+        self.now: dict[str, tuple[str, int | None]] = dict.fromkeys(nodes, ("not started", None))
         self._cluster = cluster
         self._candidates: set[str] = set()
         self._crashed: set[str] = set()
 
-    def after(self, simultaneous: Iterator[Record]) -> Iterator[tuple[str, tuple[str, int]]]:
+    def after(self, simultaneous: Iterator[Record]) -> Iterator[tuple[str, tuple[str, int | None]]]:
         """Apply the events of one instant, and yield each node that changed with its new state and term."""
         if not any([self._apply(record) for record in simultaneous]):
             return
         cluster = self._cluster
         for node, before in self.now.items():
-            now = self._state(node), cluster.leader_terms.get(node) or cluster.service_leaders.get(node, 0)
+            now = self._state(node), cluster.leader_terms.get(node, cluster.service_leaders.get(node))
             if now != before:
                 self.now[node] = now
                 yield node, now

@@ -48,13 +48,12 @@ from analysis.plots.style import (
 from analysis.plots.style import save as save
 from analysis.result import Result
 from analysis.summary.distribution import Distribution, Observed
-from analysis.summary.lanes import VISIBLE_IN_LANES, outages, parts, roles, strikes
+from analysis.summary.lanes import LOST_WRITES, first_anomalies, outages, parts, roles, strikes
 from analysis.sweep import Sweep
 from analysis.tables.across_runs import By, configuration_columns, group_columns, grouped
 from analysis.tables.per_run import Source, require, run_columns, sweeps
 from analysis.tables.phase_breakdown import PHASES
 from sim.errors import UserError
-from sim.trace.records import Violated
 
 # Leadership over time ----------------------------------------------------------------------------
 
@@ -73,7 +72,7 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
 
     Each leadership has its own colour: the leader's bar is thick, and its followers' bars are thin. Hatching
     marks a node that is partitioned, paused or crashed, and faults are grey bands. The top row shows the
-    outages, split brain, stale writes and violated invariants.
+    outages, split brain and stale writes, and the first lost write, other anomaly or violation of each kind.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, or a list of these. Of several runs of one
@@ -110,7 +109,7 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
         (name, height), hatch = _ROLES[part.role], CONDITIONS.get(part.condition, "")
         color = INK if part.role == "campaigns" else QUIET if part.reign < 0 else HUES[part.reign % len(HUES)]
         span(rows.index(part.node), part, height, color, hatch)
-        name = "no known leader" if part.role == "follows" and part.reign < 0 else name
+        name = "not leading" if part.role == "follows" and part.reign < 0 else name
         legend[name] = Line2D([], [], color=color, linewidth=12 * height, solid_capstyle="butt")
         legend[part.condition] = swatch("", QUIET, hatch)
     for outage in outages(facts):
@@ -120,10 +119,14 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     for incident in facts.split_brain:
         span(0.17, incident, 0.3, INK)
         legend["split brain"] = swatch("", INK)
-    violated = [record for record in facts.of(Violated) if record.property not in VISIBLE_IN_LANES]
-    for name, marker, records in (("stale write", "|", facts.stale_writes), ("violation", "x", violated)):
-        if times_s := [record.at_ns / 1e9 for record in records]:
-            (legend[name],) = ax.plot(times_s, [0.17] * len(times_s), marker, color=ANOMALY, markersize=4)
+    anomalies = list(first_anomalies(run.records))
+    for name, marker, times_ns in (
+        ("stale write", "|", [record.at_ns for record in facts.stale_writes]),
+        (LOST_WRITES, ">", [at_ns for at_ns, what in anomalies if what == LOST_WRITES]),
+        ("anomaly or violation", "x", [at_ns for at_ns, what in anomalies if what != LOST_WRITES]),
+    ):
+        if times_s := [at_ns / 1e9 for at_ns in times_ns]:
+            (legend[name],) = ax.plot(times_s, [0.17] * len(times_s), marker, color=ANOMALY, markersize=5)
     legend["fault"] = swatch("", FAINT) if strikes(run.records) else None
     legend = {name: handle for name, handle in legend.items() if name and handle}
     for name, handle in legend.items():

@@ -60,7 +60,9 @@ def _states(records: Sequence[Record], threads: dict[str, int], from_ns: int, to
     for span in state_spans(records):
         since, until = max(span.from_ns, from_ns), min(span.to_ns, to_ns)
         if since < until and span.state not in ("follower", "not started"):
-            yield _slice(span.state, NODES, threads[span.node], since, until - since, {"term": span.term})
+            yield _slice(
+                span.state, NODES, threads[span.node], since, until - since, {"term": span.term or 0}
+            )
 
 
 def _faults(records: Sequence[Record], from_ns: int, to_ns: int) -> Iterator[Event]:

@@ -53,7 +53,7 @@ function Legend({ drawing, fenced }: { drawing: Drawing; fenced?: boolean }) {
   const order = ['leads', 'follows', 'campaigns', 'serves'], rank = ([, role, condition]: Part) => (condition ? order.length : order.indexOf(role));
   for (const part of [...drawing.parts].sort((a, b) => rank(a) - rank(b) || a[4] - b[4])) {
     const [, role, condition, reign] = part;
-    const name = condition || { leads: 'leader', follows: reign < 0 ? 'no known leader' : 'follower', campaigns: 'candidate', serves: 'leader of the servers', none: '' }[role];
+    const name = condition || { leads: 'leader', follows: reign < 0 ? 'not leading' : 'follower', campaigns: 'candidate', serves: 'leader of the servers', none: '' }[role];
     if (name !== 'not started' && !keys.has(name)) keys.set(name, <Segment x={0} to={22} y={7} part={part} thick={12} />);
   }
   const band = (kind: string) => <g class={`band ${kind}`}><rect class="cap" y="1" width="22" height="12" rx="3" /></g>;
@@ -225,7 +225,7 @@ function ScreenReaderTable({ drawing }: { drawing: Drawing }) {
   const at = (us: number) => `${(us / 1e6).toFixed(1)} s`, span = (from: number, to: number) => (at(from) === at(to) ? `at ${at(from)}` : `from ${at(from)} to ${at(to)}`);
   const describe = ([, role, condition, reign, from, to]: Part) => {
     const name = reigns[reign] && nodes[reigns[reign][0]];
-    const what = { leads: 'leads', follows: name ? `follows ${name}` : 'has no known leader', campaigns: 'campaigns', serves: 'leads the servers', none: '' }[role];
+    const what = { leads: 'leads', follows: name ? `follows ${name}` : 'does not lead', campaigns: 'campaigns', serves: 'leads the servers', none: '' }[role];
     return `${[what, condition].filter(Boolean).join(', ')} ${span(from, to)}`;
   };
   const writes = (list: Drawing['stale'], what: string) => (list.length ? [`${counted(list.length, what)} ${span(list[0][1], list.at(-1)![1])}`] : []);

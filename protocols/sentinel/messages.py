@@ -93,10 +93,14 @@ class Psync:
 
 @message
 class Synchronised:
-    """CONTINUE with the backlog, or FULLRESYNC with a snapshot. Either takes the replica to `position`."""
+    """CONTINUE with the backlog, or FULLRESYNC with a snapshot. Either takes the replica to `position`.
+
+    Redis does not send the `term`. It only names the master's leadership in the trace.
+    """
 
     position: Position
     is_full: bool
+    term: int
 
 
 @message

@@ -198,7 +198,7 @@ class Redis:
                 self._disconnect(connection)
             elif not replica.is_online and forks:
                 self._replicas[connection] = Replica(True, now)
-                connection.send(Synchronised(self.position, is_full=True))
+                connection.send(Synchronised(self.position, is_full=True, term=self.term))
             elif not replica.is_online or self._cron_loops % PING_REPLICA_PERIOD == 0:
                 connection.send(Changes(self.position))
         self._count_good_replicas()
@@ -279,7 +279,7 @@ class Redis:
         is_partial = request.position is not None and self._can_continue(request.position)
         self._replicas[connection] = Replica(is_partial, self._seconds())
         if is_partial:
-            connection.send(Synchronised(self.position, is_full=False))
+            connection.send(Synchronised(self.position, is_full=False, term=self.term))
             self._count_good_replicas()
         elif self._backlog_from is None:
             self._backlog_from = self.position.offset
@@ -330,6 +330,7 @@ class Redis:
         """Continue from the backlog, or replace all data by the snapshot (readSyncBulkPayload)."""
         if reply.is_full or reply.position.history != self.position.history:
             self._disconnect(*self._replicas)
+        self.host.note("leader_known", connection.peer, reply.term)
         self._has_replication_id, self._link_heard_at = True, self._seconds()
         self._advance(Changes(reply.position))
         if reply.is_full:

@@ -7,6 +7,7 @@ from dataclasses import replace
 from io import BytesIO
 from typing import Any
 
+import numpy as np
 import pandas as pd
 import pytest
 from matplotlib.axes import Axes
@@ -14,6 +15,7 @@ from matplotlib.colors import to_hex
 from matplotlib.figure import Figure
 from matplotlib.text import Text
 
+import leadersim
 from analysis import plots, tables
 from analysis.examples import nothing_happened, split_brain, three_elections
 from analysis.measures.state_history import fault_spans
@@ -62,6 +64,14 @@ def test_lanes_have_the_colour_of_whose_leadership_it_is() -> None:
     assert bars[0, 5.0].get_hatch()
     assert not bars[0, 0.15].get_hatch()
     assert ax.get_xlim() == (0, 10)
+
+
+def test_lanes_mark_where_lost_writes_begin() -> None:
+    """The loss is detected when the run ends, but begins with the first write after the partition at 10 s."""
+    ax = plots.lanes(leadersim.run("sentinel-partition"))
+    (marks,) = (each for each in ax.get_lines() if each.get_label() == "lost writes")
+
+    assert [10 <= at_s <= 10.2 for at_s in np.ravel(marks.get_xdata())] == [True]
 
 
 @pytest.mark.parametrize(

@@ -76,9 +76,9 @@ def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) ->
     segments: list[Part] = []
     for span in state_spans(records):
         role, condition = _ROLES[span.state]
-        if role == "follows" and span.term:  # a paused leader still considers itself leader
+        if role == "follows" and span.term is not None:  # a paused leader still considers itself leader
             role = "leads"
-        reign = places.get((span.node, span.term), NOBODY)
+        reign = NOBODY if span.term is None else places.get((span.node, span.term), NOBODY)
         if role == "leads" and reign == NOBODY:
             role = "serves"
         known = heard.get(span.node, []) if role == "follows" else []
@@ -223,7 +223,7 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
         "split_brain": [[*_times(each), format_duration(each.duration_ns)] for each in facts.split_brain],
         "stale": [[lane[r.node], _us(r.at_ns)] for r in judged if r.is_stale],
         "refused": [[lane[r.node], _us(r.at_ns)] for r in judged if not r.accepted],
-        "anomalies": [[_us(at_ns), text] for at_ns, text in _anomalies(records)],
+        "anomalies": [[_us(at_ns), text] for at_ns, text in first_anomalies(records)],
         "excerpts": [
             [len(nodes) if title == STALE else lane[node], *map(_us, times), title, places[node, term]]
             for node, term, times, title in _excerpts(records, led)
@@ -243,11 +243,12 @@ def _span(led: Sequence[Leadership]) -> tuple[int, int]:
     return _us(led[0].from_ns), _us(led[-1].to_ns)
 
 
+LOST_WRITES = "lost writes"
 VISIBLE_IN_LANES = ("convergence", "stale_write", "exclusive_leadership")
 """The properties whose violation is visible in the lanes: no leader, stale writes and split brain."""
 
 
-def _anomalies(records: Sequence[Record]) -> Iterator[tuple[int, str]]:
+def first_anomalies(records: Sequence[Record]) -> Iterator[tuple[int, str]]:
     """Yield the first occurrence of each kind of anomaly or violation that the lanes do not already show."""
     seen = set()
     for record in records:
@@ -264,7 +265,7 @@ def _anomalies(records: Sequence[Record]) -> Iterator[tuple[int, str]]:
         if name not in seen:
             seen.add(name)
             is_late = getattr(record, "since_ns", -1) >= 0
-            noun = "lost writes" if name == "updates_lost" else name.replace("_", " ")
+            noun = LOST_WRITES if name == "updates_lost" else name.replace("_", " ")
             yield record.since_ns if is_late else record.at_ns, noun
 
 

@@ -142,7 +142,7 @@ class Postgres:
         ID. `changed` is called when something has happened that a local program may be waiting for.
         """
         self.host, self.parameters, self.database, self.files = host, parameters, database, files
-        self._terms, self._changed = terms, changed
+        self.terms, self._changed = terms, changed
         self.phase: Literal["down", "starting", "running", "stopping"] = "down"
         self.is_standby = self._is_promoting = False
         self.pid = self.started_at_ns = self._term = 0
@@ -265,7 +265,7 @@ class Postgres:
     def _accept_writes(self) -> None:
         self.database.state = "in production"
         self.database.wal_log_hints = self.settings["wal_log_hints"].lower() in ("on", "true")
-        self._term = self._terms.setdefault(self.position.history[-1], len(self._terms) + 1)
+        self._term = self.terms.setdefault(self.position.history[-1], len(self.terms) + 1)
         self.host.lead(self._term)
 
     # Stopping -----------------------------------------------------------------------------------

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from typing import Any, Protocol
 
 from protocols.api import SECOND, Host, NodeId, Timer, message
-from protocols.replication import Position
+from protocols.replication import Branch, Position
 from protocols.tcp import Connection, Connections
 from sim.hosted.patroni.parameters import PatroniParameters
 
@@ -30,6 +30,7 @@ class Server(Protocol):
     database: Any
     phase: Any
     is_standby: bool
+    terms: dict[Branch, int]
 
     @property
     def position(self) -> Position:
@@ -246,8 +247,10 @@ class Receiver:
 
     def on_wal(self, wal: Wal) -> None:
         """Flush new WAL, and report that."""
-        server, self._is_accepted = self._server, True
+        server, was_accepted, self._is_accepted = self._server, self._is_accepted, True
         new, old = wal.position, server.position
+        if self.connection is not None and (not was_accepted or new.history[-1] != old.history[-1]):
+            server.host.note("leader_known", self.connection.peer, server.terms[new.history[-1]])
         if new.offset > old.offset and (new.history == old.history or new.includes(old)):
             self._replayed, self._is_awaited = self.replayed, wal.waits
             server.extend(new)

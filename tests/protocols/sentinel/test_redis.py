@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 import leadersim
+from analysis.summary.lanes import NOBODY, parts
 from leadersim.errors import UserError
 from leadersim.loading import from_dict
 from protocols.api import SECOND
@@ -28,6 +29,30 @@ def test_min_replicas_bounds_the_loss_of_writes_and_does_not_prevent_it() -> Non
     assert redis.write("n1") == "ok"
     redis.wait(3)
     assert redis.write("n1") == "not_leader"
+
+
+def test_replicas_follow_the_master_that_they_replicate() -> None:
+    """The lanes give a replica the colour of its master, and so they do to a master that was demoted."""
+    lanes = parts(leadersim.run("sentinel-partition").records)
+    before, after = (
+        sorted(
+            (part.role, part.reign)
+            for part in lanes
+            if part.node[0] == "n" and part.from_ns < at <= part.to_ns
+        )
+        for at in (9 * SECOND, 35 * SECOND)
+    )
+
+    assert before == [("follows", 0), ("follows", 0), ("leads", 0)]
+    assert after == [("follows", 1), ("follows", 1), ("leads", 1)]
+
+
+def test_the_first_master_is_a_leader_although_its_term_is_zero() -> None:
+    """While it is paused it considers itself leader, and once it is killed it has no leader's colour."""
+    faults = [{"at": "1s", "pause": "n1", "for": "1s"}, {"at": "3s", "crash": "n1"}]
+    lanes = parts(leadersim.run({"duration": "4s", "protocol": "redis-sentinel", "faults": faults}).records)
+
+    assert [(part.role, part.reign) for part in lanes if part.condition] == [("leads", 0), ("none", NOBODY)]
 
 
 def test_a_killed_replica_stops_counting_at_once() -> None:

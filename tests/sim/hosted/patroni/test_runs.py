@@ -15,7 +15,7 @@ from leadersim.errors import NotSimulated
 from sim.hosted import fork_server
 from sim.run import simulate
 from sim.scenario import Scenario
-from sim.trace.records import Crashed, FaultStarted, Followed, Started
+from sim.trace.records import Crashed, FaultStarted, Followed, LeaderKnown, Led, Started
 from tests.sim.hosted.patroni.support import SHORT, logged, needs_patroni, primaries, scenario
 from tests.support.paths import ROOT
 
@@ -32,6 +32,11 @@ def test_patroni_restarts_a_killed_postgres_within_one_cycle() -> None:
     assert (again, fault.noun, fault.past) == (first, "PostgreSQL crash", "had PostgreSQL killed")
     assert 15 < again_s < 15 + 5 + 2
     assert "starting primary after failure" in logged(result)
+    following = {
+        (record.node, record.leader, record.term) for record in result.records if type(record) is LeaderKnown
+    }
+    (term,) = {record.term for record in result.records if type(record) is Led}
+    assert following == {(node, first, term) for node in {"n1", "n2", "n3"} - {first}}
 
 
 @pytest.mark.soak
