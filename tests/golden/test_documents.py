@@ -5,8 +5,8 @@
 - A file is a block after its name and a colon: `` `my.yaml`: ``. It is written before the commands run.
 - `python` runs from the top of the page to its end, and then `pycon` (with `>>>`) as a doctest.
 - `yaml` is loaded as a scenario, or as a change to the last scenario above it.
-- `sh`, indented blocks, CI workflows and inline code may need another machine or the user's own files. Their
-  commands of leadersim are parsed, and their make targets must exist.
+- `sh` blocks, CI workflows and tables that call leadersim or pytest run in bash, in the soak. pip does not.
+- There, and in indented blocks and inline code, commands of leadersim are parsed and make targets must exist.
 - `{lanes}` runs when the site is built, in tests/e2e/test_site.py.
 """
 
@@ -173,6 +173,60 @@ def test_mentioned_commands_exist(page: Path) -> None:
             assert command, arguments
             known = {"--help"}.union(*(each.opts + each.secondary_opts for each in command.params))
             assert {word.partition("=")[0] for word in words if word.startswith("--")} <= known, arguments
+
+
+def shell_steps(page: Path) -> list[str]:
+    """Return the `sh` blocks, steps of CI workflows and table cells of a page that run leadersim."""
+    text = page.read_text("utf-8")
+    steps = re.findall(r"\| `(leadersim (?:run|compare|tune|explain) .*)` \|$", text, re.MULTILINE)
+    for language, content in BLOCK.findall(text):
+        if language == "sh":
+            steps.append(content)
+        elif language == "yaml" and "uses: " in content:
+            workflow = yaml.safe_load(content)
+            jobs = workflow["jobs"].values() if "jobs" in workflow else [{"steps": workflow}]
+            steps += [step.get("run", "") for job in jobs for step in job["steps"]]
+    return [step for step in steps if re.search(r"^(leadersim|pytest|dask) ", step, re.MULTILINE)]
+
+
+BEFORE = {
+    # What a page assumes that its reader has.
+    "check": """
+        mkdir deploy; cp manager.yaml deploy
+        git init -q; git add deploy; git -c user.name=a -c user.email=a@example.org commit -qm manifest
+        git update-ref refs/remotes/origin/main HEAD
+        GITHUB_BASE_REF=main RUNNER_TEMP=. GITHUB_STEP_SUMMARY=summary.md
+    """,
+    "cluster": """
+        echo 'from protocols.raft import SPEC' > mine.py
+        echo '{duration: 9s, protocol: kubernetes, faults: [{rate: 1/year, pause: n1, for: 1s}]}' > my.yaml
+        trap 'kill $(jobs -p); wait' EXIT
+        dask() { "$BIN/dask" "$@" & sleep 10; }
+    """,
+}
+SMALLER = {
+    r"10\.0\.0\.1": "127.0.0.1",
+    r"--seeds \d+": "--seeds 3",
+    r"^leadersim compare": r"\g<0> --seeds 3",
+    r"--for 10min": "--for 1s",
+}
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("page", list(filter(shell_steps, PAGES)), ids=lambda page: page.stem)
+def test_shell_commands_run(page: Path, shown: Shown) -> None:
+    """They succeed as they are written, but on this machine and with fewer runs."""
+    write_files(page.read_text("utf-8"))
+    script, programs = "\n".join(shell_steps(page)), Path(sys.executable).parent
+    for large, small in SMALLER.items():
+        script = re.sub(large, small, script, flags=re.MULTILINE)
+    paths = {"BIN": str(programs), "PATH": f"{programs}:{os.environ['PATH']}", "PYTHONPATH": str(ROOT)}
+
+    subprocess.run(
+        ["bash", "-exo", "pipefail", "-c", BEFORE.get(page.stem, "") + script],
+        env=os.environ | paths | {"PYTEST_ADDOPTS": ""},
+        check=True,
+    )
 
 
 def test_the_syntax_is_complete(shown: Shown) -> None:
