@@ -14,6 +14,7 @@ html_title = "leadersim"
 html_theme = "furo"
 html_static_path = ["static"]
 html_css_files = ["site.css"]
+html_js_files = ["site.js"]
 html_copy_source = html_show_sphinx = html_show_copyright = False
 
 extensions = [
@@ -34,6 +35,7 @@ nb_execution_cache_path = str(HERE.parent / ".cache" / "notebooks")
 nb_execution_raise_on_error = True
 nb_execution_timeout = 900
 
+smartquotes = False  # they would change the strings and the --options that docstrings quote
 default_role = "code"
 napoleon_numpy_docstring = False
 napoleon_attr_annotations = False  # the types of attributes would be shown with their private modules
