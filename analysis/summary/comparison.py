@@ -9,7 +9,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, Literal
 
-from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate, is_mostly_positive, proportion
+from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate, is_mostly_positive
 from analysis.formatting import format_duration
 from analysis.measures.metrics import METRICS, format_metric, headlines
 from analysis.summary.findings import ANOMALY_NOUNS
@@ -341,9 +341,10 @@ class Comparison:
         if self.purpose == "tune" and self.best:
             best = self.best[0]
             faults = "; ".join(dict.fromkeys(row["name"] for row in best.rows("faults"))) or "no faults"
+            rate = 1 - 0.05 ** (1 / best.runs)  # the one-sided 95 % bound, about 3 / runs
             notes.append(
-                f"This holds only for the scenario's faults ({faults}). No failure in {best.runs:,} runs can "
-                f"still mean one in {1 / (proportion(0, best.runs).high or 1):.0f}."
+                f"This holds only for the scenario's faults ({faults}). No failure in {best.runs:,} runs "
+                f"still allows a failure rate of {100 * rate:.2g} %."
             )
             if "unfenced" in best.values("fencing").values():
                 notes.append(

@@ -460,9 +460,10 @@ class _Writer:
                 for value in (assumed, worst["measured"])
             )
             if worst["exceeded_by"]:
-                tolerated = f"with a {name} of at most {limit}" if assumed else f"without any {name}"
+                tolerated = f"a {name} of at most {limit}" if assumed else f"no {name}"
                 largest = f"the largest was {measured} ({worst['worst_of']})"
-                text = f"{summary.protocol} is only safe {tolerated}; {largest}."
+                # The assumptions are sufficient for safety, but exceeding one need not do harm.
+                text = f"The safety guarantee of {summary.protocol} assumes {tolerated}; {largest}."
                 yield Finding("margin", text, worst["seed"])
             elif worst["bound"] != "delay" or worst["measured"] >= assumed / 10:  # every run has some delay
                 used.append(f"{name} {measured} (limit {limit})")

@@ -18,7 +18,7 @@ def test_run_prints_the_anomalies_and_the_exceeded_assumption() -> None:
     assert done.returncode == 0
     assert re.search(r"\bstale_writes +[1-9]", done.stdout)
     assert any(line.split()[:1] == ["pause"] and line.endswith("4s too much") for line in lines)
-    assert "lock-server is only safe without any pause; the largest was 4.0 s (n3)." in lines
+    assert "The safety guarantee of lock-server assumes no pause; the largest was 4.0 s (n3)." in lines
 
 
 def test_json_has_anomalies_bounds_and_cause() -> None:

@@ -53,7 +53,7 @@ def test_tune_finds_the_fastest_timeout_that_passes(folder: Path) -> None:
         "election_timeout=[100ms,200ms]"
     ]
     assert "Refused: protocol.election_timeout=[5ms,10ms]: " in done.stdout
-    assert "No failure in 100 runs can still mean one in 28" in done.stdout
+    assert "No failure in 100 runs still allows a failure rate of 3 %" in done.stdout
 
 
 def test_tune_does_not_say_that_a_setting_failed_if_it_only_was_not_tested(folder: Path) -> None:
