@@ -113,7 +113,7 @@ class Election:
         members: The number of voters or candidates, or None if the files do not say.
         members_at_least: A lower bound, for when `members` is None. 0 if there is none.
         status: Whether it can be simulated.
-        reason: Unless the status is `ok`, one line with the reason and the remedy, without the location.
+        reason: Unless the status is `ok`, one line with the reason and the fix, without the location.
         notes: Lines that the user should see: settings that are written but not read, members that differ.
         replicas: For Sentinel, whose members are the sentinels, the number of replicas, if the files say.
         config: For Patroni, the other settings that the simulation uses, as JSON. All are numbers, flags or
@@ -167,7 +167,7 @@ class Configuration:
     Attributes:
         elections: The elections of every status, in the order of the files.
         metrics: One entry for each file of etcd's metrics.
-        errors: One line for each file that gave neither, with the file, the reason and the remedy.
+        errors: One line for each file that gave neither, with the file, the reason and the fix.
     """
 
     elections: tuple[Election, ...] = ()

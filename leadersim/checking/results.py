@@ -26,7 +26,7 @@ class Check:
     """The verdict on the elections in some configuration files. `print` shows it as the command does.
 
     Attributes:
-        problems: One line for each file or election that could not be checked, with the remedy.
+        problems: One line for each file or election that could not be checked, with the fix.
         status: "error" if there are `problems`; otherwise "fail" if a requirement is not met, a program would
             not start or a cluster has no stable leader; otherwise "inconclusive" if a requirement depends on
             something that is not simulated; otherwise "pass".

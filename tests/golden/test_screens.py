@@ -57,7 +57,7 @@ def test_run_that_passes(golden: Golden) -> None:
 
 
 def test_run_that_fails(golden: Golden, freeze: str) -> None:
-    """The damage comes first, then the reason, the replay and the remedy."""
+    """The damage comes first, then the reason, the replay and the mitigation."""
     golden.check(SCREENS / "run-fails.txt", screen(freeze, Look()))
 
 

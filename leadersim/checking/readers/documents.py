@@ -45,7 +45,7 @@ _OPENING = re.compile(r"^ *(```)|^[^#<]*<<-? *['\"]?([A-Z_]\w*)")
 
 
 class Unreadable(Exception):
-    """A file cannot be read. The message has the place, the reason and the remedy."""
+    """A file cannot be read. The message has the place, the reason and the fix."""
 
 
 @dataclass(slots=True)
@@ -358,9 +358,9 @@ def _hcl(document: Document) -> Node:
         for key in tokens:
             _hcl_attribute(root, key, tokens, document)
     except (ValueError, StopIteration, IndexError, RecursionError):
-        remedy = RENDER if UNKNOWN in "".join(document.lines) else "correct this line"
+        fix = RENDER if UNKNOWN in "".join(document.lines) else "correct this line"
         line = lexer.lex.lineno if lexer.lex.lineno < len(document.lines) else line  # not past the end
-        raise Unreadable(f"{document.at(line - 1)}: not valid HCL; {remedy}") from None
+        raise Unreadable(f"{document.at(line - 1)}: not valid HCL; {fix}") from None
     return root
 
 

@@ -84,7 +84,7 @@ class Process:
         is_in_script: Whether it is one command of a script, which may be a mere helper.
         flag_style: The prefix and template of a flag in this file.
         variable_template: The template of a variable in this file.
-        more_flags: If it may have flags that cannot be seen, where they are, and the remedy.
+        more_flags: If it may have flags that cannot be seen, where they are, and the fix.
         more_variables: The same for variables.
         notes: What makes the values that can be seen uncertain.
     """
@@ -138,7 +138,7 @@ def basename(path: str) -> str:
 
 
 def in_file(path: str | Entry) -> str:
-    """Return the remedy for settings in a file that was not named. It never has the value of a variable."""
+    """Return the fix for settings in a file that was not named. It never has the value of a variable."""
     text = path if isinstance(path, str) else path.node.text
     if isinstance(path, Entry) and path.node.written:
         pattern = rf"""(?:{re.escape(path.name)}[= ]+|^(?=[^\s=]+$))["']?([^\s"';]+)"""
@@ -357,8 +357,8 @@ def _with_flags(process: Process, words: list[Node]) -> Process:
                 node.problem, node.written = following.problem, following.written
             process.flags.append(Entry(name, node, process.flag_style[1], is_bare=not equals))
         elif _WHOLE_VARIABLE.fullmatch(word.text) and (not is_value or _MANY_FLAGS.search(word.text)):
-            remedy = process.more_variables or "may be set by a variable; write the flags out"
-            process.more_flags = re.sub("^comes from", "may be set in", word.problem) or remedy
+            fix = process.more_variables or "may be set by a variable; write the flags out"
+            process.more_flags = re.sub("^comes from", "may be set in", word.problem) or fix
         is_value = name.startswith("-") and not equals and not _SWITCH.fullmatch(name)
     return process
 
@@ -474,7 +474,7 @@ def _pod(base: Process, trail: Trail, documents: list[Document], objects: Object
 
 def _pod_variables(process: Process, container: Node, objects: Objects) -> None:
     def referenced(source: Node, suffix: str) -> tuple[dict[str, Node] | None, str]:
-        """Return the data of the ConfigMap or Secret, and the remedy if a value is not there."""
+        """Return the data of the ConfigMap or Secret, and the fix if a value is not there."""
         if name := source[f"configMap{suffix}"]["name"].text:
             found = objects.get(("ConfigMap", name))
             return found["data"].keys if found else None, f"the ConfigMap {printable(name)}; pass that too"
