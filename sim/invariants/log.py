@@ -304,14 +304,23 @@ class DurableAcknowledgement(Invariant):
     name = "durable_acknowledgement"
 
     def acknowledged(self, node: str, server: str, index: int) -> None:
-        """Check that the log on the server's disk reaches `index`."""
-        log = self.view.durable_log(server)
-        if log is None or index <= log.last_index:
+        """Check that the server's disk has the leader's term, and its entry at `index`."""
+        own, saved, vote = self.view.log(node), self.view.durable_log(server), self.view.durable_vote(server)
+        term = self.history.leading.get(node, 0)
+        if own is None or saved is None or vote is None or vote[0] > term:
             return
-        vote = self.view.durable_vote(server)
-        if vote is None or vote[0] <= self.history.leading.get(node, 0):
-            evidence = f"{node} counts index {index} as saved by {server}, which has saved {log.last_index}"
-            self.violated((node, server), (node, server), evidence)
+        if vote[0] < term:
+            problem = f"is still in term {vote[0]}"
+        elif index > saved.last_index:
+            problem = f"has saved its log only up to index {saved.last_index}"
+        elif index >= own.first_index and not _holds(saved, index, own.entry(index)):
+            problem = "has another entry there"
+        else:
+            return
+        evidence = (
+            f"{node}, leader of term {term}, counts index {index} as saved by {server}, which {problem}"
+        )
+        self.violated((node, server), (node, server), evidence)
 
 
 class DurableTerm(Invariant):

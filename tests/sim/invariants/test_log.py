@@ -43,13 +43,26 @@ SAVED: list[Event] = [
     ("appended", "n2", 0, 0, (A1, B1, C1)),
     ("disk", "n2", (A1, B1)),
 ]
+LEADING: list[Event] = [("led", "n1", 1), ("appended", "n1", 0, 0, (A1, B1, C1))]
 
 BROKEN: dict[str, Broken] = {
     "a leader counts an entry that is only in a follower's memory": (
         DurableAcknowledgement,
-        [("led", "n1", 1), *SAVED, ("acknowledged", "n1", "n2", 3)],
+        [*LEADING, *SAVED, ("vote", "n2", 1, None), ("acknowledged", "n1", "n2", 3)],
         ("n1", "n2"),
-        "n1 counts index 3 as saved by n2, which has saved 2",
+        "n1, leader of term 1, counts index 3 as saved by n2, which has saved its log only up to index 2",
+    ),
+    "a leader counts a reply that was sent before its term": (
+        DurableAcknowledgement,
+        [*LEADING, *SAVED, ("vote", "n2", 0, None), ("acknowledged", "n1", "n2", 2)],
+        ("n1", "n2"),
+        "n1, leader of term 1, counts index 2 as saved by n2, which is still in term 0",
+    ),
+    "a leader counts a conflicting entry": (
+        DurableAcknowledgement,
+        [*LEADING, ("disk", "n2", (A1, C1)), ("vote", "n2", 1, None), ("acknowledged", "n1", "n2", 2)],
+        ("n1", "n2"),
+        "n1, leader of term 1, counts index 2 as saved by n2, which has another entry there",
     ),
     "a follower removes what it has acknowledged to its present leader": (
         NeedlessTruncation,
@@ -375,10 +388,13 @@ LEGAL: dict[str, tuple[type[Invariant], list[Event]]] = {
         NeedlessTruncation,
         [*SAVED, ("term_seen", "n2", 2), ("truncated", "n2", 2)],
     ),
-    "a leader counts what is saved": (DurableAcknowledgement, [*SAVED, ("acknowledged", "n1", "n2", 2)]),
+    "a leader counts what is saved": (
+        DurableAcknowledgement,
+        [*LEADING, *SAVED, ("vote", "n2", 1, None), ("acknowledged", "n1", "n2", 2)],
+    ),
     "a reply arrives after its sender has followed a newer leader": (
         DurableAcknowledgement,
-        [("led", "n1", 1), *SAVED, ("vote", "n2", 2, None), ("acknowledged", "n1", "n2", 3)],
+        [*LEADING, *SAVED, ("vote", "n2", 2, None), ("acknowledged", "n1", "n2", 3)],
     ),
     "a follower drops what it has not saved": (NeedlessTruncation, [*SAVED, ("truncated", "n2", 3)]),
     "a leader that crashed does": (LeaderAppendOnly, former_leader("crashed", "n1")),
