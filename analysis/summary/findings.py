@@ -187,7 +187,9 @@ class _Writer:
             and not (row["property"] == "exclusive_leadership" and row["broken_assumption"])
         ]
         if rows:
-            first = min(rows, key=lambda row: bool(row["broken_assumption"]))
+            # A violation that `expect:` allows must not hide the one for which a run fails.
+            failed = {str(run["reason"]).partition(" ")[0] for run in self._summary.rows("runs")}
+            first = min(rows, key=lambda row: (bool(row["broken_assumption"]), row["property"] not in failed))
             name, assumption = first["property"], first["broken_assumption"]
             where = self._in(r["seed"] for r in rows if r["property"] == name) or f" at {first['at_s']:.1f} s"
             text = f"Invariant {name} violated{where}"
@@ -252,14 +254,16 @@ class _Writer:
         lost, timeouts = self._above_zero("not_recovered"), self._above_zero("recovery_timeouts")
         sentences: dict[str, str] = {}  # by topic
         obstacles = {seed: text for seed, text in self._above_zero("obstacle").items() if seed in lost}
-        if never:
-            why = ""
-            if never.issubset(summary.values("startup_time")):
-                why = " The first came only after the end."
-            elif never.issubset(self._above_zero("detail.leaderships")):
-                why = " One was elected, but it completed no write."
-            served = " that served" * why.endswith("write.")
-            sentences["never had a leader"] = f"The cluster never had a leader{served}{self._in(never)}.{why}"
+        # A run with split brain has had leaders, although they may have been of no use.
+        late = never & summary.values("startup_time").keys()
+        useless = (never - late) & self._above_zero("detail.leaderships").keys()
+        for topic, seeds, sentence in (
+            ("never had a leader", never - late - useless, "The cluster never had a leader{}."),
+            ("no leader served", useless, "No leader ever served{}, although at least one was elected."),
+            ("no leader in time", late, "No leader served before the end of the scenario's duration{}."),
+        ):
+            if seeds:
+                sentences[topic] = sentence.format(self._in(seeds))
         if rows := [row for row in summary.rows("outages") if not row["recovered"] and row["seed"] in lost]:
             since = f": no effective leader from {rows[0]['from_s']:.1f} s to the end" * self._is_one
             text = f"The cluster did not recover{self._from(rows)}{self._in_rows(rows)}{since}."

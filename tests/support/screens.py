@@ -24,7 +24,7 @@ STALE_WRITES = "stale write"
 LOST_WRITES = r"lost (write|update)|(write|update)s? (was |were )?lost"
 MISSED_JOBS = r"missed jobs?|jobs? (was |were )?missed"
 DUPLICATE_JOBS = r"duplicate jobs?|jobs? (was |were )?(run|ran) twice"
-NEVER_LED = "never had a leader"
+NEVER_LED = "never had a leader|no leader ever served"
 NOT_RECOVERED = "not recover"
 REASSURANCE = "never lost|no difference|nothing went wrong|kept (?:its|their) guarantees"
 

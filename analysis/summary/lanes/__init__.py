@@ -21,6 +21,7 @@ from sim.trace.records import (
     Campaigned,
     Crashed,
     LeaderKnown,
+    Led,
     LinksCut,
     Record,
     Served,
@@ -141,7 +142,9 @@ class Outage:
 def outages(facts: Facts) -> list[Outage]:
     """Return the outages, or the whole run if it never had a leader. A censored one shows no duration."""
     if facts.first_leader_ns is None:
-        return [Outage(0, facts.duration_ns, "never had a leader", "")]
+        return [
+            Outage(0, facts.duration_ns, "no leader served" if facts.of(Led) else "never had a leader", "")
+        ]
     return [
         Outage(each.from_ns, each.to_ns, each.kind, format_duration(each.duration_ns))
         if each.recovered
