@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import sysconfig
 from dataclasses import dataclass
+from pathlib import Path
+from types import FrameType
 
 OUT_OF_MEMORY = "out of memory; use a shorter duration, fewer nodes or lower event rates"
 """The message that the user sees for a MemoryError."""
+OURS = ("leadersim", "analysis", "sim", "protocols")
+"""The top-level packages of leadersim."""
 
 
 class LeadersimError(Exception):
@@ -94,6 +99,31 @@ class SweepLost(LeadersimError):
 def one_line(error: BaseException) -> str:
     """Return the message of an error on one line, or its type if it has none."""
     return " ".join(str(error).split()) or type(error).__name__
+
+
+def is_our_module(name: str) -> bool:
+    """Return whether a module is part of leadersim, including the shipped protocols."""
+    return name.partition(".")[0] in OURS
+
+
+def is_user_code(frame: FrameType) -> bool:
+    """Return whether a frame belongs neither to leadersim nor to an installed package."""
+    installed = (sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib"))
+    is_ours = is_our_module(str(frame.f_globals.get("__name__")))
+    return not is_ours and not frame.f_code.co_filename.startswith((*installed, "<"))
+
+
+def place_of(error: BaseException) -> str:
+    """Return where an exception was raised, as "mine.py:12 in on_ask": in the user's code, if it has a part.
+
+    The path is relative to the directory from which the module is imported, so it is the same everywhere.
+    """
+    from traceback import walk_tb
+
+    frames = list(walk_tb(error.__traceback__))
+    frame, line = ([each for each in frames if is_user_code(each[0])] or frames)[-1]
+    depth = str(frame.f_globals.get("__name__")).count(".") + 1 + ("__path__" in frame.f_globals)
+    return f"{'/'.join(Path(frame.f_code.co_filename).parts[-depth:])}:{line} in {frame.f_code.co_name}"
 
 
 def install_command(extra: str) -> str:

@@ -54,7 +54,6 @@ from sim.errors import UserError
 from sim.files import check_writable, write_text
 from sim.invariants import PROPERTIES
 from sim.scenario.expectations import SAFETY, SAFETY_CONDITIONS
-from sim.scenario.loading import find
 from sim.schema.base import nearest
 from sim.schema.yaml_document import to_yaml as to_yaml
 from sim.trace.expectation import VIOLATION_PREFIX
@@ -78,7 +77,7 @@ class FuzzResult:
         stats: What the search covered: the numbers of test `cases` and `elections`, and the CPU seconds
             `cpu_s`, excluding shrinking.
         corpus: The folder in which test cases are kept between searches, or None.
-        scenarios: The scenario files from which the search started, besides those in that folder.
+        scenarios: The scenario files and folders from which the search started, besides those in that folder.
         skipped: One line for each of these files that could not be used, with the reason.
         counterexample: The first failing test case, or None. It has a `number`, the scenario `case` before
             shrinking, and a `finding` with the violated `property`, the `evidence` and the time `at_ns`.
@@ -116,13 +115,26 @@ class FuzzResult:
         """
         if self.counterexample is None:
             ignored = f" Ignored: {', '.join(self.target.ignore)}." * bool(self.target.ignore)
+            ignored += " An exception still ends its test case." * (EXCEPTION in self.target.ignore)
             scope = f"Only the guarantees of {self.protocol} were checked, within its fault model.{ignored}"
             notes = [scope, *self._coverage_lines(), *self._skipped_lines()]
             return Conclusions([Finding("margin", f"No counterexample in {self.stats}.")], notes)
         if self.counterexample.finding.property == EXCEPTION:  # the run does not finish
-            text = f"An exception ended the simulation: {self._evidence}"
-            return Conclusions([Finding("violation", text, self.scenario["seed"], True, ("exceptions",))], [])
-        return run(self.scenario).summary
+            text, topic = f"An exception ended the simulation: {self._evidence}", "exceptions"
+        elif self._later_exception:
+            text, topic = f"{self.scenario['description']}. {self._later_exception}", "violated invariants"
+        else:
+            return run(self.scenario).summary
+        return Conclusions([Finding("violation", text, self.scenario["seed"], True, (topic,))], [])
+
+    @cached_property
+    def _later_exception(self) -> str:
+        """A warning if `leadersim run`, which does not stop at the violation, ends with a traceback."""
+        if self.counterexample is None or self.counterexample.finding.property == EXCEPTION:
+            return ""
+        steps = DEADLINE_FACTOR * self.counterexample.steps
+        later = check_case(self.scenario, steps, ignore=tuple(PROPERTIES))
+        return f"After the violation, the run ends with {later.evidence}." if later else ""
 
     @property
     def coverage(self) -> pd.DataFrame:
@@ -224,7 +236,7 @@ class FuzzResult:
             + "".join(f"{detail}\n\n" for detail in details)
             + f"{textwrap.indent(to_yaml(shown), '  ')}\n"
             f"Found after {self.stats}.\n"
-            + "".join(f"{line}\n" for line in self._skipped_lines())
+            + "".join(f"{line}\n" for line in (self._later_exception, *self._skipped_lines()) if line)
             + ("" if file else "Copy the scenario above into a FILE.\n")
             + f"Repeat: leadersim run {name}{trust}\nWhy:    leadersim explain {name}{trust}"
         )
@@ -297,7 +309,8 @@ def fuzz(
         first: The number of the first test case, like `--from`. It selects the sequence in place of `seed`.
         keep: Names of protocol settings to leave at their defaults.
         ignore: Names of properties whose violations are not reported, or "exception" for exceptions in the
-            protocol. `leadersim show properties` lists the properties.
+            protocol. `leadersim show properties` lists the properties. A test case continues after an ignored
+            violation, but not after an exception.
         out: The file to which a counterexample is written. By default none is.
         jobs: The number of processes that run test cases.
         scheduler: The address or scheduler file of a Dask cluster to use instead of local processes.
@@ -307,7 +320,8 @@ def fuzz(
 
     Raises:
         UserError: The protocol, a setting in `keep` or a property in `ignore` does not exist, a file
-            in `start_with` is missing, the corpus cannot be written, or the scheduler cannot be reached.
+            that `start_with` names is missing or cannot be used, the corpus cannot be written, or the
+            scheduler cannot be reached. Unusable files inside a folder are only listed in `skipped`.
         SweepLost: The scheduler disappeared, or workers keep dying.
 
     Example:
@@ -316,7 +330,8 @@ def fuzz(
         <no counterexample in 3 test cases of bully>
     """
     target, folder = fuzz_target(protocol, keep, ignore), None if corpus is None else Path(corpus)
-    result = FuzzResult(target, first_case(seed) if first is None else first, folder, tuple(find(start_with)))
+    paths = tuple(map(Path, [start_with] if isinstance(start_with, str | Path) else start_with))
+    result = FuzzResult(target, first_case(seed) if first is None else first, folder, paths)
     limits = SearchLimits(60.0 if cases is None and seconds is None else seconds, cases)
     search_into(result, limits, jobs, scheduler)
     if result and out is not None:
@@ -327,7 +342,8 @@ def fuzz(
 def search_into(result: FuzzResult, limits: SearchLimits, jobs: int | None, scheduler: str | None) -> None:
     """Search and shrink. `result` is valid throughout, and therefore also after an interruption."""
     target = result.target
-    seeds = Seeds(target.protocol, target.keep, result.corpus, result.scenarios, result.skipped)
+    seeds = Seeds(target.protocol, target.keep, result.corpus, skipped=result.skipped)
+    seeds.add(result.scenarios)
     search = Search(target, result.first, result.stats, seeds)
     if result.corpus:
         check_writable(result.corpus / "case.yaml")
@@ -336,7 +352,9 @@ def search_into(result: FuzzResult, limits: SearchLimits, jobs: int | None, sche
             found = search.run(limits, pool)
         if found:
             found = replace(found, case=found.case | {"name": case_name(registry.get(target.protocol))})
-            result.scenario = annotate(found.case, found.finding.property, found.finding.evidence)
+            result.scenario = annotate(
+                found.case, found.finding.property, found.finding.evidence, found.ignore
+            )
             result.counterexample = found
             result.scenario = minimize(found)
     finally:
@@ -365,10 +383,10 @@ def fuzz_target(protocol: str, keep: Sequence[str], ignore: Sequence[str]) -> Fu
 
 def minimize(counterexample: Counterexample, budget_s: float = SHRINK_S) -> dict[str, Any]:
     """Shrink a counterexample to a scenario that violates the same property and describes the violation."""
-    violated = counterexample.finding.property
+    violated, ignore = counterexample.finding.property, counterexample.ignore
 
     def fails(case: dict[str, Any], confirm: bool = True) -> int | None:
-        finding = judge(case, confirm, counterexample.steps)
+        finding = judge(case, confirm, counterexample.steps, ignore)
         return finding.at_ns if finding is not None and finding.property == violated else None
 
     minimal, end_s = counterexample.case, work_s() + budget_s
@@ -378,28 +396,35 @@ def minimize(counterexample: Counterexample, budget_s: float = SHRINK_S) -> dict
         guess = shrink.shrink_faults_and_nodes(minimal, lambda case: fails(case, confirm=False), budget_s / 2)
         minimal = minimal if fails(guess) is None else guess
     if counterexample.finding.is_loop():
-        guess = shrink.shrink(minimal, lambda case: _loops_at(case, counterexample.steps), budget_s)
+        guess = shrink.shrink(minimal, lambda case: _loops_at(case, counterexample), budget_s)
         minimal = minimal if fails(guess) is None else guess
     else:
         minimal = shrink.shrink(minimal, fails, end_s - work_s())
     if may_need_more_time(minimal, violated):
         minimal = with_extended_deadline(minimal)
-    finding = check_case(minimal, DEADLINE_FACTOR * counterexample.steps)
-    return annotate(minimal, violated, finding.evidence if finding else counterexample.finding.evidence)
+    finding = check_case(minimal, DEADLINE_FACTOR * counterexample.steps, ignore=ignore)
+    return annotate(minimal, violated, (finding or counterexample.finding).evidence, ignore)
 
 
-def annotate(case: dict[str, Any], violated: str, evidence: str) -> dict[str, Any]:
+def annotate(
+    case: dict[str, Any], violated: str, evidence: str, ignore: Sequence[str] = ()
+) -> dict[str, Any]:
     """Return a failing case as a scenario that `leadersim run` fails until the violation is fixed.
 
-    It is judged like a test case, so split brain or an end without a leader does not fail it by itself.
+    It is judged like a test case, so neither split brain, an end without a leader nor an ignored violation
+    fails it.
     """
+    allowed = [VIOLATION_PREFIX + name for name in ignore if name not in (EXCEPTION, PROPERTY)]
+    allowed += ["same_term"] * ("election_safety" in ignore)
     expect: str | dict[str, Any] = SAFETY
     metric = METRIC if violated == PROPERTY else VIOLATION_PREFIX + violated
     if violated == PROPERTY or metric in SAFETY_CONDITIONS:  # `safety` would not check it
-        expect = {**SAFETY_CONDITIONS, metric: 0}
+        expect = {**SAFETY_CONDITIONS, **dict.fromkeys(allowed, ">= 0"), metric: 0}
+    elif allowed:
+        expect = {**SAFETY_CONDITIONS, **dict.fromkeys(allowed, ">= 0")}
     return {**case, "description": f"{violated} is violated: {evidence}", "expect": expect}
 
 
-def _loops_at(case: dict[str, Any], steps: int) -> int | None:
-    finding = check_case(case, steps, loops=True)
+def _loops_at(case: dict[str, Any], counterexample: Counterexample) -> int | None:
+    finding = check_case(case, counterexample.steps, loops=True, ignore=counterexample.ignore)
     return finding.at_ns if finding is not None and finding.is_loop() else None

@@ -12,7 +12,7 @@ import ast
 import gc
 import inspect
 import sys
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
@@ -63,6 +63,7 @@ class Branches:
         self.spec = registry.get(protocol)
         self.all: list[Branch] = []
         self._unmeasured: set[int] = set()
+        self._classes: dict[tuple[str, str], type] = {}  # by file and name
         self._modules = _modules_of(protocol)
         self._counting: dict[CodeType, CodeType] = {}
         self._counters: list[Callable[[], int]] = []
@@ -78,8 +79,9 @@ class Branches:
         path = module.__file__ or ""
         depth = module.__name__.count(".") + 1 + hasattr(module, "__path__")
         plain = compile(source, path, "exec", dont_inherit=True)
-        first = len(self.all)
-        tree = _Instrumenter("/".join(Path(path).parts[-depth:]), self.all).visit(ast.parse(source))
+        first, file = len(self.all), "/".join(Path(path).parts[-depth:])
+        self._classes |= {(file, name): each for name, each in vars(module).items() if isinstance(each, type)}
+        tree = _Instrumenter(file, self.all).visit(ast.parse(source))
         counting = compile(ast.fix_missing_locations(tree), path, "exec", dont_inherit=True)
         self._counting |= zip(_nested(plain), _nested(counting), strict=False)
         # A function differs from its source if that was edited since, or if pytest rewrote its assertions.
@@ -114,19 +116,33 @@ class Branches:
         """Return the counts since the last `reset`. Call this only once for each."""
         return {index: hits for index, counter in enumerate(self._counters) if (hits := counter() - 1)}
 
-    def in_use(self, reached: Iterable[int]) -> list[int]:
+    def in_use(self, reached: Collection[int]) -> list[int]:
         """Return the branches of the classes and top-level functions that have run at all.
 
         The rest of a module, such as the validation of settings or a class of another protocol, is not part
-        of a run.
+        of a run. Nor is a method that is overridden in all classes in use, unless `super` has called it.
         """
 
         def owner(branch: Branch) -> tuple[str, str]:
             return branch.file, branch.function.partition(".")[0]
 
         owners = {owner(self.all[index]) for index in reached}
+        called = {(self.all[index].file, self.all[index].function) for index in reached}
+        ran = {self._classes[each] for each in owners if each in self._classes}
+        concrete = {cls for cls in ran if not any(cls in other.__mro__[1:] for other in ran)}
+        concrete |= {role.create for role in self.spec.roles if isinstance(role.create, type)}
+
+        def is_overridden(branch: Branch) -> bool:
+            base, names = self._classes.get(owner(branch)), branch.function.split(".")[:2]
+            if base is None or (branch.file, ".".join(names)) in called:
+                return False
+            before = (cls.__mro__[: cls.__mro__.index(base)] for cls in concrete if base in cls.__mro__)
+            return all(any(names[-1] in vars(cls) for cls in classes) for classes in before)
+
         used = (index for index, branch in enumerate(self.all) if owner(branch) in owners)
-        return [index for index in used if index not in self._unmeasured]
+        return [
+            index for index in used if index not in self._unmeasured and not is_overridden(self.all[index])
+        ]
 
     def missed(self, taken: Collection[int]) -> list[Branch]:
         """Return the branches in use that were not taken, without those that lie inside another of them."""

@@ -24,7 +24,7 @@ from sim.errors import ScenarioError, UserError
 from sim.files import write_text
 from sim.rng.streams import Stream
 from sim.scenario import Scenario
-from sim.scenario.loading import library, read_document
+from sim.scenario.loading import find, library, read_document
 from sim.scenario.upgrade import upgrade
 from sim.schema.trust import Trust
 from sim.schema.yaml_document import to_yaml
@@ -82,6 +82,17 @@ class Seeds:
     scenarios: tuple[Path, ...] = ()
     skipped: list[str] = field(default_factory=list)
 
+    def add(self, paths: Iterable[Path]) -> None:
+        """Add the user's files and folders. Raise UserError if a file that is itself named cannot be used."""
+        for path in paths:
+            files = find(path)
+            self.scenarios += tuple(files)
+            if not path.is_dir() and [file.stem for file in files] == [path.stem]:  # not a shipped folder
+                try:
+                    self._read(files[0], is_users=False)
+                except UserError as error:
+                    raise UserError(_printable(files[0], error)) from None
+
     def counterexamples(self) -> list[Path]:
         """Return the files of past counterexamples."""
         return self._stored(f"{COUNTEREXAMPLE}-*.yaml")
@@ -112,8 +123,7 @@ class Seeds:
 
     def skip(self, path: Path | str, error: UserError | str) -> None:
         """Note that a file cannot be used."""
-        reason = error.problems[0].message if isinstance(error, ScenarioError) else str(error)
-        self.skipped.append("".join(c if c.isprintable() else "?" for c in f"{path}: {reason}"))
+        self.skipped.append(_printable(path, error))
 
     def shipped(self, rng: Stream) -> Iterator[Trial]:
         """Yield the shipped scenarios that suit the protocol, in random order."""
@@ -171,6 +181,13 @@ class Seeds:
             if _is_ours(path) and path.parent == self.folder and path not in written:
                 with suppress(OSError):
                     path.unlink()
+
+
+def _printable(path: Path | str, error: UserError | str) -> str:
+    """Return one line that says why a file cannot be used."""
+    if isinstance(error, ScenarioError):
+        error = ": ".join(filter(None, (error.problems[0].path, error.problems[0].message)))
+    return "".join(c if c.isprintable() else "?" for c in f"{path}: {error}")
 
 
 def _blames_the_protocol(scenario: Scenario) -> bool:

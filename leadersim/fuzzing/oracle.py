@@ -14,8 +14,8 @@ finishes its last instant, and a healed cluster without a leader gets extra step
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -62,12 +62,14 @@ class Trial:
         steps: The number of engine steps after which the run ends.
         source: The user's file from which it was read, or None.
         branches: The branches of the protocol that it takes, once it has run.
+        ignore: The properties whose violations neither end the run nor count.
     """
 
     case: dict[str, Any]
     steps: int
     source: Path | None = None
     branches: frozenset[int] = frozenset()
+    ignore: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,13 +97,20 @@ def run_case(case: Case, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **
 
 
 def first_finding(outcome: Attempt) -> Finding | None:
-    """Return the exception or first violation of a run, ignoring those outside the fault model."""
-    if outcome.error:
+    """Return the exception or first violation of a run, except those ignored or outside the fault model."""
+    if outcome.error and EXCEPTION not in outcome.ignored:
         return Finding(EXCEPTION, outcome.error, outcome.run.records[-1].at_ns)
     for record in outcome.run.records:
-        if type(record) is Violated and not record.broken_assumption:
+        if (
+            type(record) is Violated
+            and not record.broken_assumption
+            and record.property not in outcome.ignored
+        ):
             return Finding(record.property, record.evidence, record.at_ns)
-    violation = None if PROPERTY in outcome.lapsed else find_violation(outcome.run, LINEARIZABILITY_BUDGET)
+    # After an exception, the history lacks the operations that were still pending.
+    if outcome.error or PROPERTY in (*outcome.lapsed, *outcome.ignored):
+        return None
+    violation = find_violation(outcome.run, LINEARIZABILITY_BUDGET)
     return None if violation is None else Finding(PROPERTY, violation.evidence, violation.at_ns)
 
 
@@ -110,14 +119,15 @@ def step_budget(case: Case) -> int:
     return max(STEPS) if "liveness" in case else STEPS[case["seed"] % len(STEPS)]
 
 
-def check_case(case: Case, steps: int = EVENTS_MAX, loops: bool = False) -> Finding | None:
+def check_case(case: Case, steps: int = EVENTS_MAX, **options: Any) -> Finding | None:
     """Run a test case and return its first violation, without confirming it as `judge` does."""
-    return first_finding(run_case(case, steps, loops=loops))
+    return first_finding(run_case(case, steps, **options))
 
 
 def run_trial(trial: Trial, prepare: Callable[[Cluster], None] | None = None) -> Attempt:
     """Run a test case within its limits. Nothing is left to check after its liveness phases."""
-    return run_case(trial.case, trial.steps, until_ns=liveness_end_ns(trial.case), prepare=prepare)
+    until_ns = liveness_end_ns(trial.case)
+    return run_case(trial.case, trial.steps, until_ns=until_ns, ignore=trial.ignore, prepare=prepare)
 
 
 def liveness_end_ns(case: Case) -> int | None:
@@ -128,36 +138,36 @@ def liveness_end_ns(case: Case) -> int | None:
     return sum(duration(liveness[phase]) for phase in phases if phase in liveness) + 1
 
 
-def judge(case: Case, confirm: bool = True, steps: int | None = None) -> Finding | None:
+def judge(
+    case: Case, confirm: bool = True, steps: int | None = None, ignore: tuple[str, ...] = ()
+) -> Finding | None:
     """Run a test case for `steps` steps, or for its `step_budget`, and return its `confirmed` finding."""
-    trial = Trial(dict(case), steps or step_budget(case))
+    trial = Trial(dict(case), steps or step_budget(case), ignore=ignore)
     return confirmed(trial, run_trial(trial), confirm)
 
 
-def confirmed(
-    trial: Trial, outcome: Attempt, confirm: bool = True, ignore: Container[str] = ()
-) -> Finding | None:
-    """Return the finding in the run of a test case, unless it is to be ignored or is a false alarm.
+def confirmed(trial: Trial, outcome: Attempt, confirm: bool = True) -> Finding | None:
+    """Return the finding in the run of a test case, unless it is a false alarm.
 
     Nothing counts once the run has left the fault model. Nor does a cluster that only needs more time to
     recover. Ruling that out takes a much longer run, which `confirm=False` skips.
     """
     case, steps = trial.case, trial.steps
     finding = None if outcome.broken_assumption else first_finding(outcome)
-    if finding is None or finding.property in ignore:
-        return None
-    if not may_need_more_time(case, finding.property):
+    if finding is None or not may_need_more_time(case, finding.property):
         return finding
+    # Settings that elect no leader even without faults excuse a finding, also if `convergence` is ignored.
+    ignore = tuple(name for name in trial.ignore if name != "convergence")
     if finding.property not in NEVER_EXCUSED and any(
-        first_finding(run_trial(Trial(variant, steps))) for variant in _fault_free_variants(case)
+        first_finding(run_trial(Trial(variant, steps, ignore=ignore)))
+        for variant in _fault_free_variants(case)
     ):
         return None  # these settings fail even without faults
     if not confirm:
         return finding
     clusters: list[Cluster] = []
-    later = first_finding(
-        run_trial(Trial(with_extended_deadline(case), DEADLINE_FACTOR * steps), clusters.append)
-    )
+    longer = replace(trial, case=with_extended_deadline(case), steps=DEADLINE_FACTOR * steps)
+    later = first_finding(run_trial(longer, clusters.append))
     if later is None or later.property != finding.property or any(map(_has_half_open_connection, clusters)):
         return None
     return finding

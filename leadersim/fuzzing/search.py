@@ -54,6 +54,7 @@ class Counterexample:
         finding: The violation: its `property`, its `evidence` and its time `at_ns`.
         steps: The number of engine steps that the test case was allowed.
         source: The file from which the test case was read, or None.
+        ignore: The properties whose violations may precede the finding.
     """
 
     number: int
@@ -61,6 +62,7 @@ class Counterexample:
     finding: Finding
     steps: int = max(STEPS)
     source: Path | None = None
+    ignore: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -171,9 +173,10 @@ def _outcomes(family: Family) -> Iterator[Outcome]:
 
 def _run(family: Family, trial: Trial) -> Outcome:
     branches, before = branches_of(family.target.protocol), events()
+    trial = replace(trial, ignore=family.target.ignore)
     attempt = run_trial(trial, (lambda _: branches.reset()) if branches.all else None)
     hits, cost = branches.hits(), events() - before
-    finding = confirmed(trial, attempt, ignore=family.target.ignore)
+    finding = confirmed(trial, attempt)
     elections = sum(type(record) in (Led, ServiceLed) for record in attempt.run.records)
     return Outcome(
         trial, finding, hits, cost, elections, attempt.broken_assumption or _unchecked(trial, attempt)
@@ -187,9 +190,11 @@ def _unchecked(trial: Trial, attempt: Attempt) -> str:
     ended_ns = attempt.run.records[-1].at_ns
     if ended_ns + 1 >= min(attempt.run.records[0].duration_ns, liveness_end_ns(trial.case) or inf):
         return ""
+    if attempt.error:
+        return f"all that follows {format_duration(ended_ns)}, where it raised {attempt.error}"
     return (
-        f"all that follows {format_duration(ended_ns)}, where it reached the limit of a test case or an "
-        "ignored violation; `leadersim run` runs all of it"
+        f"all that follows {format_duration(ended_ns)}, where it reached the limit of a test case; "
+        "`leadersim run` runs all of it"
     )
 
 
@@ -249,8 +254,9 @@ class Search:
         stats.cases += 1
         stats.elections += outcome.elections
         if outcome.finding is not None:
+            number = self.first + stats.cases - 1
             return Counterexample(
-                self.first + stats.cases - 1, trial.case, outcome.finding, trial.steps, trial.source
+                number, trial.case, outcome.finding, trial.steps, trial.source, trial.ignore
             )
         if outcome.excuse:
             if trial.source:

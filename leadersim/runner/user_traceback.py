@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import sysconfig
 import traceback
 from typing import NamedTuple
 
-OURS = ("leadersim", "analysis", "sim", "protocols")
+from sim.errors import is_user_code
 
 
 class UserTraceback(NamedTuple):
@@ -25,11 +24,9 @@ def user_traceback(error: BaseException | None) -> UserTraceback | None:
     if error is None:
         return None
     entry = error.__traceback__
-    installed = tuple(sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib"))
     while entry is not None:
-        package = str(entry.tb_frame.f_globals.get("__name__", "")).partition(".")[0]
-        file = entry.tb_frame.f_code.co_filename
-        if package not in OURS and not file.startswith((*installed, "<")):
+        if is_user_code(entry.tb_frame):
+            file = entry.tb_frame.f_code.co_filename
             return UserTraceback(file, "".join(traceback.format_exception(type(error), error, entry)).strip())
         entry = entry.tb_next
     return user_traceback(error.__cause__)

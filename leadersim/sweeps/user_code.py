@@ -20,9 +20,8 @@ from importlib.util import find_spec, resolve_name
 from pathlib import Path
 from typing import Any
 
-from leadersim.runner.user_traceback import OURS
 from protocols import registry
-from sim.errors import UserError, one_line
+from sim.errors import OURS, UserError, one_line
 from sim.schema.trust import modules
 
 DATA_BYTES_MAX = 1_000_000

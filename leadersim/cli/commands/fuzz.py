@@ -26,7 +26,7 @@ from sim.errors import UserError
 
 @click.command()
 @click.argument("protocol")
-@click.argument("scenarios", nargs=-1, metavar="[SCENARIO]...")
+@click.argument("scenarios", nargs=-1, type=Path, metavar="[SCENARIO]...")
 @click.option(
     "--corpus", metavar="FOLDER", type=click.Path(path_type=Path),
     help="Keep counterexamples and useful test cases here, and run them first next time.",
@@ -65,7 +65,7 @@ from sim.errors import UserError
 @color_option
 def fuzz(
     protocol: str,
-    scenarios: tuple[str, ...],
+    scenarios: tuple[Path, ...],
     corpus: Path | None,
     budget_ns: int,
     cases: int | None,
@@ -93,12 +93,11 @@ def fuzz(
     from leadersim.errors import SweepLost
     from leadersim.fuzzing import FuzzResult, fuzz_target, search_into
     from leadersim.fuzzing.search import SearchLimits, first_case
-    from sim.scenario.loading import find
     from sim.schema.trust import modules
 
     find_modules_here(modules([protocol]))
     target = fuzz_target(protocol, keep, ignore)
-    result = FuzzResult(target, first_case(seed) if first is None else first, corpus, tuple(find(scenarios)))
+    result = FuzzResult(target, first_case(seed) if first is None else first, corpus, scenarios)
 
     def progress(elapsed_s: float) -> str:
         elapsed = format_value(round(elapsed_s), "seconds")

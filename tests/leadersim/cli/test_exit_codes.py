@@ -29,7 +29,7 @@ Capture = pytest.CaptureFixture[str]
 @pytest.fixture(autouse=True)
 def own(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let the code of these tests stand for that of leadersim."""
-    monkeypatch.setattr("leadersim.runner.user_traceback.OURS", ("leadersim", "tests"))
+    monkeypatch.setattr("sim.errors.OURS", ("leadersim", "tests"))
 
 
 def explode(scenario: Any, seed: int) -> Result:
@@ -257,7 +257,7 @@ def test_exception_in_code_of_users_fails_their_runs(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """It is no bug of leadersim, also within many runs."""
-    monkeypatch.setattr("leadersim.runner.user_traceback.OURS", ("leadersim", "analysis", "sim", "protocols"))
+    monkeypatch.setattr("sim.errors.OURS", ("leadersim", "analysis", "sim", "protocols"))
     (tmp_path / "broken.py").write_text(BROKEN)
     monkeypatch.syspath_prepend(tmp_path)
 

@@ -109,7 +109,7 @@ def test_an_exception_in_the_protocol_is_a_counterexample(
     monkeypatch.chdir(tmp_path)
 
     assert status(["fuzz", "lock-not-finished", "--jobs", "1"]) == 1
-    assert "An exception in test case 0:\n  ValueError: not written yet\n" in capsys.readouterr().out
+    assert "An exception in test case 0:\n  ValueError: not written yet (" in capsys.readouterr().out
     assert status(["explain", "fuzz-lock-not-finished.yaml"]) == 0
     assert "this is a bug in lock-not-finished" in " ".join(capsys.readouterr().out.split())
 
@@ -465,9 +465,9 @@ def test_an_unconfirmed_shrink_that_does_not_fail_is_dropped(monkeypatch: pytest
     """Without its fault this case only seems to fail: with a longer deadline it recovers."""
     fault, slow = {"at": "1s", "crash": "leader"}, Finding("convergence", "no leader", duration("7s"))
     case = scenario([fault], seed=1, liveness={"heal_at": "3s", "within": "4s"})
-    monkeypatch.setattr(fuzzing, "check_case", lambda case, steps: slow)
+    monkeypatch.setattr(fuzzing, "check_case", lambda case, steps, ignore: slow)
 
-    def judged(case: dict[str, Any], confirm: bool, steps: int) -> Finding | None:
+    def judged(case: dict[str, Any], confirm: bool, steps: int, ignore: Any) -> Finding | None:
         return slow if not confirm or (case["faults"] and "liveness" in case) else None
 
     monkeypatch.setattr(fuzzing, "judge", judged)
