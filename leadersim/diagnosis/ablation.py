@@ -1,21 +1,24 @@
 """Explains a failure by ablation: which faults are necessary for it, and which settings prevent it.
 
 Every answer comes from simulation. The scenario is rerun, under the same seeds, without each fault, without
-pairs of faults, without each fault class, and with each candidate mitigation.
+pairs of faults, without each fault class, and with each candidate mitigation. No number of runs
+proves that a failure is gone, so each such result comes with the number of runs that did not have it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
-from itertools import chain, combinations, islice
+from itertools import chain, combinations, count, islice
+from math import comb, inf
 
 from analysis.confidence import is_rarer
 from leadersim.diagnosis.failure import FailureSignature
 from leadersim.diagnosis.fault_classes import FAULT_CLASSES, FaultClass
 from leadersim.diagnosis.mitigations import Mitigation, mitigations
+from leadersim.diagnosis.occurrences import with_fewer_occurrences
 from leadersim.fuzzing.oracle import EXCEPTION
 from leadersim.fuzzing.shrink import Case, put, shrink, without_faults
 from leadersim.loading import from_dict
@@ -31,6 +34,13 @@ SEEDS_MIN, SEEDS_MAX = 4, 240
 PAIRS_MAX = 15
 RESIDUAL_RATIO = 5
 """A fault still counts as necessary if, without it, up to one in this many failures remains."""
+CHANCE = 0.02
+"""A variant is run so often that one without effect has no failure with at most this probability."""
+CONFIRMING_FAILURES = 60
+"""If there is time, it is then run until the unchanged scenario would have failed this often.
+
+That rules out, with 95 % confidence, that more than one in 20 of the failures remain.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,9 +70,10 @@ class Diagnosis:
         failures: How many of them fail with the unchanged scenario.
         significant: Whether they are so many that a variant without failures is unlikely to be chance.
         ablations: The result for each single fault, followed by the necessary pairs.
-        fault_classes: Up to two fault classes without which the failure does not occur.
-        mitigations: Up to two settings that prevent the failure, the cheapest first.
+        fault_classes: Up to two fault classes without which no run failed, with the number of those runs.
+        mitigations: The same for up to two settings, the cheapest first.
         tried: How many candidate mitigations were tried.
+        untried: How many were not.
         minimal: The shrunk test case.
     """
 
@@ -71,9 +82,10 @@ class Diagnosis:
     failures: int
     significant: bool
     ablations: tuple[Ablation, ...]
-    fault_classes: tuple[FaultClass, ...]
-    mitigations: tuple[Mitigation, ...]
+    fault_classes: dict[FaultClass, int]
+    mitigations: dict[Mitigation, int]
     tried: int
+    untried: int
     minimal: Case
 
     @property
@@ -94,16 +106,17 @@ def diagnose(
         UserError: The scenario cannot be run.
     """
     end_s = work_s() + budget_s
-    trials = _Trials(case, signature, budget_s * 2 / 3, pool or Pool())
+    trials = _Trials(case, signature, budget_s * 2 / 3, budget_s / 12, pool or Pool())
     faults = _faults(trials, case, end_s)
     # If a necessary fault broke an assumption of the protocol, that fault is explanation enough.
     unexplained = signature.is_bug or not any(ablation.necessary for ablation in faults)
     fault_classes = (
-        tuple(islice(_fault_classes(trials, case, end_s), 2)) if unexplained and trials.significant else ()
+        dict(islice(_fault_classes(trials, case, end_s), 2)) if unexplained and trials.significant else {}
     )
     # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
-    effective, tried = _mitigations(trials, case, max(budget_s / 3, end_s - work_s()))
+    effective, tried, untried = _mitigations(trials, case, max(budget_s / 3, end_s - work_s()))
     minimal = shrink(case, signature.occurs_at, budget_s / 3)
+    minimal = with_fewer_occurrences(minimal, signature, budget_s / 6)
     return Diagnosis(
         signature,
         len(trials.seeds),
@@ -113,6 +126,7 @@ def diagnose(
         fault_classes,
         effective,
         tried,
+        untried,
         minimal,
     )
 
@@ -124,8 +138,10 @@ class _Trials:
     to other seeds.
     """
 
-    def __init__(self, case: Case, signature: FailureSignature, budget_s: float, pool: Pool) -> None:
-        self.signature, self._case, self._pool = signature, case, pool
+    def __init__(
+        self, case: Case, signature: FailureSignature, budget_s: float, confirming_s: float, pool: Pool
+    ) -> None:
+        self.signature, self._case, self._confirming_s, self._pool = signature, case, confirming_s, pool
         start_s, variants = work_s(), 3 + len(case.get("faults", ()))  # baseline and two fault classes
         self.failing: list[int] = []
         self.seeds: list[int] = []
@@ -164,20 +180,37 @@ class _Trials:
         """The smallest number of failures for which `are_gone` is certainly false."""
         return len(self.failing) // RESIDUAL_RATIO + 1
 
-    def prevented(self, case: Case, end: float) -> bool:
-        """Return whether every run of a variant is free of this failure and of disqualifying findings.
+    def runs_without_failure(self, case: Case, passes: Callable[[Case], bool], end_s: float) -> int | None:
+        """Return how often a variant was run without the failure, or 0 as soon as a run has it.
 
-        Enough seeds are run that this is unlikely to be chance. The result is False if the budget ends first.
+        The first runs, which are enough to rule out chance, are judged by `passes`. The result is None if
+        these do not finish by `end_s`. There are never fewer runs than of the unchanged scenario.
         """
-        needed = -(-3 * len(self.seeds) // max(1, len(self.failing)))  # rule of three: 95 % confidence
-        others = (seed for seed in range(1, SEEDS_MAX * needed) if seed not in self.failing)
-        seeds = islice(chain(self.failing, others), max(needed, len(self.failing)))
-        cases = [{**case, "seed": seed} for seed in seeds]
-        healthy = self._pool.map(partial(_is_healthy, self.signature, self._tolerated), cases)
-        return all(work_s() <= end and next(healthy) for _ in cases)
+        runs, failures = len(self.seeds), max(1, len(self.failing))
+        # Fisher's exact test: how likely it is that all failures fall among the unchanged runs.
+        needed = next(n for n in count(failures) if comb(runs, failures) <= CHANCE * comb(runs + n, failures))
+        seeds = chain(self.failing, (seed for seed in count(1) if seed not in self.failing))
+        wanted = max(needed, CONFIRMING_FAILURES * runs // failures)
+        cases = [{**case, "seed": seed} for seed in islice(seeds, wanted)]
+        results = self._pool.map(passes, cases[:needed])
+        for _ in range(needed):
+            if work_s() > end_s:
+                return None
+            if not next(results):
+                return 0
+        results, end_s = (
+            self._pool.map(self.signature.is_absent, cases[needed:]),
+            work_s() + self._confirming_s,
+        )
+        for done in range(needed, wanted):
+            if done >= runs and work_s() > end_s:
+                return done
+            if not next(results):
+                return 0
+        return wanted
 
     @cached_property
-    def _tolerated(self) -> list[tuple[str, ...]]:
+    def tolerated(self) -> list[tuple[str, ...]]:
         """The topics of the test case's other findings that a mitigation may leave.
 
         It need not bring back a cluster that the faults end for good. Synchronous replication saves the
@@ -192,7 +225,7 @@ class _Trials:
 
 
 def _is_healthy(signature: FailureSignature, tolerated: list[tuple[str, ...]], case: Case) -> bool:
-    if signature.occurs_at(case) is not None:
+    if not signature.is_absent(case):
         return False
     return not any(
         finding.disqualifies and finding.topics not in tolerated
@@ -221,30 +254,34 @@ def _faults(trials: _Trials, case: Case, end_s: float) -> tuple[Ablation, ...]:
     return (*singles, *pairs)
 
 
-def _fault_classes(trials: _Trials, case: Case, end_s: float) -> Iterator[FaultClass]:
-    """Yield each fault class without which no run fails."""
+def _fault_classes(trials: _Trials, case: Case, end_s: float) -> Iterator[tuple[FaultClass, int]]:
+    """Yield each fault class without which no run fails, and the number of those runs."""
     for fault_class in FAULT_CLASSES:
         variant = fault_class.remove(case)
         with suppress(UserError):  # the variant is not a valid scenario
-            if variant != case and work_s() < end_s and not trials.count_failures(variant, 1):
-                yield fault_class
+            if variant == case or work_s() >= end_s:
+                continue
+            if runs := trials.runs_without_failure(variant, trials.signature.is_absent, inf):
+                yield fault_class, runs
 
 
-def _mitigations(trials: _Trials, case: Case, budget_s: float) -> tuple[tuple[Mitigation, ...], int]:
-    """Return up to two of the cheapest settings that prevent the failure, and how many were tried."""
-    end = work_s() + budget_s
-    effective: list[Mitigation] = []
-    tried = 0
-    for mitigation in mitigations(from_dict(case)):
-        if work_s() > end or len(effective) == 2:
+def _mitigations(trials: _Trials, case: Case, budget_s: float) -> tuple[dict[Mitigation, int], int, int]:
+    """Return up to two of the cheapest settings with which no run fails, and the counts tried and untried."""
+    end_s, candidates, tried = work_s() + budget_s, mitigations(from_dict(case)), 0
+    effective: dict[Mitigation, int] = {}
+    for mitigation in candidates:
+        try:
+            is_healthy = partial(_is_healthy, trials.signature, trials.tolerated)
+            runs = trials.runs_without_failure(changed(case, mitigation.setting), is_healthy, end_s)
+        except Exception:  # the setting is refused, or the protocol raises with it
+            runs = 0
+        if runs is None:
             break
         tried += 1
-        try:
-            if trials.prevented(changed(case, mitigation.setting), end):
-                effective.append(mitigation)
-        except Exception:  # the setting is refused, or the protocol raises with it
-            continue
-    return tuple(effective), tried
+        effective |= {mitigation: runs} if runs else {}
+        if len(effective) == 2:
+            break
+    return effective, tried, len(candidates) - tried
 
 
 def changed(case: Case, setting: str) -> Case:

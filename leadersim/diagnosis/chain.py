@@ -27,9 +27,10 @@ from analysis.formatting import format_duration
 from analysis.measures.state_history import started
 from leadersim.diagnosis import narration
 from leadersim.diagnosis.failure import FailureSignature
-from leadersim.fuzzing.oracle import Case, check_case
+from leadersim.fuzzing.oracle import Case
 from leadersim.loading import from_dict
 from protocols.api import MS
+from protocols.registry import BUILT_IN
 from protocols.tcp import RETRANSMISSION, Segment
 from sim.engine.run_limits import events, work_s
 from sim.engine.steps import Note, Sent, Step, Write
@@ -115,7 +116,8 @@ def causal_chain(case: Case, signature: FailureSignature, budget_s: float = 2.0)
                 continue
         shown.append(candidate)
     watch = {candidate.index for candidate in shown if candidate.is_opaque and not is_hosted}
-    variables = run((from_ns, at_ns), _variables, watch=watch) if watch else {}
+    read = partial(_variables, scenario.protocol.name in BUILT_IN)
+    variables = run((from_ns, at_ns), read, watch=watch) if watch else {}
     links: list[Link] = []
     for each in sorted([*fixed, *shown], key=attrgetter("index")):
         link = replace(
@@ -124,7 +126,7 @@ def causal_chain(case: Case, signature: FailureSignature, budget_s: float = 2.0)
         if link not in links and (link.effects or not each.is_optional):
             links.append(link)
     # Linearizability is checked after the run, so the replay does not see its violation.
-    found = violation or (check_case(case) if signature.is_bug else None)
+    found = violation or (signature.finding(case) if signature.is_bug else None)
     if found is not None:
         links.append(Link(found.at_ns, "", found.evidence))
     limits = {
@@ -136,8 +138,8 @@ def causal_chain(case: Case, signature: FailureSignature, budget_s: float = 2.0)
     return Chain(tuple(links), tuple(text for text, applies in limits.items() if applies))
 
 
-def _variables(run: Replay) -> dict[int, str]:
-    return {step.index: narration.describe_variables(step.changes) for step in run.steps if step.changes}
+def _variables(is_ours: bool, run: Replay) -> dict[int, str]:
+    return {s.index: narration.describe_variables(s.changes, is_ours) for s in run.steps if s.changes}
 
 
 def _candidates(
@@ -150,7 +152,7 @@ def _candidates(
     happened = [step for step, text in texts.items() if text]
     fixed = [_Candidate(step.index, past.link(step, texts[step])) for step in happened[-MAX_EVENTS:]]
     if earlier := happened[:-MAX_EVENTS]:
-        more = f" ({len(earlier) - 1} further faults and restarts are not shown)" * (len(earlier) > 1)
+        more = f" (further faults and restarts that are not shown: {len(earlier) - 1})" * (len(earlier) > 1)
         text = texts[earlier[0]] + more
         fixed.append(_Candidate(earlier[0].index, Link(earlier[0].at_ns, "", text)))
     return run.violation, fixed, [past.candidate(step) for step in islice(past.rank(), CANDIDATES)]

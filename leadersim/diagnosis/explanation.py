@@ -17,7 +17,6 @@ from leadersim.arguments import Overrides, Source, checked
 from leadersim.diagnosis.ablation import Ablation, Diagnosis, diagnose
 from leadersim.diagnosis.chain import Chain, causal_chain
 from leadersim.diagnosis.failure import full_trace, signature_of, signature_of_exception
-from leadersim.diagnosis.fault_classes import FaultClass
 from leadersim.diagnosis.narration import format_time
 from leadersim.fuzzing import to_yaml
 from leadersim.loading import load
@@ -85,7 +84,10 @@ def explain(
             raise
         except Exception as error:
             signature = signature_of_exception(loaded, error)
-            incident = Result(**vars(full_trace(case, signature)))
+            incident = Result(**vars(full_trace(case, signature)), expect=loaded.expect)
+            first = signature_of(incident)
+            if first is not None and first.is_bug and first.name != signature.name:
+                signature = first  # the exception may be only a consequence of this violation
         if signature is None:
             return Explanation(incident, None, folder)
         with pool_for(None, jobs, TYPICAL_RUNS * (work_s() - start_s), uses=case) as pool:
@@ -123,7 +125,7 @@ class Explanation:
 
     @property
     def mitigations(self) -> list[str]:
-        """The settings that prevented the failure in every run, the cheapest first, as `--set` takes them."""
+        """The settings with which no run had the failure, the cheapest first, as `--set` takes them."""
         return [mitigation["set"] for mitigation in self.as_dict()["mitigations"]]
 
     @property
@@ -200,10 +202,6 @@ def page_or_scenario(path: Path | str) -> Path:
     return Path(path)
 
 
-def _needs(fault_class: FaultClass) -> str:
-    return f"It does not happen if {fault_class.instead}."
-
-
 def _hanging(label: str, text: str) -> str:
     """Wrap text beside a label. Nested messages are long words, so lines may also end after a bracket."""
     lines = [label]
@@ -226,7 +224,7 @@ class _Text:
         """Return the ablations, the causal chain, the mitigations and a paragraph for a post-mortem."""
         sections = [
             "\n".join(self._table()),
-            wrapped(" ".join(map(_needs, self.diagnosis.fault_classes))),
+            wrapped(" ".join(self._fault_classes())),
             "\n".join(self._causal_chain()),
             self._bug_notice(),
             "\n".join(self._mitigations()),
@@ -242,7 +240,8 @@ class _Text:
         if not necessary:
             return f"No single fault explains {self.failure}: {self._frequency()}."
         causes = [self._named(ablation, " or the ") for ablation in necessary]
-        answer = f"The {' and the '.join(causes)} led to {self.failure}."
+        led = "led" if self.diagnosis.significant else "may have led"
+        answer = f"The {' and the '.join(causes)} {led} to {self.failure}."
         return answer if self.diagnosis.significant else f"{answer} That may be chance: {self._frequency()}."
 
     def _bug_notice(self) -> str:
@@ -256,7 +255,7 @@ class _Text:
             )
         if not signature.is_bug:
             return ""
-        more = " Settings only hide it." if self.diagnosis.mitigations else ""
+        more = " Settings do not fix it." if self.diagnosis.mitigations else ""
         rule = f" The violated property: {PROPERTIES[signature.name]}" if signature.name in PROPERTIES else ""
         return wrapped(f"All assumptions of {protocol} held, so this is a bug in {protocol}.{more}{rule}")
 
@@ -275,6 +274,10 @@ class _Text:
     def _frequency(self) -> str:
         return f"it happened in {self.diagnosis.failures} of {self.diagnosis.runs} runs"
 
+    def _fault_classes(self) -> Iterator[str]:
+        for fault_class, runs in self.diagnosis.fault_classes.items():
+            yield f"If {fault_class.instead}, none of {runs:,} runs had it."
+
     def _named(self, ablation: Ablation, joined: str) -> str:
         return joined.join(self._faults[index] for index in ablation.faults)
 
@@ -292,7 +295,7 @@ class _Text:
 
     def _verdict(self, ablation: Ablation) -> str:
         if ablation.necessary:
-            return "necessary"
+            return "necessary" if self.diagnosis.significant else "may be necessary"
         if any(ablation.faults[0] in pair.faults for pair in self.diagnosis.necessary):
             return "one of a pair"
         return "irrelevant" if ablation.irrelevant else "may contribute"
@@ -300,11 +303,14 @@ class _Text:
     def _mitigations(self) -> Iterator[str]:
         if not self.diagnosis.mitigations:
             if not self.diagnosis.signature.is_bug:
-                yield f"None of the {self.diagnosis.tried} settings that were tried prevents it."
+                tried, untried = self.diagnosis.tried, self.diagnosis.untried
+                text = f"No setting was found that prevents it without another serious finding ({tried} tried"
+                yield wrapped(text + f"; there was no time for {untried} more" * bool(untried) + ").")
             return
-        yield "What hides it" if self.diagnosis.signature.is_bug else "What prevents it, the cheapest first"
-        for mitigation in self.diagnosis.mitigations:
+        yield ("What hides it" if self.diagnosis.signature.is_bug else "Mitigations, the cheapest first")
+        for mitigation, runs in self.diagnosis.mitigations.items():
             yield f"  --set {mitigation.setting}"
+            yield f"      none of {runs:,} runs had it; without the setting, {self._frequency()}"
             yield f"      cost: {mitigation.cost}"
 
     def paragraph(self) -> str:
@@ -326,14 +332,15 @@ class _Text:
             sentences.append(f"The {'; the '.join(irrelevant)} played no part.")
         if not diagnosis.significant:
             sentences.append("These are too few failures to rule out chance.")
-        sentences += map(_needs, diagnosis.fault_classes)
+        sentences += self._fault_classes()
         if self.diagnosis.signature.is_bug:
             sentences.append(
                 f"All assumptions of {self.case['protocol']['name']} held: the protocol has a bug."
             )
         elif diagnosis.mitigations:
-            mitigation = diagnosis.mitigations[0]
-            sentences.append(f"{mitigation.setting} prevents it. The cost: {mitigation.cost}.")
+            mitigation, runs = next(iter(diagnosis.mitigations.items()))
+            sentences.append(f"With {mitigation.setting}, none of {runs:,} runs had it.")
+            sentences.append(f"The cost: {mitigation.cost}.")
         return " ".join(sentences)
 
     def as_dict(self) -> dict[str, Any]:
@@ -355,11 +362,12 @@ class _Text:
                 for ablation in diagnosis.ablations
             ],
             "fault_classes": [
-                {"name": fault_class.name, "absent_if": fault_class.instead}
-                for fault_class in diagnosis.fault_classes
+                {"name": fault_class.name, "absent_if": fault_class.instead, "runs": runs}
+                for fault_class, runs in diagnosis.fault_classes.items()
             ],
             "mitigations": [
-                {"set": mitigation.setting, "cost": mitigation.cost} for mitigation in diagnosis.mitigations
+                {"set": mitigation.setting, "cost": mitigation.cost, "runs": runs}
+                for mitigation, runs in diagnosis.mitigations.items()
             ],
             "minimal": diagnosis.minimal,
             "chain": [asdict(link) for link in self._chain.links],

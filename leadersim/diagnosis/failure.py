@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -10,11 +11,13 @@ from analysis.measures.metrics import Metrics
 from analysis.measures.verdict import outcome_of
 from analysis.result import Result
 from analysis.summary.findings import ANOMALY_NOUNS
-from leadersim.fuzzing.oracle import EXCEPTION, check_case, run_case
+from leadersim.fuzzing.oracle import EXCEPTION, Finding, first_finding, run_case
 from leadersim.loading import from_dict
 from leadersim.runner.single import simulate
 from sim.errors import BusyLoop
 from sim.faults import NAME
+from sim.invariants import PROPERTIES
+from sim.run import Attempt
 from sim.scenario import Scenario
 from sim.trace.expectation import VIOLATION_PREFIX, Condition
 from sim.trace.records import Violated
@@ -82,13 +85,36 @@ class FailureSignature:
             return _METRIC_PHRASES[self.name]
         if self.condition is not None:
             return f"{self.name} that is not {self.condition.text}"
-        return PHRASES.get(self.name, self.name.replace("_", " "))
+        return PHRASES.get(self.name, f"a violation of {self.name}")
+
+    def _attempt(self, case: Mapping[str, Any]) -> Attempt:
+        """Run a test case until this property is violated, even if another one is violated first."""
+        return run_case(
+            case, loops=self.loops, ignore=tuple(name for name in PROPERTIES if name != self.name)
+        )
+
+    def finding(self, case: Mapping[str, Any]) -> Finding | None:
+        """Run a test case, and return the first violation of this property within the fault model."""
+        finding = first_finding(self._attempt(case))
+        return finding if finding is not None and finding.property == self.name else None
+
+    def is_absent(self, case: Mapping[str, Any]) -> bool:
+        """Run a test case, and return whether it is evidence against this failure.
+
+        It is not if it raises an exception, or if the failure is only excused or no longer checked.
+        """
+        if self.condition is not None or self.excused:
+            with suppress(Exception):
+                return self.occurs_at(case) is None
+            return False
+        outcome = self._attempt(case)
+        violated = {record.property for record in outcome.run.records if type(record) is Violated}
+        return self.name not in violated | outcome.lapsed and first_finding(outcome) is None
 
     def occurs_at(self, case: Mapping[str, Any]) -> int | None:
         """Run a test case, and return when this failure occurs, in nanoseconds; None if it does not."""
         if self.condition is None and not self.excused:
-            finding = check_case(case, loops=self.loops)
-            return finding.at_ns if finding is not None and finding.property == self.name else None
+            return finding.at_ns if (finding := self.finding(case)) else None
         scenario = from_dict(case)
         run = simulate(scenario, case["seed"], digest=False)
         if self.condition is not None:
@@ -102,8 +128,9 @@ class FailureSignature:
 def full_trace(case: Mapping[str, Any], signature: FailureSignature) -> Run:
     """Run a test case and record every message. An exception that ends it is added as a violation."""
     if signature.name != EXCEPTION:
-        return simulate(from_dict(case), case["seed"], "full", digest=False, echo=False)
-    outcome = run_case(case, trace="full", loops=signature.loops)
+        with suppress(Exception):  # an exception may follow the violation
+            return simulate(from_dict(case), case["seed"], "full", digest=False, echo=False)
+    outcome = run_case(case, trace="full", loops=signature.loops, ignore=tuple(PROPERTIES))
     if outcome.error:
         records = outcome.run.records
         records.insert(-1, Violated(records[-1].at_ns, EXCEPTION, (), outcome.error, ""))
@@ -124,7 +151,11 @@ def signature_of(result: Result) -> FailureSignature | None:
     """
     verdict = result.verdict
     unmet = [outcome for outcome in verdict.expectations if outcome.ok is False]
-    findings = sorted((f for f in result.summary.findings if f.metric), key=lambda f: not f.disqualifies)
+    allowed = {
+        c.metric for c in result.expect or () if c.allows_any and c.metric.startswith(VIOLATION_PREFIX)
+    }
+    findings = [finding for finding in result.summary.findings if finding.metric]
+    findings.sort(key=lambda finding: (not finding.disqualifies, finding.metric in allowed))
     if unmet and (not findings or verdict.reasons[0] == str(unmet[0])):
         return FailureSignature(unmet[0].condition.metric, unmet[0].condition)
     if not findings:

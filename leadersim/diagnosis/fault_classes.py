@@ -1,15 +1,19 @@
 """Fault classes for ablation. `explain` disables one at a time and checks whether the failure remains.
 
 A class covers both the faults of a category and the scenario blocks with the same effect, such as `clocks:`.
+Disabling it must leave all other effects in place, or the class is blamed for them. A partition that no
+longer loses messages still delays them, for example, and a disk that takes no time may still lie.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
+from typing import Any
 
-from leadersim.fuzzing.shrink import Case, is_duration, put, walk, without, without_faults
+from leadersim.fuzzing.shrink import Case, Path, put, walk, without, without_faults
 from sim.faults import Fault, fault_type
 from sim.schema.quantities import duration, written_duration
 
@@ -22,7 +26,7 @@ class FaultClass:
 
     Attributes:
         name: Its name in the JSON output of `explain`.
-        instead: What holds without it, as a clause that completes "It does not happen if ...".
+        instead: What holds without it, as a clause that follows "if".
         remove: A function that returns a test case without it.
     """
 
@@ -31,45 +35,69 @@ class FaultClass:
     remove: Callable[[Case], Case]
 
 
-def _isolate_instead(category: str, case: Case) -> Case:
+def _isolate_instead(category: str, mode: str, case: Case) -> Case:
     """Replace each fault of a category that has a duration by an isolation of the same nodes."""
     common = {field.alias or name for name, field in Fault.model_fields.items()}
     for index, fault in enumerate(case.get("faults", ())):
         kind = fault_type(fault)
         lasts = fault.get("for", fault.get("restart_after"))
-        if kind.category == category and kind.main_key() in fault and lasts:
-            timing = {key: value for key, value in fault.items() if key in common}
+        if kind.category == category and kind.main_key() in fault and lasts and "process" not in fault:
+            timing = {key: value for key, value in fault.items() if key in common} | {"mode": mode}
             case = put(case, ("faults", index), {**timing, "isolate": fault[kind.main_key()], "for": lasts})
     return case
 
 
-def _without_category(category: str, case: Case) -> Case:
-    faults = enumerate(case.get("faults", ()))
-    indexes = [index for index, fault in faults if fault_type(fault).category == category]
+def _without_faults(is_meant: Callable[[Case], bool], case: Case) -> Case:
+    indexes = [index for index, fault in enumerate(case.get("faults", ())) if is_meant(fault)]
     return without_faults(case, *indexes) if indexes else case
 
 
-def _perfect(block: str, category: str, case: Case) -> Case:
-    """Return the test case without a top-level block and without the faults of a category."""
-    return _without_category(category, without(case, (block,)) if case.get(block) else case)
+def _accurate_clocks(case: Case) -> Case:
+    case = without(case, ("clocks",)) if case.get("clocks") else case
+    return _without_faults(lambda fault: fault_type(fault).category == "clock", case)
 
 
-def _never(key: str, case: Case) -> Case:
-    """Return the test case with a probability of the network, such as `loss`, set to 0 everywhere."""
-    for path, _ in walk(case):
-        if path[-1] == key and path[0] in ("network", "faults"):
-            case = put(case, path, "0%")
+def _instant_disks(case: Case) -> Case:
+    for key in {"write", "fsync", "stalls"}.intersection(case.get("disk", ())):
+        case = without(case, ("disk", key))
+    return _without_faults(
+        lambda fault: bool({"stall", "fsync", "next_fsync"} & {*fault.get("disk", ())}), case
+    )
+
+
+def _link_settings(key: str, case: Case) -> list[tuple[Path, Any]]:
+    """Return the paths and values at and below a property of links, such as `loss`, wherever it is set."""
+    return [(path, value) for path, value in walk(case) if key in path and path[0] in ("network", "faults")]
+
+
+def _everywhere(key: str, value: Any, case: Case) -> Case:
+    for path, _ in _link_settings(key, case):
+        case = put(case, path, value) if path[-1] == key else case
     return case
 
 
+def _in_order(case: Case) -> Case:
+    """Return the test case with FIFO links. Varying latency reorders messages, as `reorder` does."""
+    if not (_link_settings("latency", case) or _link_settings("reorder", case)):
+        return case
+    return _everywhere("fifo", True, {**case, "network": {**case.get("network", {}), "fifo": True}})
+
+
 def _lossless(case: Case) -> Case:
-    return _without_category("partition", _never("loss", case))
+    for index, fault in enumerate(case.get("faults", ())):
+        kind = fault_type(fault)
+        if kind.category == "partition" and "mode" in kind.model_fields:
+            case = put(case, ("faults", index, "mode"), "hold")
+    return _everywhere("loss", "0%", case)
 
 
 def _faster(case: Case) -> Case:
-    for path, value in walk(case):
-        if "latency" in path and is_duration(value):
-            case = put(case, path, written_duration(duration(value) // SPEEDUP))
+    if case.get("network", {}).get("regions"):  # their latencies would stay as they are
+        return case
+    for path, value in _link_settings("latency", case):
+        with suppress(ValueError):  # it is not a duration
+            if isinstance(value, str):
+                case = put(case, path, written_duration(duration(value) // SPEEDUP))
     return case
 
 
@@ -78,36 +106,36 @@ FAULT_CLASSES = (
     FaultClass(
         "restarts",
         "nodes that restart are isolated for the same time instead",
-        partial(_isolate_instead, "crash"),
+        partial(_isolate_instead, "crash", "drop"),
     ),
     FaultClass(
         "clocks",
         "all clocks are accurate",
-        partial(_perfect, "clocks", "clock"),
+        _accurate_clocks,
     ),
     FaultClass(
         "disks",
         "disk writes take no time",
-        partial(_perfect, "disk", "disk"),
+        _instant_disks,
     ),
     FaultClass(
         "pauses",
         "nodes that are paused are isolated for the same time instead",
-        partial(_isolate_instead, "pause"),
+        partial(_isolate_instead, "pause", "hold"),  # a paused node gets its messages late, too
     ),
     FaultClass(
         "duplicates",
         "no message is duplicated",
-        partial(_never, "duplicate"),
+        partial(_everywhere, "duplicate", "0%"),
     ),
     FaultClass(
         "reordering",
-        "no message is reordered",
-        partial(_never, "reorder"),
+        "each link delivers its messages in order",
+        _in_order,
     ),
     FaultClass(
         "loss",
-        "no message is lost",
+        "the network loses no message",
         _lossless,
     ),
     FaultClass(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Container, Hashable, Iterator, Mapping, Sequence
 from dataclasses import fields, is_dataclass
+from functools import partial
 from typing import Any
 
 from analysis.formatting import format_duration
@@ -12,6 +13,7 @@ from protocols import tcp
 from protocols.api import MS, NOTES, SECOND, Refused, Reply, Request
 from sim.engine.clock import WALL_EPOCH_NS
 from sim.engine.steps import Note, Sent, Step, Write
+from sim.errors import is_our_module
 from sim.trace import records
 
 MAX_VALUE, MAX_NAME = 110, 50
@@ -23,7 +25,7 @@ THREADS = "threads"
 _DETAIL = ((9, 9), (2, 4), (1, 3), (-1, 3), (0, 3), (0, 1))
 """The values of `outer` and `inner` for `_format`, from the most to the least detailed."""
 _SERIAL = ("request", "serial", "xid", "ticket", "password")
-"""Fields that only match a reply with its request."""
+"""Fields of the shipped protocols that only match a reply with its request."""
 _ENDINGS = {
     "crash": "is killed",
     "power off": "dies with its machine",
@@ -98,40 +100,45 @@ def format_value(value: Any) -> str:
     return text or _format(value, "", 0, 1)[: MAX_VALUE - 3] + "..."
 
 
-def _format(value: Any, name: str, outer: int, inner: int) -> str:
+def _format(value: Any, name: str, outer: int, inner: int, is_ours: bool = False) -> str:
     """Keep `outer` plain fields of an object that contains others, and `inner` of one that does not.
 
-    If `outer` is -1, only the objects that directly contain the innermost ones keep a field.
+    If `outer` is -1, only the objects that directly contain the innermost ones keep a field. `is_ours` says
+    that the value belongs to a shipped protocol, whose large numbers are identifiers if they are not times.
     """
     if isinstance(value, Request):
         return f"Request({value.client} #{value.serial}: {_format(value.command, '', outer, inner)})"
     if is_dataclass(value):
-        items = [(each.name, getattr(value, each.name)) for each in fields(value) if each.name not in _SERIAL]
+        is_ours = is_our_module(type(value).__module__)
+        items = [(each.name, getattr(value, each.name)) for each in fields(value)]
+        items = [(key, item) for key, item in items if not (is_ours and key in _SERIAL)]
         items = [(key, item) for key, item in items if item != "" and not callable(item)]
         plain = [key for key, item in items if not _is_nested(item)]
         words = [key for key, item in items if key in ("kind", "outcome", "error")]
         height = _height(value)
         kept = [*words, *plain[: inner if height == 1 else int(height == 2) if outer < 0 else outer]]
         parts = [
-            f"{key}=" * (key in plain) + _format(item, key, outer, inner)
+            f"{key}=" * (key in plain) + _format(item, key, outer, inner, is_ours)
             for key, item in items
             if key in kept or key not in plain
         ]
         return type(value).__name__ + (f"({', '.join(parts)})" if parts else "")
+    part = partial(_format, name=name, outer=outer, inner=inner, is_ours=is_ours)
     if isinstance(value, tuple | list):
         if _is_nested(value) and len(value) == 1:
-            return _format(value[0], name, outer, inner)
+            return part(value[0])
         if len(value) > (1 if _is_nested(value) and outer < 9 else 5):
-            return f"[{len(value) - 1} more, {_format(value[-1], name, outer, inner)}]"
-        return f"[{', '.join(_format(item, name, outer, inner) for item in value)}]"
+            return f"[{len(value) - 1} more, {part(value[-1])}]"
+        return f"[{', '.join(map(part, value))}]"
     if type(value) is int and abs(value) >= MS:  # a time in nanoseconds, or an identifier
         # A wall clock is shown as the time since the start of the run.
         times_ns = [
             ns for ns in (value, value - WALL_EPOCH_NS) if _TIME.search(name) and abs(ns) < 10**6 * SECOND
         ]
-        return f"{times_ns[0] / SECOND:.6g}s" if times_ns else hex(value)
+        number = hex(value) if is_ours and name != "term" else str(value)
+        return f"{times_ns[0] / SECOND:.6g}s" if times_ns else number
     if isinstance(value, set | frozenset):
-        return f"{{{', '.join(sorted(_format(item, name, outer, inner) for item in value))}}}"
+        return f"{{{', '.join(sorted(map(part, value)))}}}"
     return re.sub(" at 0x[0-9a-f]+", "", str(value))  # an address would differ from run to run
 
 
@@ -203,7 +210,8 @@ def describe_trigger(step: Step, received: Sequence[Sent]) -> str:
     """Return what began a step of a process, as a clause."""
     if received:
         source = received[0].source
-        origin = f" from {source}" * (source != step.node)
+        # A signal or an operator's command has the node as its source too, but no step sent it.
+        origin = f" from {source}" if source != step.node else " from itself" * bool(received[0].step)
         return f"{step.node} receives {' and '.join(format_value(s.message) for s in received[:2])}{origin}"
     if step.kind == "timer" and step.trigger != THREADS:
         since = f" after {format_duration(step.at_ns - step.cause.at_ns)}" if step.cause else ""
@@ -226,19 +234,23 @@ def describe_effects(
     for effect in effects:
         if not isinstance(effect, Sent):
             targets.setdefault(_describe_change(step, effect, shown), [])
-        elif effect.target != step.node:
+        else:
             # The details of a message are in the line of the step that receives it.
-            target = effect.target + " (undelivered)" * (effect in lost)
+            target = "itself" if effect.target == step.node else effect.target
+            target += " (undelivered)" * (effect in lost)
             targets.setdefault(f"sends {_name(effect.message)} to ", []).append(target)
     clauses = [text + ", ".join(dict.fromkeys(nodes)) for text, nodes in targets.items() if text]
     more = len(clauses) - MAX_EFFECTS
     return "; ".join(clauses if more <= 1 else [*clauses[:MAX_EFFECTS], f"and {more} more"])
 
 
-def describe_variables(changes: Mapping[str, tuple[Any, Any]]) -> str:
-    """Return the new values of some variables, flags and times first. Counters and IDs are left out."""
+def describe_variables(changes: Mapping[str, tuple[Any, Any]], is_ours: bool) -> str:
+    """Return the new values of some variables, flags and times first.
+
+    Counters are left out, and so are the identifiers of a shipped protocol (`is_ours`).
+    """
     texts = {
-        name: _format(new, name.rpartition(".")[2], 0, 0)
+        name: _format(new, name.rpartition(".")[2], 0, 0, is_ours)
         for name, (old, new) in changes.items()
         if not (type(old) is int and new == old + 1)
     }
@@ -260,7 +272,8 @@ def _describe_change(step: Step, effect: Any, shown: set[int]) -> str:
         case Note("vote_granted", (step.node, _)):
             return ""  # a candidate's own vote
         case Note(kind, values) if kind not in SILENT_NOTES:
-            texts = [_format(value, name, 0, 3) for name, value in zip(NOTES[kind], values, strict=False)]
+            pairs = zip(NOTES[kind], values, strict=False)
+            texts = [_format(value, name, 0, 3, name == "session") for name, value in pairs]
             named = ", ".join(map("=".join, zip(NOTES[kind], texts, strict=False)))
             return _NOTES[kind].format(*texts) if kind in _NOTES else f"reports {kind}({named})"
         case records.WriteJudged():

@@ -110,12 +110,12 @@ class StepRecorder:
         self._latest: dict[str, Step] = {}
         self._in_flight: dict[int, tuple[Any, Sent]] = {}  # by the id of the copy, which is kept alive here
         self._unsynced: defaultdict[str, deque[Write]] = defaultdict(deque)
-        self._timers: dict[tuple[str, str], tuple[int, Step]] = {}  # the deadline, and the step that set it
+        self._timers: dict[tuple[str, str], tuple[int, Step | None]] = {}  # the deadline, and what set it
         for node in nodes.values():
             node.observer = self
         trace.listen("saving", self._saving)
         trace.listen("saved", self._saved)
-        trace.listen("crashed", lambda node: self._unsynced[node].clear())
+        trace.listen("crashed", self._crashed)
         for kind in NOTES:
             trace.listen(kind, partial(self._noted, kind))
 
@@ -187,14 +187,18 @@ class StepRecorder:
         outer, self.current = self.current, step
         process = self._nodes[step.node].process
         before = dict(_variables(process, "", set())) if step.index in self._watch else None
+        self._note_timers(step.node, None)  # those set outside any handler, as at the start of the process
         call()
         if before is not None:
             after = _variables(process, "", set())
             step.changes = {name: (old, new) for name, new in after if (old := before.get(name, new)) != new}
         self.collect_events()
         self.current = outer
-        for timer in self._nodes[step.node].clock.timers:
-            key = step.node, timer.name
+        self._note_timers(step.node, step)
+
+    def _note_timers(self, node: str, step: Step | None) -> None:
+        for timer in self._nodes[node].clock.timers:
+            key = node, timer.name
             if timer.deadline >= 0 and timer.deadline != self._timers.get(key, (-1,))[0]:
                 self._timers[key] = timer.deadline, step
 
@@ -206,6 +210,10 @@ class StepRecorder:
     def _step_of(self, node: str) -> Step:
         self.collect_events()
         return self._step_at(node, self._trace.now)
+
+    def _crashed(self, node: str) -> None:
+        self._unsynced[node].clear()
+        self._timers = {key: value for key, value in self._timers.items() if key[0] != node}
 
     def _saving(self, node: str, record: Any) -> None:
         write = Write(record)

@@ -118,8 +118,8 @@ class Fault(Model):
             `RollingRestart` gives "rolling_restart", and `DiskFault` gives "disk".
         noun: How a sentence names the fault, such as "isolation". Default: the words of the class name.
         past: What happened to a target, such as "was paused". Default: "was hit by a" and the noun.
-        category: The kind of effect. `explain` disables the categories "crash", "pause", "partition",
-            "disk" and "clock" one at a time. Default: that of the parent class, or else `name`.
+        category: The kind of effect. `explain` tries isolation in place of the categories "crash" and
+            "pause", and disables "clock". Default: that of the parent class, or else `name`.
         planned: Whether it asks a leader to step down, so that the failover counts as planned.
         acts_on: What it changes, such as "process". A scenario is rejected if two faults with the same
             value certainly overlap on the same node or link. Default: it conflicts with nothing.

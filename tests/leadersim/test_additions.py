@@ -123,7 +123,7 @@ def test_a_new_fault_belongs_to_the_fault_class_of_its_category() -> None:
     variants = {fault_class.name: fault_class.remove(case) for fault_class in FAULT_CLASSES}
 
     assert {name: variant for name, variant in variants.items() if variant != case} == {
-        "pauses": {"faults": [{"at": "1s", "isolate": "leader", "for": "1s"}]}
+        "pauses": {"faults": [{"at": "1s", "isolate": "leader", "for": "1s", "mode": "hold"}]}
     }
 
 
@@ -165,6 +165,6 @@ def test_explain_blames_a_new_fault_and_tunes_a_new_lease_protocol(
     assert status(["explain", scenario_file(tmp_path, pause, **blocks), "--json"]) == 0
     output = json.loads(capsys.readouterr().out)
     assert "Without the migration of the leader (for 30s, at 10s), none had." in output["paragraph"]
-    assert output["mitigations"] == [
-        {"set": "protocol.session=40s", "cost": "a dead leader is replaced later"}
+    assert [(each["set"], each["cost"]) for each in output["mitigations"]] == [
+        ("protocol.session=40s", "a dead leader is replaced later")
     ]

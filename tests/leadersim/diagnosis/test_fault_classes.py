@@ -49,6 +49,8 @@ def seen(case: dict[str, Any]) -> set[str]:
     # Answers to two copies are alike too, but what a timer sends is sent once.
     asked = [each for each in arrived if each.type == "AppendEntries"]
     copies = Counter((each.sent_at_ns, each.source, each.target, repr(each.fields)) for each in asked)
+    links = {(each.source, each.target) for each in arrived}
+    sent = [[each.sent_at_ns for each in arrived if (each.source, each.target) == link] for link in links]
     saves = {(record.at_ns, record.node) for record in run.details if type(record) is Saved}
     shown = {
         "restarts": Crashed in kinds,
@@ -56,7 +58,7 @@ def seen(case: dict[str, Any]) -> set[str]:
         "disks": any(type(each) is Synced and (each.at_ns, each.node) not in saves for each in run.details),
         "pauses": Paused in kinds,
         "duplicates": max(copies.values()) > 1,
-        "reordering": max(ages) >= 30 * MS,
+        "reordering": any(times != sorted(times) for times in sent),
         "loss": any(each.outcome in ("lost", "cut") for each in messages),
         "latency": min(ages) >= 8 * MS,
     }
@@ -74,3 +76,11 @@ def test_a_case_without_it_stays_as_it_is(fault_class: FaultClass) -> None:
     calm = {"protocol": {"name": "raft"}, "clocks": {}, "faults": ({"at": "1s", "crash": "leader"},)}
 
     assert fault_class.remove(calm) == calm
+
+
+def test_a_disk_that_takes_no_time_may_still_fail() -> None:
+    """Otherwise slow writes would be blamed for what a lying disk has lost."""
+    lying = {"at": "1s", "disk": {"of": "n1", "lying": True}}
+    (disks,) = (each for each in FAULT_CLASSES if each.name == "disks")
+
+    assert disks.remove({"faults": [lying, ROUGH["faults"][0]]})["faults"] == [lying]

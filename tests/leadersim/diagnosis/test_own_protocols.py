@@ -1,0 +1,289 @@
+"""`fuzz` and `explain` give right answers about small protocols whose bugs are known by construction."""
+
+from __future__ import annotations
+
+import inspect
+import json
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+import leadersim
+from leadersim.diagnosis.ablation import diagnose
+from leadersim.diagnosis.chain import causal_chain
+from leadersim.diagnosis.failure import FailureSignature
+from leadersim.protocol import MS, ProtocolSpec, Role, message, parameter
+from protocols import registry
+from tests.support.screens import command
+
+OLDER_TERM = FailureSignature("monotone_term")
+Case = Callable[..., dict[str, Any]]
+
+
+@dataclass(frozen=True)
+class Settings:
+    nodes: int = parameter(2, "count", "Number of nodes.", 1)
+    patience: int = parameter(100 * MS, "duration", "When the alarm rings.", MS)
+
+
+@message
+class Ping:
+    ticket: int
+
+
+class NoDisk:
+    def apply(self, record: Any) -> None:
+        pass
+
+    def copy(self) -> NoDisk:
+        return self
+
+
+class Toy:
+    """n1 leads in term 2 from its start. Each node has an alarm, at which n1 pings n2."""
+
+    def __init__(self, host: Any, group: Any, settings: Settings, disk: NoDisk) -> None:
+        self.host, self.patience = host, settings.patience
+        self.alarm = host.timer("alarm", self.on_alarm)
+        self.handlers = {Ping: self.on_ping}
+
+    def start(self) -> None:
+        self.alarm.set(self.patience)
+        if self.host.id == "n1":
+            self.host.lead(2)
+
+    def on_alarm(self) -> None:
+        if self.host.id == "n1":
+            self.host.send("n2", Ping(123_456_789))
+
+    def on_ping(self, source: str, ping: Ping) -> None:
+        pass
+
+    def lead_in(self, *terms: int) -> None:
+        for term in terms:
+            if self.host.id == "n1":
+                self.host.follow("a bug")
+            self.host.lead(term)
+            if self.host.id != "n1":
+                self.host.follow("a bug")
+
+
+@pytest.fixture
+def case(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Case:
+    """Return a function that registers a process as the protocol "toy" and writes a case to toy.yaml."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("leadersim.diagnosis.explanation.diagnose", partial(diagnose, budget_s=0.3))
+
+    def make(process: Any, **blocks: Any) -> dict[str, Any]:
+        role = Role("contender", "n", lambda settings: settings.nodes, process, NoDisk)
+        spec = ProtocolSpec("toy", "A toy", Settings, (role,), lambda settings: ())
+        monkeypatch.setitem(registry._registered, "toy", spec)
+        head = {
+            "schema": 2,
+            "description": "A toy.",
+            "seed": 1,
+            "duration": "1s",
+            "protocol": {"name": "toy"},
+        }
+        Path("toy.yaml").write_text(yaml.safe_dump(head | blocks))
+        return head | blocks
+
+    return make
+
+
+class FailsLessIfImpatient(Toy):
+    def on_alarm(self) -> None:
+        percent = {50 * MS: 5, 100 * MS: 100}.get(self.patience, 0)
+        if self.host.id == "n1" and self.host.random.randrange(0, 100) >= 100 - percent:
+            self.lead_in(1)
+
+
+def test_a_setting_that_only_makes_a_failure_rarer_is_not_offered(case: Case) -> None:
+    found = diagnose(case(FailsLessIfImpatient), OLDER_TERM, budget_s=6)
+
+    assert [each.setting for each in found.mitigations] == ["protocol.patience=200ms"]
+    assert 0.95 ** min(found.mitigations.values()) < 0.05
+
+
+class FailsOnALatePing(Toy):
+    def on_ping(self, source: str, ping: Ping) -> None:
+        if self.host.now() > 500 * MS:
+            self.lead_in(4, 3)
+
+
+class FailsWithoutAPing(Toy):
+    is_pinged = False
+
+    def on_ping(self, source: str, ping: Ping) -> None:
+        self.is_pinged = True
+
+    def start(self) -> None:
+        super().start()
+        self.check = self.host.timer("check", lambda: None if self.is_pinged else self.lead_in(4, 3))
+        if self.host.id == "n2":
+            self.check.set(900 * MS)
+
+
+@pytest.mark.parametrize(
+    ("process", "fault", "blamed"),
+    [
+        (FailsOnALatePing, {"isolate": "n2", "mode": "hold"}, []),
+        (FailsOnALatePing, {"pause": "n2"}, []),
+        (FailsOnALatePing, {"degrade": {"reorder": {"share": "100%", "by": "600ms"}}}, []),
+        (FailsOnALatePing, {"degrade": {"latency": "0.6s"}}, ["latency"]),
+        (FailsWithoutAPing, {"isolate": "n2"}, ["loss"]),
+    ],
+)
+def test_only_the_effect_that_causes_a_failure_is_blamed(
+    case: Case, process: type[Toy], fault: dict[str, Any], blamed: list[str]
+) -> None:
+    faults = [{"at": "50ms", **fault, "for": "600ms"}]
+
+    assert [
+        each.name for each in diagnose(case(process, faults=faults), OLDER_TERM, 1).fault_classes
+    ] == blamed
+
+
+class HasTwoBugs(Toy):
+    """n2 leads in the term of n1 at 100 ms, and n1 goes back to term 1 at 300 ms."""
+
+    def on_ping(self, source: str, ping: Ping) -> None:
+        self.lead_in(2)
+
+    def start(self) -> None:
+        super().start()
+        self.later = self.host.timer("later", self.go_back)
+        if self.host.id == "n1":
+            self.later.set(300 * MS)
+
+    def go_back(self) -> None:
+        self.lead_in(1)
+
+
+def test_an_ignored_violation_does_not_hide_a_later_one(case: Case) -> None:
+    """Not in the search, and not in the replay or the explanation of the counterexample either."""
+    case(HasTwoBugs)
+    found = leadersim.fuzz("toy", start_with="toy.yaml", cases=1, ignore=["election_safety"])
+    assert "monotone_term is violated" in str(found)
+    unshrunk = found.scenario | {"protocol": {"name": "toy"}}  # with one node, it has only the second bug
+    replay = leadersim.run(unshrunk)
+
+    assert [reason.split()[0] for reason in replay.verdict.reasons] == ["monotone_term"]
+    assert replay.summary.headline.startswith("Invariant monotone_term violated at 0.3 s")
+    explained = leadersim.explain(unshrunk).as_dict()
+    assert (explained["signature"], explained["failures"]) == ("monotone_term", explained["runs"])
+
+
+class Raises(Toy):
+    def on_alarm(self) -> None:
+        self.host.send(self.host.id, Ping(123_456_789))
+        self.patience = 987_654_321
+
+    def on_ping(self, source: str, ping: Ping) -> None:
+        json.loads("")  # the innermost frames are not the user's
+
+
+def test_an_exception_is_reported_with_its_place_and_its_message(case: Case) -> None:
+    case(Raises)
+    line = inspect.getsourcelines(Raises.on_ping)[1] + 1
+    found, explained = command("fuzz", "toy", "toy.yaml").text, command("explain", "toy.yaml").text
+
+    assert f"{Path(__file__).name}:{line} in on_ping)" in found
+    assert f"{Path(__file__).name}:{line} in on_ping)" in explained
+    assert "receives ping(ticket=123456789) from itself" in explained
+    assert "sets patience=987654321; sends ping to itself" in explained
+
+
+class RaisesAfterAViolation(Toy):
+    def on_alarm(self) -> None:
+        self.lead_in(1)
+        self.alarm = self.host.timer("later", lambda: [][0])
+        self.alarm.set(1)
+
+
+def test_a_violation_is_not_hidden_by_the_exception_that_follows_it(case: Case) -> None:
+    case(RaisesAfterAViolation, protocol={"name": "toy", "nodes": 1})
+    found = leadersim.fuzz("toy", start_with="toy.yaml", cases=1)
+
+    assert "After the violation, the run ends with IndexError" in str(found)
+    assert found.summary.headline.startswith("monotone_term is violated")
+    assert leadersim.explain(found.scenario).failure == "a violation of monotone_term"
+
+
+class FailsAfterALateRestart(Toy):
+    def start(self) -> None:
+        if self.host.id == "n2" and self.host.now() > 700 * MS:
+            self.host.lead(2)
+        super().start()
+
+
+def test_the_chain_has_only_the_restart_that_matters(case: Case) -> None:
+    """Two nodes restart seven times, but only one restart of n2 is needed."""
+    faults = [{"every": "100ms", "crash": ["n2", "n3"], "restart_after": "10ms"}]
+    scenario = case(FailsAfterALateRestart, faults=faults, protocol={"name": "toy", "nodes": 3})
+    signature = FailureSignature("election_safety")
+    chain = causal_chain(diagnose(scenario, signature, budget_s=2).minimal, signature)
+
+    assert [link.text for link in chain.links if "restart" in link.text] == ["n2 restarts"]
+
+
+class Splits(Toy):
+    def start(self) -> None:
+        self.alarm.set(self.patience)
+
+    def on_alarm(self) -> None:
+        self.host.lead(int(self.host.id[1]))
+
+
+@pytest.mark.parametrize(
+    "blocks",
+    [
+        {"workload": {"name": "external-store"}, "faults": [{"at": "0s", "isolate": "r1"}]},
+        {"duration": "50ms"},
+    ],
+    ids=["the leaders cannot write", "they come after the duration"],
+)
+def test_a_run_with_split_brain_has_had_a_leader(case: Case, blocks: dict[str, Any]) -> None:
+    summary = leadersim.run(case(Splits, **blocks)).summary
+
+    assert [finding.kind for finding in summary.findings[:2]] == ["split_brain", "no_leader"]
+    assert "never had a leader" not in str(summary)
+
+
+def test_a_method_that_is_overridden_is_not_reported_as_never_called(case: Case) -> None:
+    case(FailsOnALatePing)
+    missed = leadersim.fuzz("toy", start_with="toy.yaml", cases=1).as_dict()["never_taken"]
+
+    assert [each["function"] for each in missed if "NoDisk" not in each["function"]] == [
+        "Toy.lead_in",
+        "FailsOnALatePing.on_ping",
+    ]
+
+
+def test_an_invalid_file_is_refused_if_it_is_named_and_skipped_in_a_folder(case: Case) -> None:
+    case(Toy, duration="soon")
+    named, in_folder = (
+        command("fuzz", "toy", path, "--cases", 1, may_refuse=True) for path in ("toy.yaml", ".")
+    )
+
+    assert (named.code, named.out, "toy.yaml: duration: " in named.err) == (2, "", True)
+    assert (in_folder.code != 2, "Skipped toy.yaml: duration: " in in_folder.out) == (True, True)
+
+
+class FailsAtALateAlarm(Toy):
+    def on_alarm(self) -> None:
+        self.alarm.set(self.patience)
+        if self.host.now() > 500 * MS:
+            self.lead_in(1)
+
+
+def test_a_timer_was_not_set_before_the_restart_of_its_node(case: Case) -> None:
+    faults = [{"at": "150ms", "crash": "n1", "restart_after": "500ms"}]
+    scenario = case(FailsAtALateAlarm, faults=faults, protocol={"name": "toy", "nodes": 1})
+
+    assert causal_chain(scenario, OLDER_TERM).links[-2].text == "n1's timer 'alarm' fires"
