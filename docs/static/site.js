@@ -1,7 +1,14 @@
-// Let the sentences in the output of a command wrap. Timelines and tables, which are aligned with spaces, scroll.
+// What a narrow screen would otherwise cut off. site.css has the styles.
 addEventListener('DOMContentLoaded', () => {
+  // The sentences in the output of a command wrap. Its timelines and tables, which are aligned with spaces, scroll.
   for (const line of document.querySelectorAll('.highlight-console .go')) {
-    const isAligned = /^ | {2}/.test(line.textContent.replace(/^(PASSED|FAILED|why:) +/, ''));
+    const isAligned = /^ | {2}/.test(line.textContent.replace(/^(PASSED|FAILED|why:) +/i, ''));
     line.classList.toggle('sentence', !isAligned);
+  }
+  // A table that does not fit becomes a list of its rows, in which each cell is labelled with its column.
+  for (const table of document.querySelectorAll('.table-wrapper > table')) {
+    if (table.offsetWidth <= table.parentElement.clientWidth || !matchMedia('(max-width: 46em)').matches) continue;
+    for (const cell of table.querySelectorAll('td')) cell.dataset.label = table.rows[0].cells[cell.cellIndex].textContent;
+    table.classList.add('stacked', 'labelled');
   }
 });
