@@ -193,8 +193,10 @@ def prepare() -> None:
     # Patroni replaces a function of urllib3, so each process needs its own. The others keep no state.
     isolation.isolate(["patroni", "urllib3", "etcd"])
     with stdlib_patches.running(isolation.SHARED):
-        for module in ("dns.resolver", "dateutil.parser", "dateutil.tz", "kazoo.client", "six"):
+        for module in ("dns.resolver", "dateutil.parser", "dateutil.tz", "kazoo.client"):
             import_module(module)
+        with suppress(ModuleNotFoundError):  # only older releases of those need it
+            import_module("six")
     programs.install()
     load, known = yaml.safe_load, dict[str, bytes]()
 

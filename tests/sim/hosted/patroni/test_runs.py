@@ -49,6 +49,14 @@ def test_a_recovery_longer_than_primary_start_timeout_causes_a_failover() -> Non
     assert 15 + 10 < promoted_s < 15 + 10 + 3 * 5
 
 
+def test_patroni_does_not_need_six() -> None:
+    """The development tools install it, but the extra `patroni` does not."""
+    pytest.importorskip("dateutil", "4")  # older releases import it
+    code = "import sys; sys.modules['six'] = None; from sim.hosted.patroni import daemon; daemon.prepare()"
+
+    subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=True)
+
+
 def test_a_patroni_that_is_back_before_the_lock_expires_keeps_its_primary() -> None:
     fault = {"at": "15s", "crash": "leader", "process": "patroni", "restart_after": "5s"}
     result = run(short(fault, watchdog=True, duration="45s"))
