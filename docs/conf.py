@@ -15,6 +15,7 @@ html_theme = "furo"
 html_static_path = ["static"]
 html_css_files = ["site.css"]
 html_js_files = ["site.js"]
+html_use_index = html_domain_indices = False  # the theme does not link to them
 html_copy_source = html_show_sphinx = html_show_copyright = False
 
 extensions = [

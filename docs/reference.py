@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterable, Iterator
 from inspect import isfunction
 from pathlib import Path
-from textwrap import indent
+from textwrap import dedent, indent
 from types import ModuleType
 from typing import Any
 
 import click
+from pydantic import BaseModel
 from sphinx.application import Sphinx
 from sphinx.ext.napoleon import Config, GoogleDocstring
 
@@ -18,7 +20,7 @@ import leadersim
 from leadersim.cli import COMMANDS, cli
 from leadersim.cli.commands.show import TOPICS
 from leadersim.loading import json_schema
-from sim.faults import FAULTS
+from sim.faults import FAULTS, Fault
 
 HERE = Path(__file__).parent
 SCHEMA = json_schema()
@@ -30,6 +32,7 @@ SYNTAX = {  # the types that syntax.md explains
     ),
     "rateErrors": "rate error or [distribution](../syntax.md#distributions)",
 }
+PYDANTIC = "model_config, model_post_init"
 LINKS = {  # from where the repository has a page to where the site has it
     "../notebooks/": "notebooks/",
     "../docs/": "../",
@@ -49,6 +52,7 @@ def setup(app: Sphinx) -> dict[str, bool]:
         _write(HERE / "notebooks" / notebook.name, notebook.read_bytes())
     app.connect("source-read", _beside)
     app.connect("autodoc-process-docstring", _has_no_type, priority=100)  # before napoleon
+    app.connect("autodoc-process-signature", _plain_signature)
     return {"parallel_read_safe": True}
 
 
@@ -59,9 +63,23 @@ def _beside(app: Sphinx, page: str, source: list[str]) -> None:
 
 
 def _has_no_type(app: Sphinx, what: str, name: str, value: Any, options: Any, lines: list[str]) -> None:
-    """Keep napoleon from taking what stands before a colon for the type of an attribute."""
+    """Keep napoleon from taking what stands before a colon for the type of an attribute or a result."""
     if what in ("attribute", "data", "property"):
         lines[0] = f":{lines[0]}"
+    for number, line in enumerate(lines[:-1]):
+        if line in ("Returns:", "Yields:"):
+            lines[number + 1] = f"    :{lines[number + 1].lstrip()}"
+
+
+def _plain_signature(
+    app: Sphinx, what: str, name: str, value: Any, options: Any, signature: str | None, returns: str | None
+) -> tuple[str | None, str | None]:
+    """Leave out the defaults that Sphinx cannot parse, such as `<factory>`, and the annotations of models."""
+    if isinstance(value, type) and issubclass(value, BaseModel):
+        # A model is annotated with what it stores, such as an int, and not with what it takes, such as "5s".
+        main = f"{value.main_key()}, " if value in FAULTS.values() and issubclass(value, Fault) else ""
+        return f"({main}**keys)", None
+    return signature and re.sub(r"(?<== )<(?:[^<>]|<[^<>]*>)*>", "...", signature), returns
 
 
 def _write(page: Path, content: bytes) -> None:
@@ -79,8 +97,15 @@ def commands() -> Iterator[str]:
     for name in (name for group in COMMANDS.values() for name in group):
         command = cli.get_command(context, name)
         assert command is not None
-        told = command.get_help(click.Context(command, context, name, terminal_width=80))
-        yield from (f"\n## {name}\n", "```text", told, "```")
+        own = click.Context(command, context, name, terminal_width=80)
+        usage, *paragraphs = command.get_help(own).partition("\nOptions:")[0].strip().split("\n\n")
+        yield f"\n## {name}\n\n`{usage.removeprefix('Usage: ')}`\n"
+        for paragraph in map(dedent, paragraphs):
+            yield f"```text\n{paragraph}\n```" if paragraph.startswith("leadersim ") else f"{paragraph}\n"
+        yield _header("option", "meaning")
+        options = (each.get_help_record(own) for each in command.params if isinstance(each, click.Option))
+        for option, meaning in filter(None, options):
+            yield f"| `{_cell(option)}` | {_cell(meaning)} |"
 
 
 # The scenario language ------------------------------------------------------------------------------
@@ -255,9 +280,12 @@ def _documented(name: str, value: Any) -> str:
         # automodule would show the private name of the module.
         text = str(GoogleDocstring(value.__doc__ or "", Config(napoleon_use_ivar=True)))
         return _directive(f"py:data:: {name}\n\n{indent(text, '   ')}")
+    if isinstance(value, type) and value in FAULTS.values():  # its methods are those of Fault
+        action = next(key for key, fault in FAULTS.items() if fault is value)
+        return _directive(f"autoclass:: {name}") + f"\nSee [the keys of `{action}`](scenarios.md#{action}).\n"
     if isinstance(value, type) and value.__module__ != "builtins":
         inherited = "\n   :inherited-members: Model, BaseModel" * (value is leadersim.Scenario)
-        return _directive(f"autoclass:: {name}\n   :members:{inherited}")
+        return _directive(f"autoclass:: {name}\n   :members:{inherited}\n   :exclude-members: {PYDANTIC}")
     # The module's docstring explains its constants and type aliases.
     return _directive(f"autofunction:: {name}" if isfunction(value) else f"py:data:: {name}")
 

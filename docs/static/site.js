@@ -8,7 +8,10 @@ addEventListener('DOMContentLoaded', () => {
   // A table that does not fit becomes a list of its rows, in which each cell is labelled with its column.
   for (const table of document.querySelectorAll('.table-wrapper > table')) {
     if (table.offsetWidth <= table.parentElement.clientWidth || !matchMedia('(max-width: 46em)').matches) continue;
-    for (const cell of table.querySelectorAll('td')) cell.dataset.label = table.rows[0].cells[cell.cellIndex].textContent;
+    for (const cell of table.querySelectorAll('td')) {
+      cell.dataset.label = table.rows[0].cells[cell.cellIndex].textContent.trim().replace(/[^?]$/, '$&:');
+      if (!cell.textContent.trim()) cell.style.display = 'none';
+    }
     table.classList.add('stacked', 'labelled');
   }
 });

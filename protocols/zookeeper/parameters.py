@@ -267,11 +267,11 @@ _SERVERS = {
     "commit_log": Setting(500, "ZKDatabase.java: DEFAULT_COMMIT_LOG_COUNT = 500"),
     "warm_step": Setting(
         (2 * MS, 8 * MS),
-        "measured (real/failover.csv, zk_stop_tick2000): five steps add 25 to 40 ms to finalizeWait",
+        "measured (failover.csv, zk_stop_tick2000): five steps add 25 to 40 ms to finalizeWait",
     ),
     "cold_step": Setting(
         (12 * MS, 32 * MS),
-        "measured (real/failover.csv, zk_tick2000_b): 60 ms more than finalizeWait and one retry; a "
+        "measured (failover.csv, zk_tick2000_b): 60 ms more than finalizeWait and one retry; a "
         "server that was restarted has not run its leader's code before",
     ),
 }

@@ -36,12 +36,19 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def test_site_is_small_and_alone(site: Path) -> None:
     """At most 10 MB without the playground, and no request to another host."""
-    pages = [page for page in site.rglob("*.html") if page.stem not in ("genindex", "search", "py-modindex")]
+    pages = [page for page in site.rglob("*.html") if page.stem != "search"]
     asked = {page.name: found for page in pages if (found := ASKED.findall(page.read_text("utf-8")))}
 
     assert asked == {}
     assert {page.stem for page in (ROOT / "docs").glob("*.md")} <= {page.stem for page in pages}
     assert sum(file.stat().st_size for file in site.rglob("*") if file.is_file()) < 10_000_000
+
+
+def test_python_reference_shows_no_internals(site: Path) -> None:
+    """It has no members or annotations of pydantic, no unparsed signature, and no sentence taken for a type."""
+    text = (site / "reference" / "python.html").read_text("utf-8")
+
+    assert set(re.findall(r"model_config|Annotated|~typing|Return type", text)) == set()
 
 
 def test_pages_show_runs(browser: Any, site: Path) -> None:
