@@ -213,7 +213,7 @@ SMALLER = {
 
 
 @pytest.mark.soak
-@pytest.mark.parametrize("page", list(filter(shell_steps, PAGES)), ids=lambda page: page.stem)
+@pytest.mark.parametrize("page", [page for page in PAGES if shell_steps(page)], ids=lambda page: page.stem)
 def test_shell_commands_run(page: Path, shown: Shown) -> None:
     """They succeed as they are written, but on this machine and with fewer runs."""
     write_files(page.read_text("utf-8"))
