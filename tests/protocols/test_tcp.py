@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+import pytest
+
 from protocols.api import Handler, Host, ProtocolSpec, Refused, Role
 from protocols.tcp import (
     CLOSE_RETRIES,
@@ -262,6 +264,25 @@ def test_closing_is_said_again_until_the_other_side_knows() -> None:
     # Also who hears of it twice says that it knows: the first answer may be lost.
     assert len(bench.pending(Closed)) == 2
     bench.deliver(*bench.pending(Closed))
+    assert not one.connections._closing
+
+
+@pytest.mark.parametrize("lost", [False, True])
+def test_data_sent_before_closing_is_delivered_first(lost: bool) -> None:
+    """RFC 9293, §3.6: neither a FIN that overtakes the data nor a partition discards it."""
+    bench, one, other, connection = pair()
+    connection.send("release")
+    one.connections.close(connection)
+    collect(bench)
+    bench.deliver(*bench.pending(Close))
+    assert other.closed == []
+    if lost:
+        bench.drop()
+        bench.hosts["n1"].now_ns = connection.deadline
+        bench.fire("n1", "retransmission")
+    flush(bench)
+
+    assert (other.delivered, len(other.closed)) == (["release"], 1)
     assert not one.connections._closing
 
 
