@@ -27,7 +27,7 @@ from leadersim.fuzzing.oracle import STEPS
 from leadersim.fuzzing.probe import EventProfile, ProbeResult, probe, profile_events
 from leadersim.fuzzing.random_faults import Entry, FaultContext, log_uniform, random_faults, us
 from leadersim.fuzzing.random_parameters import ParameterSampler, timeouts_of
-from leadersim.fuzzing.targeted_faults import bad_network, churn, targeted_faults
+from leadersim.fuzzing.targeted_faults import bad_network, churn, lost_replies, targeted_faults
 from protocols import registry
 from protocols.api import Assumptions, ProtocolSpec, fields_of_kind
 from sim.rng.streams import Seed, Stream
@@ -176,6 +176,10 @@ class CaseGenerator:
         cluster["faults"] = churn(rng, context) + ([bad_network(rng, context)] if recovers else [])
         if rng.chance(0.3):  # without clients all logs stay equal, so any server can be elected
             del cluster["workload"]
+        elif self._log and rng.chance(0.3):
+            cluster["faults"].append(lost_replies(rng, context))
+            workload = cluster["workload"]
+            workload["deadline"] = us(max(duration(workload["deadline"]), 6 * failover))
         profile = profile_events(self._header(rng.word(), 12 * failover) | cluster)
         return CaseGroup(
             cluster, context, within, self._endings(config.tolerates, config.parameters), profile

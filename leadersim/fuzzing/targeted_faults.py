@@ -34,6 +34,8 @@ def churn(rng: Stream, context: FaultContext) -> list[Entry]:
     """Return recurring faults that change leaders and members about as fast as the protocol can follow."""
     leader = rng.choice(("leader", "leader", "service leader", "minority with the leader"))
     faults = [_every(rng, context, 3, 8) | outage(rng, context, leader)] if rng.chance(0.75) else []
+    if rng.chance(0.3):
+        faults.append(_every(rng, context, 2, 6) | _split(rng, context))
     if rng.chance(0.4):  # remove a new leader before it has established itself
         event = "service_leader_elected" if context.has_service and rng.chance(0.5) else "leader_elected"
         when = {"event": event, "nth": rng.choice((2, 2, 3))}
@@ -56,6 +58,22 @@ def churn(rng: Stream, context: FaultContext) -> list[Entry]:
         count = sum(rng.chance(0.45) for _ in range(weight))
         faults += [_every(rng, context, 1.5, 8) | command(rng, context, "") for _ in range(count)]
     return faults
+
+
+def _split(rng: Stream, context: FaultContext) -> Entry:
+    """Return a partition that isolates no node: quorums then depend on exactly which servers are counted."""
+    if context.has_service:
+        sides = [[rng.choice(("leader", "a contender"))], [rng.choice(("a server", "minority", "majority"))]]
+    else:
+        sides = [rng.choice((["leader", "a follower"], ["majority with the leader"])), ["others"]]
+    return {"partition": sides, "for": _around(context.failover_ns * log_uniform(rng, 1, 4))}
+
+
+def lost_replies(rng: Stream, context: FaultContext) -> Entry:
+    """Return a fault that makes clients retry commands that have already been executed."""
+    cut = {"from": "servers", "to": "a client"}
+    lasts = _around(context.failover_ns * log_uniform(rng, 0.5, 3))
+    return _every(rng, context, 1.5, 5) | {"cut": cut, "for": lasts}
 
 
 def bad_network(rng: Stream, context: FaultContext) -> Entry:
@@ -92,7 +110,19 @@ def outage(rng: Stream, context: FaultContext, target: str) -> Entry:
         kinds.append({"stop": target, "restart_after": duration})
     if context.tolerates.pause_ns is None:
         kinds.append({"pause": target, "for": duration})
+    if context.tolerates.delay_ns is None:
+        kinds += [_overtaken(rng, context, target)] * 2
     return rng.choice(kinds)
+
+
+def _overtaken(rng: Stream, context: FaultContext, target: str) -> Entry:
+    """Return a fault that delays what the target sends for a while, until after its later messages.
+
+    Delaying one class of messages cannot do that to a TCP client, because its connection keeps their order.
+    """
+    lasts_ns = context.failover_ns * log_uniform(rng, 0.2, 1.5)
+    latency = _around(lasts_ns + context.failover_ns * log_uniform(rng, 0.5, 3))
+    return {"degrade": {"from": target, "latency": latency, "fifo": False}, "for": us(lasts_ns)}
 
 
 def targeted_faults(rng: Stream, context: FaultContext, profile: EventProfile) -> list[Entry]:

@@ -15,7 +15,7 @@ DATABASES = ("patroni", "redis-sentinel")
 @pytest.mark.parametrize("protocol", [name for name in PROTOCOLS if name not in DATABASES])
 def test_nothing_is_found(protocol: str) -> None:
     """In a few cases, in which leaders change."""
-    found = leadersim.fuzz(protocol, cases=7)
+    found = leadersim.fuzz(protocol, cases=8)
 
     assert not found
     # A search without elections proves nothing. The first three cases have nine elections at most.

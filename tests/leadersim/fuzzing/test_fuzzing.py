@@ -448,7 +448,7 @@ def test_a_follower_must_catch_up_without_new_entries(protocol: str, violated: s
         "liveness": {"heal_at": "2250ms", "within": "1s", "without": "clients"},
     }  # fmt: skip
 
-    assert getattr(judge(case), "property", None) == violated
+    assert getattr(judge(case, ignore=("durable_acknowledgement",)), "property", None) == violated
 
 
 def test_a_probe_run_measures_the_failover_time() -> None:
