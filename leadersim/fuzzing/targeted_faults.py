@@ -49,6 +49,8 @@ def churn(rng: Stream, context: FaultContext) -> list[Entry]:
         faults.append(
             _every(rng, context, 0.5, 3) | instant_restart(context, rng.choice(("a follower", "a server")))
         )
+    if rng.chance(0.2):  # no server can then supply what the others have not saved
+        faults.append(_every(rng, context, 2, 6) | instant_restart(context, "servers"))
     if rng.chance(0.35):  # cut some nodes off from a leader that the others still hear
         partition = {
             "partition": [["service leader"], [rng.choice(("a follower", "minority without the leader"))]]
