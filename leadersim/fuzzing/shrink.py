@@ -55,6 +55,7 @@ SEEDS = (0, 3, 15)
 MORE_SEEDS = (60, 240)
 """Further rounds, used only while the case has more than `FEW_FAULTS` faults or `FEW_NODES` nodes."""
 FEW_FAULTS, FEW_NODES = 2, 3
+SHORT_NS = 100_000_000
 BLOCKS = (
     "clocks",
     "disk",
@@ -147,17 +148,25 @@ class _Shrinker:
                 at_ns = self.fails(case)
             except UserError:  # the candidate is not a valid scenario
                 break
-            if at_ns is not None:
+            # A run without a leader is extended, but a reader expects the failure within the duration.
+            if at_ns is not None and at_ns <= max(duration(case["duration"]), self._overrun_ns()):
                 self.case, self.at_ns = case, at_ns
                 return True
         return False
 
+    def _overrun_ns(self) -> int:
+        """Return the time of the current failure if it is beyond the duration, else 0."""
+        return self.at_ns if self.at_ns > duration(self.case["duration"]) else 0
+
     def shorter(self, case: Case) -> Iterator[Case]:
-        """Yield the case ending shortly after its failure. This is a shrink pass."""
+        """Yield the case ending shortly after its failure, then much sooner. This is a shrink pass."""
         end_ns = -(-self.at_ns * 101 // 100 // 1_000_000) * 1_000_000 + 5_000_000
         if end_ns < duration(case["duration"]):
             yield {**without(case, ("liveness",)), "duration": written_duration(end_ns)}
             yield put(case, ("duration",), written_duration(end_ns))
+        elif not case.get("faults") and "liveness" not in case and end_ns > SHORT_NS:
+            # Nothing has to happen first, so another seed may fail sooner.
+            yield put(case, ("duration",), written_duration(end_ns // 2_000_000 * 1_000_000))
 
 
 def _sizes(case: Case) -> dict[str, int]:

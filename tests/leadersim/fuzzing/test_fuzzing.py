@@ -322,6 +322,17 @@ def test_a_rare_failure_gets_more_seeds_while_its_case_is_large() -> None:
     assert shrink(LARGE, fails, budget_s=5)["protocol"]["nodes"] == 3
 
 
+def test_another_seed_may_fail_sooner_but_not_beyond_the_duration() -> None:
+    """Seed 3 fails after 1 s, and the others after 13 s, as if a shorter run had been extended."""
+
+    def fails(case: dict[str, Any]) -> int | None:
+        return 1_000_000_000 if case["seed"] == 3 else 13_000_000_000
+
+    minimal = shrink({**LARGE, "seed": 0}, fails, budget_s=5)
+
+    assert (minimal["seed"], minimal["duration"]) == (3, "1015ms")  # 1 % and 5 ms after the failure
+
+
 def test_settings_that_need_more_nodes_go_with_the_nodes() -> None:
     """Priorities and voters are for five, and the failure needs them as long as there are five."""
     five = {"priorities": "1 2 2 1 2", "voters": 5}
