@@ -112,9 +112,10 @@ SOURCES := $(if $(PACKAGES),$(shell find $(PACKAGES) -name __pycache__ -prune -o
 	  echo "Installing leadersim into .venv; the first time takes a minute."; $(PIP) .; fi
 	@touch $@
 
+# Most of the installed modules are never imported, so compiling them would waste time.
 .venv/.installed-dev: .venv/.created pyproject.toml
 	@echo "Installing leadersim and its development tools into .venv; the first time takes minutes."
-	@$(PIP) --editable '.[dev]'
+	@$(PIP) --no-compile --editable '.[dev]'
 	@touch $@
 
 .venv/.created:
