@@ -3,6 +3,9 @@
 .DELETE_ON_ERROR:
 SHELL := /bin/sh
 
+# Without cached bytecode, every process would compile pandas and matplotlib again.
+unexport PYTHONDONTWRITEBYTECODE
+
 PYTHON ?= python3
 # Test processes side by side: auto is one per core.
 WORKERS ?= auto
