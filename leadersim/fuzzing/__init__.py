@@ -32,7 +32,9 @@ from leadersim.fuzzing.generate import case_name
 from leadersim.fuzzing.oracle import (
     DEADLINE_FACTOR,
     EXCEPTION,
+    Trial,
     check_case,
+    check_replay,
     judge,
     may_need_more_time,
     with_extended_deadline,
@@ -320,8 +322,9 @@ def fuzz(
 
     Raises:
         UserError: The protocol, a setting in `keep` or a property in `ignore` does not exist, a file
-            that `start_with` names is missing or cannot be used, the corpus cannot be written, or the
-            scheduler cannot be reached. Unusable files inside a folder are only listed in `skipped`.
+            that `start_with` names is missing or cannot be used, the corpus cannot be written, the
+            scheduler cannot be reached, or a counterexample cannot be replayed because the protocol is not
+            deterministic. Unusable files inside a folder are only listed in `skipped`.
         SweepLost: The scheduler disappeared, or workers keep dying.
 
     Example:
@@ -356,6 +359,11 @@ def search_into(result: FuzzResult, limits: SearchLimits, jobs: int | None, sche
                 found.case, found.finding.property, found.finding.evidence, found.ignore
             )
             result.counterexample = found
+            try:
+                check_replay(Trial(found.case, found.steps, ignore=found.ignore), found.finding)
+            except UserError:
+                result.counterexample, result.scenario = None, {}
+                raise
             result.scenario = minimize(found)
     finally:
         is_new = result.counterexample and result.counterexample.source not in seeds.counterexamples()

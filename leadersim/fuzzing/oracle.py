@@ -28,7 +28,7 @@ from sim.cluster.end_of_run import longest_timer
 from sim.engine.kernel import Livelock
 from sim.engine.run_limits import EVENTS_MAX
 from sim.run import EXCEPTION as EXCEPTION
-from sim.run import Attempt, attempt
+from sim.run import Attempt, attempt, attempt_twice, not_deterministic
 from sim.schema.quantities import duration, written_duration
 from sim.trace.records import Violated
 
@@ -128,6 +128,18 @@ def run_trial(trial: Trial, prepare: Callable[[Cluster], None] | None = None) ->
     """Run a test case within its limits. Nothing is left to check after its liveness phases."""
     until_ns = liveness_end_ns(trial.case)
     return run_case(trial.case, trial.steps, until_ns=until_ns, ignore=trial.ignore, prepare=prepare)
+
+
+def check_replay(trial: Trial, finding: Finding) -> None:
+    """Raise UserError unless the test case has the same finding whenever it is run."""
+    scenario, seed, loops = from_dict(trial.case), trial.case["seed"], finding.is_loop()
+    until_ns = liveness_end_ns(trial.case)
+    again = first_finding(
+        attempt_twice(scenario, seed, trial.steps, until_ns=until_ns, ignore=trial.ignore, loops=loops)
+    )
+    # With `loops`, a burst of events before the real loop may end the run.
+    if again is None or not (loops or (again.property, again.at_ns) == (finding.property, finding.at_ns)):
+        raise not_deterministic(scenario, seed)
 
 
 def liveness_end_ns(case: Case) -> int | None:

@@ -51,7 +51,16 @@ class Broken(Mine):
         return super()._valid_until(sent) + 10**10
 
 
+class Changing(Mine):
+    starts = 0
+
+    def start(self):
+        Changing.starts += 1
+        self.host.timer("fail", lambda: 1 / 0).set(Changing.starts)
+
+
 SPEC = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Mine), SERVER))
+CHANGING = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Changing), SERVER))
 BROKEN = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Broken), SERVER))
 '''
 CUT_OFF = "{duration: 60s, protocol: lock-server, faults: [{at: 20s, isolate: leader}]}"
@@ -252,3 +261,10 @@ def test_a_scenario_that_is_cut_short_is_named(tmp_path: Path, monkeypatch: pyte
     (line,) = leadersim.fuzz("bully", start_with=tmp_path / "long.yaml", cases=1, jobs=1).skipped
 
     assert "long.yaml: all that follows" in line
+
+
+def test_a_counterexample_that_cannot_be_replayed_is_not_reported(mine: str, tmp_path: Path) -> None:
+    with pytest.raises(UserError, match=r"CHANGING is not deterministic.*host\.random"):
+        leadersim.fuzz(f"{mine}:CHANGING", cases=1, corpus=tmp_path)
+
+    assert not list(tmp_path.iterdir())
