@@ -120,8 +120,17 @@ def place_of(error: BaseException) -> str:
     """
     from traceback import walk_tb
 
-    frames = list(walk_tb(error.__traceback__))
-    frame, line = ([each for each in frames if is_user_code(each[0])] or frames)[-1]
+    return (user_places(error) or [_place(*each) for each in walk_tb(error.__traceback__)])[-1]
+
+
+def user_places(error: BaseException) -> list[str]:
+    """Return the places in the user's code through which an exception passed, the innermost last."""
+    from traceback import walk_tb
+
+    return [_place(frame, line) for frame, line in walk_tb(error.__traceback__) if is_user_code(frame)]
+
+
+def _place(frame: FrameType, line: int) -> str:
     depth = str(frame.f_globals.get("__name__")).count(".") + 1 + ("__path__" in frame.f_globals)
     return f"{'/'.join(Path(frame.f_code.co_filename).parts[-depth:])}:{line} in {frame.f_code.co_name}"
 

@@ -80,7 +80,7 @@ class FuzzResult:
             `cpu_s`, excluding shrinking.
         corpus: The folder in which test cases are kept between searches, or None.
         scenarios: The scenario files and folders from which the search started, besides those in that folder.
-        skipped: One line for each of these files that could not be used, with the reason.
+        skipped: One line for each of these files, or part of one, that could not be used, with the reason.
         counterexample: The first failing test case, or None. It has a `number`, the scenario `case` before
             shrinking, and a `finding` with the violated `property`, the `evidence` and the time `at_ns`.
         scenario: The shrunk counterexample as a scenario mapping, which `leadersim.run` accepts. It is empty
@@ -120,7 +120,8 @@ class FuzzResult:
             ignored += " An exception still ends its test case." * (EXCEPTION in self.target.ignore)
             scope = f"Only the guarantees of {self.protocol} were checked, within its fault model.{ignored}"
             notes = [scope, *self._coverage_lines(), *self._skipped_lines()]
-            return Conclusions([Finding("margin", f"No counterexample in {self.stats}.")], notes)
+            text = f"No counterexample in {self.stats}." if self.stats.cases else "No test case was finished."
+            return Conclusions([Finding("margin", text)], notes)
         if self.counterexample.finding.property == EXCEPTION:  # the run does not finish
             text, topic = f"An exception ended the simulation: {self._evidence}", "exceptions"
         elif self._later_exception:
@@ -355,16 +356,18 @@ def search_into(result: FuzzResult, limits: SearchLimits, jobs: int | None, sche
             found = search.run(limits, pool)
         if found:
             found = replace(found, case=found.case | {"name": case_name(registry.get(target.protocol))})
-            result.scenario = annotate(
-                found.case, found.finding.property, found.finding.evidence, found.ignore
-            )
+            violated, evidence = found.finding.property, found.finding.evidence
+            as_found = annotate(found.case, violated, evidence, found.ignore)
+            result.scenario = as_found | {"description": f"{violated} is violated (not shrunk): {evidence}"}
             result.counterexample = found
             try:
                 check_replay(Trial(found.case, found.steps, ignore=found.ignore), found.finding)
             except UserError:
                 result.counterexample, result.scenario = None, {}
                 raise
-            result.scenario = minimize(found)
+            # Shrinking an earlier result again would extend its recovery deadline each time.
+            is_shrunk = found.case.get("description", "").startswith(f"{violated} is violated: ")
+            result.scenario = as_found if is_shrunk else minimize(found)
     finally:
         is_new = result.counterexample and result.counterexample.source not in seeds.counterexamples()
         try:

@@ -153,8 +153,11 @@ class Seeds:
             raise ScenarioError(document.problems)
         block = document.values.get("protocol")
         settings = dict(block) if isinstance(block, Mapping) else {"name": block}
-        if (name := settings.get("name")) != self.protocol and name not in self._relatives():
-            raise UserError(f"it is not a scenario of {self.protocol}")
+        name = settings.get("name")
+        # The module of another protocol is not imported, so only the names of the settings have to match.
+        is_custom = path in self.scenarios and isinstance(name, str) and ":" in name
+        if name != self.protocol and not is_custom and name not in self._relatives():
+            raise UserError(f"it is not a scenario of {self.protocol}; to use it, change `protocol` in it")
         values = {key: value for key, value in document.values.items() if key not in _NOT_FOR_TEST_CASES}
         values["protocol"] = settings | {"name": self.protocol}
         scenario = from_dict(values, trusted=[self.protocol])
@@ -163,12 +166,19 @@ class Seeds:
             scenario = from_dict(values, trusted=[self.protocol])
             if is_users:
                 self.skip(path, "only its workload, whose anomalies need not be the fault of the protocol")
+        is_steady = scenario.liveness is not None and scenario.liveness.steady_ns is not None
+        if is_steady and not (name == self.protocol and _is_quiescent(values)):
+            values["liveness"] = {key: value for key, value in values["liveness"].items() if key != "steady"}
+            scenario = from_dict(values, trusted=[self.protocol])
+            if is_users:
+                self.skip(path, "only `liveness.steady`, as a correct protocol may change its leader here")
         if broken := scenario.protocol.broken_rules:
             raise UserError(f"its settings break a rule: {broken[0]}")
         parameters, defaults = scenario.protocol.parameters, scenario.protocol.spec.parameters()
         if changed := [name for name in self.keep if getattr(parameters, name) != getattr(defaults, name)]:
             raise UserError(f"it changes {changed[0]}, which is to be kept")
-        return {"schema": 2, "name": scenario.name, "seed": scenario.seed, "faults": [], **scenario.as_dict()}
+        case = {"schema": 2, "name": scenario.name, "seed": scenario.seed, **scenario.as_dict()}
+        return case | {"faults": case.get("faults", [])}
 
     def save(self, counterexample: Case | None, cases: Iterable[Case], replayed: Iterable[Path]) -> None:
         """Write to the folder, if there is one. `cases` replace the `replayed` files of earlier searches."""
@@ -202,6 +212,16 @@ def _blames_the_protocol(scenario: Scenario) -> bool:
         return (keeps_log(spec) or spec.replication) and not workload.parameters.external
     is_generated = workload.name in ("external-store", "distributed-lock")
     return is_generated and (workload.parameters.fenced or spec.runner is not None)
+
+
+def _is_quiescent(case: Case) -> bool:
+    """Return whether a correct protocol keeps its leader after the recovery deadline of a scenario.
+
+    That is known only if the generator chose the timeouts, hardware, clients and deadline for this purpose,
+    and no loss or disk latency has been added since.
+    """
+    is_generated = re.match(r"Test case \d+ of leadersim fuzz |\w+ is violated", case.get("description", ""))
+    return bool(is_generated) and set(case.get("network") or ()) <= {"latency"} and not case.get("disk")
 
 
 def _write(folder: Path, prefix: str, case: Case) -> Path:

@@ -155,11 +155,11 @@ def judge(
 ) -> Finding | None:
     """Run a test case for `steps` steps, or for its `step_budget`, and return its `confirmed` finding."""
     trial = Trial(dict(case), steps or step_budget(case), ignore=ignore)
-    return confirmed(trial, run_trial(trial), confirm)
+    return confirmed(trial, run_trial(trial), confirm)[0]
 
 
-def confirmed(trial: Trial, outcome: Attempt, confirm: bool = True) -> Finding | None:
-    """Return the finding in the run of a test case, unless it is a false alarm.
+def confirmed(trial: Trial, outcome: Attempt, confirm: bool = True) -> tuple[Finding | None, str]:
+    """Return the finding in the run of a test case, or None and why a missed deadline is a false alarm.
 
     Nothing counts once the run has left the fault model. Nor does a cluster that only needs more time to
     recover. Ruling that out takes a much longer run, which `confirm=False` skips.
@@ -167,22 +167,22 @@ def confirmed(trial: Trial, outcome: Attempt, confirm: bool = True) -> Finding |
     case, steps = trial.case, trial.steps
     finding = None if outcome.broken_assumption else first_finding(outcome)
     if finding is None or not may_need_more_time(case, finding.property):
-        return finding
+        return finding, ""
     # Settings that elect no leader even without faults excuse a finding, also if `convergence` is ignored.
     ignore = tuple(name for name in trial.ignore if name != "convergence")
     if finding.property not in NEVER_EXCUSED and any(
         first_finding(run_trial(Trial(variant, steps, ignore=ignore)))
         for variant in _fault_free_variants(case)
     ):
-        return None  # these settings fail even without faults
+        return None, f"fails even without faults with these settings and hardware ({finding.evidence})"
     if not confirm:
-        return finding
+        return finding, ""
     clusters: list[Cluster] = []
     longer = replace(trial, case=with_extended_deadline(case), steps=DEADLINE_FACTOR * steps)
     later = first_finding(run_trial(longer, clusters.append))
     if later is None or later.property != finding.property or any(map(_has_half_open_connection, clusters)):
-        return None
-    return finding
+        return None, f"fails, but may only need a longer deadline ({finding.evidence})"
+    return finding, ""
 
 
 def _has_half_open_connection(cluster: Cluster) -> bool:

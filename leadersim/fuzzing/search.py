@@ -91,7 +91,8 @@ class FuzzStats:
     cpu_s: float = 0.0
 
     def __str__(self) -> str:
-        return f"{self.cases:,} test case{'s' * (self.cases != 1)} with {self.elections:,} elections"
+        elections = f"{self.elections:,} election{'s' * (self.elections != 1)}"
+        return f"{self.cases:,} test case{'s' * (self.cases != 1)} with {elections}"
 
 
 @dataclass(slots=True)
@@ -131,7 +132,11 @@ class Family:
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """The result of one test case. `excuse` names the assumption that it broke, or why it could not run."""
+    """The result of one test case.
+
+    `excuse` names the assumption that it broke, or why it could not run. `false_alarm` says why a missed
+    recovery deadline does not count.
+    """
 
     trial: Trial
     finding: Finding | None = None
@@ -139,6 +144,7 @@ class Outcome:
     events: int = 1
     elections: int = 0
     excuse: str = ""
+    false_alarm: str = ""
 
 
 @lru_cache(maxsize=4)
@@ -176,11 +182,10 @@ def _run(family: Family, trial: Trial) -> Outcome:
     trial = replace(trial, ignore=family.target.ignore)
     attempt = run_trial(trial, (lambda _: branches.reset()) if branches.all else None)
     hits, cost = branches.hits(), events() - before
-    finding = confirmed(trial, attempt)
+    finding, false_alarm = confirmed(trial, attempt)
     elections = sum(type(record) in (Led, ServiceLed) for record in attempt.run.records)
-    return Outcome(
-        trial, finding, hits, cost, elections, attempt.broken_assumption or _unchecked(trial, attempt)
-    )
+    excuse = attempt.broken_assumption or _unchecked(trial, attempt)
+    return Outcome(trial, finding, hits, cost, elections, excuse, false_alarm)
 
 
 def _unchecked(trial: Trial, attempt: Attempt) -> str:
@@ -262,6 +267,8 @@ class Search:
             if trial.source:
                 self.seeds.skip(trial.source, outcome.excuse)
             return None
+        if outcome.false_alarm and trial.source and trial.steps > max(STEPS):  # not a generated test case
+            self.seeds.skip(trial.source, f"only its liveness check, which {outcome.false_alarm}")
         stats.branches.update(outcome.hits.keys())
         self.replayed += [trial.source] if trial.source else []
         kept = replace(

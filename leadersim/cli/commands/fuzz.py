@@ -21,7 +21,7 @@ from leadersim.cli.output.console import (
     worst,
 )
 from leadersim.cli.output.progress import Line
-from sim.errors import UserError
+from sim.errors import UserError, user_places
 
 
 @click.command()
@@ -107,8 +107,9 @@ def fuzz(
     try:
         with Line(progress, quiet):
             search_into(result, SearchLimits(None if cases else budget_ns / 1e9, cases), jobs, scheduler)
-    except KeyboardInterrupt:
-        stopped, code = "interrupted", Exit.INTERRUPTED
+    except KeyboardInterrupt as interruption:
+        may_hang_elsewhere = ":" in protocol and jobs != 1 and not result
+        stopped, code = _interrupted(interruption, may_hang_elsewhere), Exit.INTERRUPTED
     except SweepLost as lost:
         stopped, code = str(lost), Exit.INCOMPLETE
     if result:
@@ -125,3 +126,11 @@ def fuzz(
     elif result or stopped or result.skipped or not quiet:
         sys.stdout.write(f"{result}\n" + (f"Shrink: {result.command}\n" if result and stopped else ""))
     return worst((code, Exit.FAIL if result else Exit.PASS))
+
+
+def _interrupted(interruption: KeyboardInterrupt, may_hang_elsewhere: bool) -> str:
+    """Say which of the user's lines were running, because nothing else reveals a loop within one handler."""
+    if places := user_places(interruption):
+        return f"interrupted at {', called from '.join(reversed(places))}"
+    hint = "; if the search hung, interrupt it with --jobs 1 to see which line is running"
+    return "interrupted" + hint * may_hang_elsewhere

@@ -16,9 +16,11 @@ from leadersim.cli import status
 from leadersim.fuzzing import search
 from leadersim.fuzzing.branches import branches_of
 from leadersim.fuzzing.corpus import Corpus, Seeds
+from leadersim.fuzzing.generate import CaseGenerator
 from leadersim.fuzzing.oracle import Trial, judge, run_trial, with_extended_deadline
 from sim.errors import UserError
 from sim.rng.streams import Seed
+from sim.schema.yaml_document import to_yaml
 from sim.trace.records import Crashed
 from tests.support.faults import scenario
 from tests.tools.corpus.alarms import PROTOCOLS
@@ -59,7 +61,23 @@ class Changing(Mine):
         self.host.timer("fail", lambda: 1 / 0).set(Changing.starts)
 
 
+class Interrupted(Mine):
+    def start(self):
+        self.wait()
+
+    def wait(self):
+        raise KeyboardInterrupt
+
+
+class Idle(Mine):
+    def start(self):
+        if self.host.now() < 10**9:
+            super().start()
+
+
 SPEC = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Mine), SERVER))
+INTERRUPTED = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Interrupted), SERVER))
+IDLE = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Idle), SERVER))
 CHANGING = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Changing), SERVER))
 BROKEN = replace(LOCK, name="mine", roles=(replace(CLIENT, create=Broken), SERVER))
 '''
@@ -268,3 +286,59 @@ def test_a_counterexample_that_cannot_be_replayed_is_not_reported(mine: str, tmp
         leadersim.fuzz(f"{mine}:CHANGING", cases=1, corpus=tmp_path)
 
     assert not list(tmp_path.iterdir())
+
+
+def test_an_interruption_names_the_lines_that_were_running(
+    mine: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """An endless loop may be in any of them."""
+    code, said = status(["fuzz", f"{mine}:INTERRUPTED", "--jobs", "1"]), capsys.readouterr()
+    call = SOURCE.splitlines().index("        self.wait()") + 1
+
+    assert code == 130
+    assert f"at {mine}.py:{call + 3} in wait, called from {mine}.py:{call} in start" in said.err
+    assert said.out.startswith("No test case was finished.")
+
+
+@pytest.mark.parametrize(
+    ("network", "notice"),
+    [
+        ({"latency": "5ms", "loss": "40%"}, "only `liveness.steady`"),
+        ({"latency": "400ms"}, "only its liveness check, which fails even without faults"),
+    ],
+)
+def test_liveness_that_the_protocol_does_not_promise_is_named_and_not_judged(
+    network: dict[str, str], notice: str, tmp_path: Path
+) -> None:
+    """Lost heartbeats cause elections, and no vote arrives within an election timeout of at most 300 ms."""
+    liveness = {"heal_at": "1s", "within": "3s", "steady": "5s"}
+    case = {"duration": "10s", "protocol": {"name": "raft", "nodes": 3}, "network": network}
+    (tmp_path / "own.yaml").write_text(to_yaml(case | {"liveness": liveness}))
+    result = leadersim.fuzz("raft", start_with=tmp_path, cases=1)
+
+    assert not result
+    assert f"own.yaml: {notice}" in str(result)
+
+
+@pytest.mark.parametrize(("edit", "is_kept"), [({}, True), ({"network": {"loss": "40%"}}, False)])
+def test_a_generated_case_keeps_its_steady_phase(edit: dict[str, Any], is_kept: bool, tmp_path: Path) -> None:
+    seeds = Seeds("bully", folder=tmp_path)
+    seeds.save(None, [CaseGenerator("bully").case(0) | edit], [])
+
+    assert ["steady" in trial.case["liveness"] for trial in seeds.own()] == [is_kept]
+
+
+def test_a_counterexample_is_replayed_as_it_is_and_tests_a_fix(mine: str, tmp_path: Path) -> None:
+    """The clients do nothing after a restart. The module that a file names is not imported."""
+    file = tmp_path / "found.yaml"
+    file.write_text(
+        "{duration: 9s, protocol: {name: 'this:s', nodes: 1, ttl: 1s}, liveness: {heal_at: 3s, within: 5s},"
+        " faults: [{at: 2s, crash: n1}], description: 'convergence is violated: no leader'}"
+    )
+    again = leadersim.fuzz(f"{mine}:IDLE", start_with=file, cases=1)
+    fixed = leadersim.fuzz(f"{mine}:SPEC", start_with=file, cases=1)
+
+    assert (again.scenario["duration"], again.scenario["liveness"]["within"]) == ("9s", "5s")
+    assert (bool(fixed), fixed.skipped, "this" in sys.modules) == (False, [], False)
+    assert "1 test case with 2 elections." in str(fixed)
+    assert str(search.FuzzStats(1, 1)) == "1 test case with 1 election"
