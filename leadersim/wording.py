@@ -28,14 +28,14 @@ def wrapped(text: str, indent: str = "") -> str:
 # The functions below import the fault classes late, so that `--help` starts without pydantic.
 
 
-def phrase(entry: Mapping[str, Any]) -> str:
+def phrase(entry: Mapping[str, Any], *remarks: str) -> str:
     """Return an entry of `faults:` in words, such as "pause of the leader (for 40s, at 60s)"."""
     from sim.faults import fault_type
     from sim.faults.base import in_words
 
     duration = entry.get("for", entry.get("restart_after"))
     lasted = f"for {in_words(duration)}, " if duration else ""
-    return f"{fault_type(entry).describe(entry)} ({lasted}{when(entry)})"
+    return f"{fault_type(entry).describe(entry)} ({lasted}{', '.join((when(entry), *remarks))})"
 
 
 def when(entry: Mapping[str, Any]) -> str:
@@ -45,16 +45,18 @@ def when(entry: Mapping[str, Any]) -> str:
     if "every" in entry:
         return f"every {entry['every']}"
     rate = entry.get("rate", entry.get("seen"))
-    return _event(entry["when"]) if rate is None else str(rate)
+    return _event(entry["when"], (entry.get("times") or 1) > 1) if rate is None else str(rate)
 
 
-def _event(trigger: Mapping[str, Any]) -> str:
-    """Return a trigger in words, such as "on receiving renew reply" or "on leader elected, 1 in 3"."""
+def _event(trigger: Mapping[str, Any], repeats: bool) -> str:
+    """Return a trigger in words, such as "on receiving ping" or "on leader elected, every 3rd time"."""
     from sim.faults.base import in_words
 
     event = {"received": "receiving"}.get(trigger["event"], trigger["event"])
     subject = f"{event} {trigger.get('message', trigger.get('record', ''))}".strip()
     filters = [f"{key} {in_words(trigger[key])}" for key in ("node", "term", "lasting") if key in trigger]
-    if trigger.get("nth", 1) > 1:
-        filters.append(f"1 in {trigger['nth']}")
+    if (nth := trigger.get("nth", 1)) > 1:
+        ending = "th" if nth % 100 in (11, 12, 13) else {1: "st", 2: "nd", 3: "rd"}.get(nth % 10, "th")
+        # Without `times`, only the first match triggers the fault.
+        filters.append(f"{'every' if repeats else 'the'} {nth}{ending} time")
     return ", ".join((f"on {in_words(subject)}", *filters))

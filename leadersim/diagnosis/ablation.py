@@ -1,26 +1,26 @@
 """Explains a failure by ablation: which faults are necessary for it, and which settings prevent it.
 
 Every answer comes from simulation. The scenario is rerun, under the same seeds, without each fault, without
-pairs of faults, without each fault class, and with each candidate mitigation. No number of runs
+groups of faults, without each fault class, and with each candidate mitigation. No number of runs
 proves that a failure is gone, so each such result comes with the number of runs that did not have it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
-from itertools import chain, combinations, count, islice
+from functools import cache, cached_property, partial
+from itertools import chain, count, islice
 from math import comb, inf
 
 from analysis.confidence import is_rarer
 from leadersim.diagnosis.failure import FailureSignature
 from leadersim.diagnosis.fault_classes import FAULT_CLASSES, FaultClass
+from leadersim.diagnosis.injected import injected_faults, without_injected
 from leadersim.diagnosis.mitigations import Mitigation, mitigations
 from leadersim.diagnosis.occurrences import with_fewer_occurrences
 from leadersim.fuzzing.oracle import EXCEPTION
-from leadersim.fuzzing.shrink import Case, put, shrink, without_faults
+from leadersim.fuzzing.shrink import Case, put, shrink
 from leadersim.loading import from_dict
 from leadersim.runner.single import run
 from leadersim.sweeps.pools import Pool
@@ -31,7 +31,6 @@ FAILURES_WANTED = 12
 """The search for failing seeds stops when it has found this many."""
 SEEDS_MIN, SEEDS_MAX = 4, 240
 """The range of the number of seeds. Fewer are tried only if the runs far exceed the budget."""
-PAIRS_MAX = 15
 RESIDUAL_RATIO = 5
 """A fault still counts as necessary if, without it, up to one in this many failures remains."""
 CHANCE = 0.02
@@ -45,19 +44,22 @@ That rules out, with 95 % confidence, that more than one in 20 of the failures r
 
 @dataclass(frozen=True, slots=True)
 class Ablation:
-    """The result of removing one fault, or a pair of faults, from the scenario.
+    """The result of removing one fault, or several together, from the scenario.
 
     Attributes:
-        faults: Their indexes in `faults:`, from 0.
+        faults: Their indexes in `injected_faults`, from 0.
         failures_without: How many runs still fail.
-        necessary: Whether the failures are gone, or nearly so.
-        irrelevant: Whether more than half of the failures remain, and the decrease is not significant.
+        necessary: Whether the failures are gone, or nearly so. Of several faults, at least one is necessary.
+        irrelevant: Whether more than half of the failures remain, and the decrease is not significant. The
+            failure must also persist without all irrelevant faults together.
+        any_is_enough: Whether these are several, and each caused the failure as the scenario's only fault.
     """
 
     faults: tuple[int, ...]
     failures_without: int
     necessary: bool
     irrelevant: bool
+    any_is_enough: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,9 +71,11 @@ class Diagnosis:
         runs: How many seeds were used.
         failures: How many of them fail with the unchanged scenario.
         significant: Whether they are so many that a variant without failures is unlikely to be chance.
-        ablations: The result for each single fault, followed by the necessary pairs.
+        ablations: The result for each single fault, followed by those for groups of faults.
         fault_classes: Up to two fault classes without which no run failed, with the number of those runs.
-        mitigations: The same for up to two settings, the cheapest first.
+        other_classes: The names of the fault classes whose removal did not prevent the failure.
+        untested_classes: Those left untested, for lack of time or of failures, or after two were found.
+        mitigations: Up to two settings with which no run failed, the cheapest first, with the number of runs.
         tried: How many candidate mitigations were tried.
         untried: How many were not.
         minimal: The shrunk test case.
@@ -83,6 +87,8 @@ class Diagnosis:
     significant: bool
     ablations: tuple[Ablation, ...]
     fault_classes: dict[FaultClass, int]
+    other_classes: tuple[str, ...]
+    untested_classes: tuple[str, ...]
     mitigations: dict[Mitigation, int]
     tried: int
     untried: int
@@ -90,7 +96,7 @@ class Diagnosis:
 
     @property
     def necessary(self) -> tuple[Ablation, ...]:
-        """The necessary faults, or else the pairs of which either fault is enough to cause the failure."""
+        """The necessary faults, followed by the groups of which at least one fault is necessary."""
         return tuple(ablation for ablation in self.ablations if ablation.necessary)
 
 
@@ -110,9 +116,7 @@ def diagnose(
     faults = _faults(trials, case, end_s)
     # If a necessary fault broke an assumption of the protocol, that fault is explanation enough.
     unexplained = signature.is_bug or not any(ablation.necessary for ablation in faults)
-    fault_classes = (
-        dict(islice(_fault_classes(trials, case, end_s), 2)) if unexplained and trials.significant else {}
-    )
+    fault_classes, others, untested = _fault_classes(trials, case, end_s) if unexplained else ({}, (), ())
     # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
     effective, tried, untried = _mitigations(trials, case, max(budget_s / 3, end_s - work_s()))
     minimal = shrink(case, signature.occurs_at, budget_s / 3)
@@ -124,6 +128,8 @@ def diagnose(
         trials.significant,
         faults,
         fault_classes,
+        others,
+        untested,
         effective,
         tried,
         untried,
@@ -142,7 +148,7 @@ class _Trials:
         self, case: Case, signature: FailureSignature, budget_s: float, confirming_s: float, pool: Pool
     ) -> None:
         self.signature, self._case, self._confirming_s, self._pool = signature, case, confirming_s, pool
-        start_s, variants = work_s(), 3 + len(case.get("faults", ()))  # baseline and two fault classes
+        start_s, variants = work_s(), 3 + len(injected_faults(case))  # baseline and two fault classes
         self.failing: list[int] = []
         self.seeds: list[int] = []
         candidates = [*dict.fromkeys((case["seed"], *range(1, SEEDS_MAX)))]
@@ -234,35 +240,81 @@ def _is_healthy(signature: FailureSignature, tolerated: list[tuple[str, ...]], c
 
 
 def _faults(trials: _Trials, case: Case, end_s: float) -> tuple[Ablation, ...]:
-    """Ablate each fault. If none is necessary by itself, also return the pairs that are."""
+    """Ablate each fault, and then groups of those that are not necessary by themselves.
 
-    def ablate(*faults: int, limit: int | None = None) -> Ablation:
-        left = trials.count_failures(without_faults(case, *faults), limit)
+    Faults can substitute for each other, so removing one at a time cannot show that they are irrelevant.
+    """
+
+    @cache
+    def ablate(faults: frozenset[int]) -> Ablation:
+        left = trials.count_failures(without_injected(case, faults))
         unchanged = 2 * left > len(trials.failing) and not trials.are_fewer(left)
-        return Ablation(faults, left, trials.are_gone(left), unchanged)
+        return Ablation(tuple(sorted(faults)), left, trials.are_gone(left), unchanged)
 
-    indexes = range(len(case.get("faults", ())))
-    singles = [ablate(index) for index in indexes]
-    if any(single.necessary for single in singles):
-        return tuple(singles)
-    candidates = (pair for pair in islice(combinations(indexes, 2), PAIRS_MAX) if work_s() < end_s)
-    tried = (ablate(*pair, limit=trials.too_many) for pair in candidates)
-    pairs = [pair for pair in tried if pair.necessary]
-    for pair in pairs:
-        for index in pair.faults:
-            singles[index] = replace(singles[index], irrelevant=False)
-    return (*singles, *pairs)
+    @cache
+    def prevents(faults: frozenset[int]) -> bool | None:
+        """Return whether removing the faults prevents the failure; None if there is no time to find out."""
+        if len(faults) == 1:
+            return ablate(faults).necessary
+        if work_s() > end_s:
+            return None
+        return trials.are_gone(trials.count_failures(without_injected(case, faults), trials.too_many))
+
+    singles = [ablate(frozenset({index})) for index in range(len(injected_faults(case)))]
+    rest = frozenset(single.faults[0] for single in singles if not single.necessary)
+    groups: list[frozenset[int]] = []
+
+    def substitutions() -> Iterator[frozenset[int]]:
+        """Yield what to remove so that one fault of a group has to do without the others and the rest."""
+        return (rest | group - {fault} for group in groups for fault in sorted(group))
+
+    while rest:
+        needed = [rest] if ablate(rest).necessary else filter(prevents, substitutions())
+        group: frozenset[int] = next(iter(needed), frozenset())
+        for fault in sorted(group):
+            group -= {fault} if prevents(group - {fault}) else set()
+        if not group & rest:
+            break
+        groups.append(group)
+        rest -= group
+    is_settled = all(prevents(faults) is False for faults in substitutions())
+    idle = rest
+    if rest and not ablate(rest).irrelevant:
+        idle = frozenset(fault for fault in rest if singles[fault].irrelevant)
+    cleared = idle if is_settled and idle and ablate(idle).irrelevant else frozenset()
+    is_only_cause = is_settled and len(groups) == 1 and not any(single.necessary for single in singles)
+    return (
+        *(replace(each, irrelevant=each.irrelevant and each.faults[0] in cleared) for each in singles),
+        *(replace(ablate(group), any_is_enough=is_only_cause) for group in groups),
+        *(
+            replace(ablate(faults), irrelevant=faults == cleared)
+            for faults in dict.fromkeys((rest, cleared))
+            if len(faults) > 1
+        ),
+    )
 
 
-def _fault_classes(trials: _Trials, case: Case, end_s: float) -> Iterator[tuple[FaultClass, int]]:
-    """Yield each fault class without which no run fails, and the number of those runs."""
+def _fault_classes(
+    trials: _Trials, case: Case, end_s: float
+) -> tuple[dict[FaultClass, int], tuple[str, ...], tuple[str, ...]]:
+    """Return up to two fault classes without which no run fails, the others tested, and those untested."""
+    needed: dict[FaultClass, int] = {}
+    others, untested = [], []
     for fault_class in FAULT_CLASSES:
-        variant = fault_class.remove(case)
-        with suppress(UserError):  # the variant is not a valid scenario
-            if variant == case or work_s() >= end_s:
-                continue
-            if runs := trials.runs_without_failure(variant, trials.signature.is_absent, inf):
-                yield fault_class, runs
+        if (variant := fault_class.remove(case)) == case:
+            continue
+        if len(needed) == 2 or not trials.significant or work_s() >= end_s:
+            untested.append(fault_class.name)
+            continue
+        try:
+            runs = trials.runs_without_failure(variant, trials.signature.is_absent, inf)
+        except UserError:  # the variant is not a valid scenario
+            continue
+        if runs:
+            needed[fault_class] = runs
+        else:
+            others.append(fault_class.name)
+    return needed, tuple(others), tuple(untested)
 
 
 def _mitigations(trials: _Trials, case: Case, budget_s: float) -> tuple[dict[Mitigation, int], int, int]:

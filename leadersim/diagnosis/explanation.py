@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import chdir
 from dataclasses import asdict
 from html import escape
@@ -16,17 +16,21 @@ from analysis.summary.summary import Summary
 from leadersim.arguments import Overrides, Source, checked
 from leadersim.diagnosis.ablation import Ablation, Diagnosis, diagnose
 from leadersim.diagnosis.chain import Chain, causal_chain
-from leadersim.diagnosis.failure import full_trace, signature_of, signature_of_exception
+from leadersim.diagnosis.failure import FailureSignature, full_trace, signature_of, signature_of_exception
+from leadersim.diagnosis.injected import injected_faults
 from leadersim.diagnosis.narration import format_time
 from leadersim.fuzzing import to_yaml
-from leadersim.loading import load
+from leadersim.fuzzing.shrink import SIZES
+from leadersim.loading import from_dict, load
 from leadersim.runner.single import run
 from leadersim.sweeps.pools import pool_for
-from leadersim.wording import WIDTH, phrase, wrapped
-from sim.engine.run_limits import work_s
+from leadersim.wording import WIDTH, wrapped
+from sim.engine.run_limits import EVENTS_MAX, work_s
 from sim.errors import UserError
 from sim.files import write_text
 from sim.invariants import PROPERTIES
+from sim.run import attempt_twice
+from sim.scenario.expectations import SAFETY
 from sim.schema.trust import Trusted
 
 if TYPE_CHECKING:
@@ -34,6 +38,8 @@ if TYPE_CHECKING:
 
 TYPICAL_RUNS = 50
 """About how many runs of a diagnosis can be made in parallel."""
+LABEL_WIDTH = 44
+"""The width of the first column in the table of ablations."""
 
 
 @checked
@@ -64,7 +70,7 @@ def explain(
 
     Raises:
         ScenarioError: The scenario or an override is invalid.
-        UserError: An argument is invalid.
+        UserError: An argument is invalid, or the protocol is not deterministic.
 
     Example:
         >>> import leadersim
@@ -88,12 +94,21 @@ def explain(
             first = signature_of(incident)
             if first is not None and first.is_bug and first.name != signature.name:
                 signature = first  # the exception may be only a consequence of this violation
+        run_s = work_s() - start_s
+        _check_determinism(case, signature)
         if signature is None:
             return Explanation(incident, None, folder)
-        with pool_for(None, jobs, TYPICAL_RUNS * (work_s() - start_s), uses=case) as pool:
+        with pool_for(None, jobs, TYPICAL_RUNS * run_s, uses=case) as pool:
             diagnosis = diagnose(case, signature, pool=pool)
+        _check_determinism(diagnosis.minimal, signature)  # it may take other paths through the code
         chain = causal_chain(diagnosis.minimal, signature)
     return Explanation(incident, _Text(diagnosis, case, chain), folder)
+
+
+def _check_determinism(case: Mapping[str, Any], signature: FailureSignature | None) -> None:
+    """Raise UserError if two runs of a test case differ. An explanation would then mix different runs."""
+    loops = signature is not None and signature.loops
+    attempt_twice(from_dict(case), case["seed"], EVENTS_MAX, loops=loops, ignore=tuple(PROPERTIES))
 
 
 class Explanation:
@@ -130,12 +145,14 @@ class Explanation:
 
     @property
     def faults(self) -> pd.DataFrame:
-        """A DataFrame with one row for each fault, or pair of faults, that was left out. The columns are:
+        """A DataFrame with one row for each fault, or group of faults, that was left out. The columns are:
 
-        - `faults` (list of integers): their indices in the scenario's `faults:`.
+        - `faults` (list of integers): their indices in the scenario's `faults:`. `without` and `cut_off` of
+          `liveness:` count as further entries.
         - `name` (string): the same in words.
         - `failures_without` (integer): the runs that still failed without them.
-        - `necessary`, `irrelevant` (boolean): whether the failures were gone, or did not decrease.
+        - `necessary`, `irrelevant` (boolean): whether the failures were gone, or did not decrease. Of a
+          necessary group, at least one fault is needed. The failure persists without all irrelevant faults.
         """  # noqa: D415
         import pandas as pd
 
@@ -182,7 +199,7 @@ class Explanation:
         serious = " ".join(finding.text for finding in self.summary.findings if finding.is_serious)
         # These lines are not wrapped, so that the first three have every serious finding.
         head = [
-            self._text.answer(),
+            self._text.passes(self.summary) + self._text.answer(),
             f"In the run with {self.summary.seeds}: {serious or self.summary.headline}",
         ]
         details = [f.detail.rstrip() for f in self.summary.findings if f.is_serious and f.detail]
@@ -212,19 +229,29 @@ def _hanging(label: str, text: str) -> str:
     return "\n".join(line.rstrip() for line in lines)
 
 
+def _listed(words: Iterable[str]) -> str:
+    *others, last = words
+    return f"{', '.join(others)} and {last}" if others else last
+
+
+def _numbers(ablation: Ablation) -> str:
+    """Return the faults as the table numbers them, such as "1, 2 and 3"."""
+    return _listed(str(index + 1) for index in ablation.faults)
+
+
 class _Text:
     """The wording of a diagnosis."""
 
     def __init__(self, diagnosis: Diagnosis, case: Mapping[str, Any], chain: Chain) -> None:
         self.diagnosis, self.case, self._chain = diagnosis, case, chain
         self.failure = diagnosis.signature.phrase
-        self._faults = [phrase(fault) for fault in case.get("faults", ())]
+        self._faults = injected_faults(case)
 
     def sections(self) -> list[str]:
         """Return the ablations, the causal chain, the mitigations and a paragraph for a post-mortem."""
         sections = [
             "\n".join(self._table()),
-            wrapped(" ".join(self._fault_classes())),
+            wrapped(" ".join((*self._fault_classes(), *self._other_classes()))),
             "\n".join(self._causal_chain()),
             self._bug_notice(),
             "\n".join(self._mitigations()),
@@ -232,16 +259,33 @@ class _Text:
         ]
         return [section for section in sections if section]
 
+    def passes(self, summary: Summary) -> str:
+        """Return a sentence to precede the answer if the run passes despite its finding, or else ""."""
+        if summary.status != "pass":
+            return ""
+        expect = self.case.get("expect")
+        what = f" `expect: {SAFETY}`" if expect == SAFETY else " its `expect:`" if expect else ""
+        return f"This run passes{what}, although it has {self.failure}. "
+
     def answer(self) -> str:
         """Return a sentence that names the necessary faults."""
         necessary = self.diagnosis.necessary
-        if not self._faults:
-            return f"It takes no injected fault to get {self.failure}: {self._frequency()}."
         if not necessary:
-            return f"No single fault explains {self.failure}: {self._frequency()}."
-        causes = [self._named(ablation, " or the ") for ablation in necessary]
+            counts = {len(each.faults): each.failures_without for each in self.diagnosis.ablations}
+            left = counts.get(len(self._faults))
+            without = f", and in {left} without any fault" if left else ""
+            return f"It takes no injected fault to get {self.failure}: {self._frequency()}{without}."
+        causes = [
+            f"the {self._named(each, ' or the ')}"
+            if len(each.faults) == 1 or (len(necessary) == 1 and len(each.faults) <= 3)
+            else f"at least one of faults {_numbers(each)}"
+            for each in necessary
+        ]
         led = "led" if self.diagnosis.significant else "may have led"
-        answer = f"The {' and the '.join(causes)} {led} to {self.failure}."
+        groups = sum(len(each.faults) > 1 for each in necessary)
+        subject = ", and ".join(causes) + "," if groups > 1 else " and ".join(causes)
+        answer = f"{subject} {led} to {self.failure}."
+        answer = answer[0].upper() + answer[1:] + " Any one of them is enough." * necessary[0].any_is_enough
         return answer if self.diagnosis.significant else f"{answer} That may be chance: {self._frequency()}."
 
     def _bug_notice(self) -> str:
@@ -269,6 +313,14 @@ class _Text:
                 yield _hanging("-> ".rjust(15), link.effects)
         if any(link.decisive for link in links):
             yield "  * A replay without this message did not fail in the same way."
+        shrunk = self.diagnosis.minimal["protocol"]
+        sizes = [
+            f"{key}: {shrunk[key]}"
+            for key in SIZES
+            if key in shrunk and shrunk[key] != self.case["protocol"].get(key)
+        ]
+        if links and sizes:
+            yield f"  The shrunk test case has a smaller cluster ({', '.join(sizes)})."
         yield from (wrapped(limit, "  ") for limit in self._chain.limits)
 
     def _frequency(self) -> str:
@@ -278,6 +330,15 @@ class _Text:
         for fault_class, runs in self.diagnosis.fault_classes.items():
             yield f"If {fault_class.instead}, none of {runs:,} runs had it."
 
+    def _other_classes(self) -> Iterator[str]:
+        diagnosis = self.diagnosis
+        if diagnosis.other_classes and not diagnosis.fault_classes:
+            yield f"No fault class was found to be necessary (tested: {', '.join(diagnosis.other_classes)})."
+        if diagnosis.untested_classes and len(diagnosis.fault_classes) < 2:
+            reason = "there was no time" if diagnosis.significant else "too few runs failed"
+            yield f"These fault classes were not tested, because {reason}:"
+            yield f"{', '.join(diagnosis.untested_classes)}."
+
     def _named(self, ablation: Ablation, joined: str) -> str:
         return joined.join(self._faults[index] for index in ablation.faults)
 
@@ -285,19 +346,32 @@ class _Text:
         if not self._faults:
             return
         runs = self.diagnosis.runs
-        yield f"  {'without this fault':<44} {self.failure if len(self.failure) <= 26 else 'it happens'} in"
+        yield f"  {'without':<{LABEL_WIDTH}} {self.failure if len(self.failure) <= 26 else 'it happens'} in"
         if self.diagnosis.failures < runs:
-            yield f"  {'(unchanged scenario)':<44} {self.diagnosis.failures:>2} of {runs} runs"
+            yield f"  {'(unchanged scenario)':<{LABEL_WIDTH}} {self.diagnosis.failures:>2} of {runs} runs"
         for ablation in self.diagnosis.ablations:
-            names = " and ".join(self._faults[index] for index in ablation.faults)
-            short = textwrap.shorten(names, 44, placeholder="...")
-            yield f"  {short:<44} {ablation.failures_without:>2} of {runs} runs  {self._verdict(ablation)}"
+            first, *more = self._label(ablation)
+            left = f"{ablation.failures_without:>2} of {runs} runs"
+            yield f"  {first:<{LABEL_WIDTH}} {left}  {self._verdict(ablation)}"
+            yield from (f"  {line}" for line in more)
+
+    def _label(self, ablation: Ablation) -> list[str]:
+        """Return the lines that name an ablation. None is cut short, as faults may differ only at the end."""
+        if len(ablation.faults) > 1:
+            return textwrap.wrap(f"{_numbers(ablation)} together", LABEL_WIDTH)
+        number, name = f"{_numbers(ablation)}. ", self._faults[ablation.faults[0]]
+        width = LABEL_WIDTH - len(number)
+        parts = [name] if len(name) <= width else re.split(r" (?=\([^(]*$)", name)
+        first, *more = (line for part in parts for line in textwrap.wrap(part, width))
+        return [number + first, *(" " * len(number) + line for line in more)]
 
     def _verdict(self, ablation: Ablation) -> str:
+        if ablation.necessary and not self.diagnosis.significant:
+            return "may be necessary"
         if ablation.necessary:
-            return "necessary" if self.diagnosis.significant else "may be necessary"
-        if any(ablation.faults[0] in pair.faults for pair in self.diagnosis.necessary):
-            return "one of a pair"
+            return "necessary" if len(ablation.faults) == 1 else "one is necessary"
+        if any(ablation.faults[0] in group.faults for group in self.diagnosis.necessary):
+            return "one of a group"
         return "irrelevant" if ablation.irrelevant else "may contribute"
 
     def _mitigations(self) -> Iterator[str]:
@@ -320,16 +394,16 @@ class _Text:
         sentences = [f"In a simulation of this incident, {failed} had {self.failure}."]
         for ablation in diagnosis.necessary:
             left = str(ablation.failures_without) if ablation.failures_without else "none"
-            sentences.append(
-                f"Without the {self._faults[ablation.faults[0]]}, {left} had."
-                if len(ablation.faults) == 1
-                else f"Each of these is enough: {self._named(ablation, '; ')}."
-            )
-        irrelevant = [
-            self._faults[ablation.faults[0]] for ablation in diagnosis.ablations if ablation.irrelevant
-        ]
-        if irrelevant:
-            sentences.append(f"The {'; the '.join(irrelevant)} played no part.")
+            sentences.append(f"Without the {self._named(ablation, ' and the ')}, {left} had.")
+            if len(ablation.faults) > 1:
+                sentences.append(
+                    "Any one of these is enough."
+                    if ablation.any_is_enough
+                    else "At least one of these is needed."
+                )
+        singles = diagnosis.ablations[: len(self._faults)]
+        if irrelevant := [name for name, each in zip(self._faults, singles, strict=True) if each.irrelevant]:
+            sentences.append(f"The {' and the '.join(irrelevant)} played no part.")
         if not diagnosis.significant:
             sentences.append("These are too few failures to rule out chance.")
         sentences += self._fault_classes()
@@ -365,6 +439,7 @@ class _Text:
                 {"name": fault_class.name, "absent_if": fault_class.instead, "runs": runs}
                 for fault_class, runs in diagnosis.fault_classes.items()
             ],
+            "untested_fault_classes": list(diagnosis.untested_classes),
             "mitigations": [
                 {"set": mitigation.setting, "cost": mitigation.cost, "runs": runs}
                 for mitigation, runs in diagnosis.mitigations.items()

@@ -169,27 +169,17 @@ def test_a_fault_of_the_fuzzer_is_described_in_words() -> None:
     when = {"event": "received", "nth": 3, "message": "renew_reply"}
     fault = {"when": when, "pause": "leader", "for": {"uniform": ["1s", "2s"]}, "stream": 4}
 
-    assert phrase(fault) == "process pause of the leader (for 1s to 2s, on receiving renew reply, 1 in 3)"
+    assert (
+        phrase(fault) == "process pause of the leader (for 1s to 2s, on receiving renew reply, the 3rd time)"
+    )
+    assert phrase(fault | {"times": 2, "when": when | {"nth": 12}}).endswith("reply, every 12th time)")
     late = {"at": "0s", "degrade": {"message": "vote_reply", "latency": "1s"}, "for": "2s"}
     assert phrase(late) == "network degradation with latency 1s for each vote reply (for 2s, at 0s)"
     apart = {"at": "0s", "partition": [["n1", "n2"], ["others"]]}
     assert phrase(apart) == "partition between n1, n2 and others (at 0s)"
 
 
-def test_either_of_two_faults_is_enough(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """No single one is necessary, but both together are."""
-    text = INCIDENT.replace("isolate: leader, for: 12s", "pause: leader, for: 40s").replace("160s", "200s")
-    Path(incident).write_text(text)
-
-    assert status(["explain", incident]) == 0
-    screen = capsys.readouterr().out
-    assert screen.startswith("The process pause of the leader (for 40s, at 60s) or the process pause of")
-    assert max(map(len, screen.splitlines()[2:])) <= 80
-    assert "irrelevant" not in screen
-    assert "played no part" not in " ".join(screen.split())
-
-
-def test_without_a_budget_each_fault_is_left_out_once_and_no_pair() -> None:
+def test_without_a_budget_each_fault_is_left_out_once_and_then_all() -> None:
     """Runs may take long. What one run shows is called uncertain."""
     text = INCIDENT.replace("isolate: leader, for: 12s", "pause: leader, for: 40s").replace("160s", "200s")
     found = diagnose(
@@ -197,7 +187,8 @@ def test_without_a_budget_each_fault_is_left_out_once_and_no_pair() -> None:
     )
 
     assert (found.runs, found.significant) == (1, False)
-    assert [part.faults for part in found.ablations] == [(0,), (1,)]
+    assert [part.faults for part in found.ablations] == [(0,), (1,), (0, 1)]
+    assert not any(part.irrelevant for part in found.ablations)
 
 
 def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.CaptureFixture[str]) -> None:

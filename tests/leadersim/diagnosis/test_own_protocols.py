@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import inspect
+import itertools
 import json
+import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
@@ -149,6 +151,93 @@ def test_only_the_effect_that_causes_a_failure_is_blamed(
     ] == blamed
 
 
+def failing_if_unheard(condition: Callable[[set[int]], object]) -> type[Toy]:
+    """Return a process whose n1 fails if `condition` holds for the numbers of the silent nodes."""
+
+    class FailsIfUnheard(Toy):
+        def start(self) -> None:
+            super().start()
+            self.unheard = {2, 3, 4, 5}
+            self.check = self.host.timer(
+                "check", lambda: self.lead_in(1) if condition(self.unheard) else None
+            )
+            if self.host.id == "n1":
+                self.check.set(200 * MS)
+
+        def on_alarm(self) -> None:
+            self.host.send("n1", Ping(int(self.host.id[1])))
+
+        def on_ping(self, source: str, ping: Ping) -> None:
+            self.unheard.discard(ping.ticket)
+
+    return FailsIfUnheard
+
+
+FIVE = {"name": "toy", "nodes": 5}
+CRASHES = [{"at": "50ms", "crash": f"n{number}"} for number in (2, 3, 4, 5)]
+
+
+@pytest.mark.parametrize(
+    ("condition", "irrelevant", "answer"),
+    [
+        (lambda down: down, [], r"At least one of faults 1, 2, 3 and 4 led .* Any one of them is enough"),
+        (lambda down: down & {2, 3}, [3, 4], r"The .*n2.* or the .*n3.* led .* Any one of them is enough"),
+        (lambda down: 2 in down and down & {3, 4}, [4], r"The .*n2.* and at least one of faults 2 and 3 led"),
+        (lambda down: down >= {2, 3} or 4 in down, [4], r"At least one of faults . and 3, and .* and 3, led"),
+        (lambda down: len(down - {5}) >= 2, [4], r"At least one of faults [123] and [123], and at least one"),
+        (lambda down: True, [1, 2, 3, 4], r"It takes no injected fault .* 5 without any fault"),
+    ],
+    ids=["any", "either", "and-or", "or-and", "two of three", "none"],
+)
+def test_faults_that_substitute_for_each_other_are_not_irrelevant(
+    case: Case,
+    monkeypatch: pytest.MonkeyPatch,
+    condition: Callable[[set[int]], object],
+    irrelevant: list[int],
+    answer: str,
+) -> None:
+    monkeypatch.setattr("leadersim.diagnosis.explanation.diagnose", diagnose)  # with its whole budget
+    monkeypatch.setattr("leadersim.diagnosis.ablation.FAILURES_WANTED", 5)
+    monkeypatch.setattr("leadersim.diagnosis.ablation.shrink", lambda case, *_: case)
+    explanation = leadersim.explain(case(failing_if_unheard(condition), faults=CRASHES, protocol=FIVE))
+    screen, document = str(explanation), explanation.as_dict()
+
+    assert [number for number, row in enumerate(document["faults"][:4], 1) if row["irrelevant"]] == irrelevant
+    assert re.match(answer, screen)
+    assert ("is enough" in screen) == ("is enough" in answer)
+    assert ("played no part" in document["paragraph"]) == bool(irrelevant)
+    assert re.search(r"^  4\. process crash of n5 \(at 50ms\) ", screen, re.MULTILINE)
+    assert re.search(r"^  [\d, ]+ and \d together ", screen, re.MULTILINE)
+    assert max(map(len, screen.splitlines()[2:])) <= 80
+
+
+@pytest.mark.parametrize(("key", "noun"), [("without", "process crash"), ("cut_off", "isolation")])
+def test_the_liveness_check_injects_faults_too(case: Case, key: str, noun: str) -> None:
+    liveness = {"heal_at": "20ms", "settle": "30ms", "within": "900ms", key: "n2"}
+    process = failing_if_unheard(lambda down: 2 in down)
+    faults = [{"at": "1ms", "pause": "n3", "for": "1ms"}]
+    explanation = leadersim.explain(case(process, faults=faults, protocol=FIVE, liveness=liveness))
+
+    assert str(explanation).startswith(f"The {noun} of n2 (at 50ms, by liveness.{key}) led to")
+    assert [row["irrelevant"] for row in explanation.as_dict()["faults"]] == [True, False]
+
+
+@pytest.mark.parametrize(
+    ("failures", "remark"),
+    [
+        (1, "not tested, because too few runs failed: duplicates"),
+        (12, "to be necessary (tested: duplicates)"),
+    ],
+)
+def test_the_output_says_why_it_names_no_fault_class(
+    case: Case, monkeypatch: pytest.MonkeyPatch, failures: int, remark: str
+) -> None:
+    monkeypatch.setattr("leadersim.diagnosis.ablation.FAILURES_WANTED", failures)
+    case(failing_if_unheard(lambda down: True), network={"duplicate": "1%"})
+
+    assert remark in command("explain", "toy.yaml", "--jobs", 1).text
+
+
 class HasTwoBugs(Toy):
     """n2 leads in the term of n1 at 100 ms, and n1 goes back to term 1 at 300 ms."""
 
@@ -287,3 +376,27 @@ def test_a_timer_was_not_set_before_the_restart_of_its_node(case: Case) -> None:
     scenario = case(FailsAtALateAlarm, faults=faults, protocol={"name": "toy", "nodes": 1})
 
     assert causal_chain(scenario, OLDER_TERM).links[-2].text == "n1's timer 'alarm' fires"
+
+
+def test_a_run_that_passes_despite_its_finding_says_so_first(case: Case) -> None:
+    passing, failing = (str(leadersim.explain(case(Splits, **more))) for more in ({"expect": "safety"}, {}))
+
+    assert passing.startswith("This run passes `expect: safety`, although it has split brain.")
+    assert "passes" not in failing
+
+
+@pytest.mark.parametrize("process", [Toy, RaisesAfterAViolation, Splits])
+def test_a_protocol_that_is_not_deterministic_is_refused(case: Case, process: type[Toy]) -> None:
+    """Also if this run happens to have nothing to explain."""
+    starts = itertools.count(1)
+
+    def start(self: Any) -> None:
+        self.alarm.set(self.patience + next(starts))
+        self.first = self.host.timer("first", lambda: self.host.id == "n1" and self.host.lead(2))
+        self.first.set(next(starts))
+
+    case(type("Unsteady", (process,), {"start": start}))
+    screen = command("explain", "toy.yaml", may_refuse=True)
+
+    assert (screen.code, screen.out) == (2, "")
+    assert re.search("not deterministic.*`random` and `time`.* a set", screen.text)
