@@ -14,6 +14,7 @@ The ranking is a heuristic. Every line is a fact about the run, but a step that 
 
 from __future__ import annotations
 
+from bisect import insort_left
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -27,6 +28,7 @@ from analysis.formatting import format_duration
 from analysis.measures.state_history import started
 from leadersim.diagnosis import narration
 from leadersim.diagnosis.failure import FailureSignature
+from leadersim.diagnosis.injected import liveness_faults
 from leadersim.fuzzing.oracle import Case
 from leadersim.loading import from_dict
 from protocols.api import MS
@@ -36,10 +38,13 @@ from sim.engine.run_limits import events, work_s
 from sim.engine.steps import Note, Sent, Step, Write
 from sim.faults import fault_type
 from sim.run import Replay, replay
+from sim.schema.quantities import duration
 from sim.trace import records
 
 MAX_STEPS, MAX_EVENTS = 14, 10
 """How many steps of processes are shown, and how many faults, crashes and restarts."""
+MAX_DECISIVE = 5
+"""If more steps than this are decisive, the mark would single out none, and it is left out."""
 CANDIDATES = 40
 """How many of the highest-ranking steps are considered."""
 WINDOW_EVENTS = 100_000
@@ -96,7 +101,7 @@ def causal_chain(case: Case, signature: FailureSignature, budget_s: float = 2.0)
     scenario, before = from_dict(case), events()
     at_ns = signature.occurs_at(case)
     if at_ns is None:
-        return Chain((), ("The failure did not recur in a replay, so the run is not deterministic.",))
+        return Chain((), ("The failure did not recur in a replay, so its steps cannot be shown.",))
     from_ns = max(0, at_ns - at_ns * WINDOW_EVENTS // max(1, events() - before))
     names = [fault_type(entry).describe(entry) for entry in case.get("faults", ())]
     run = partial(replay, scenario, case["seed"], signature.name)
@@ -125,17 +130,29 @@ def causal_chain(case: Case, signature: FailureSignature, budget_s: float = 2.0)
         )
         if link not in links and (link.effects or not each.is_optional):
             links.append(link)
+    _add_cut_off(links, case, at_ns)
+    decisive = sum(link.decisive for link in links)
+    links = [replace(link, decisive=link.decisive and decisive <= MAX_DECISIVE) for link in links]
     # Linearizability is checked after the run, so the replay does not see its violation.
     found = violation or (signature.finding(case) if signature.is_bug else None)
     if found is not None:
         links.append(Link(found.at_ns, "", found.evidence))
     limits = {
+        f"The failure depends on the details of this run: a replay without any one of {decisive} of these "
+        "messages did not fail in the same way.": decisive > MAX_DECISIVE,
         "The failure has no single moment, so these steps stand out in the run as a whole.": not found,
         f"Before {narration.format_time(from_ns)}, only faults and changes of leader were recorded.": from_ns,
         "The timers, variables and files of a hosted program are not visible, and no message was tested by "
         "a replay.": is_hosted,
     }
     return Chain(tuple(links), tuple(text for text, applies in limits.items() if applies))
+
+
+def _add_cut_off(links: list[Link], case: Case, until_ns: int) -> None:
+    """Insert the isolation by the liveness check, which has no step of its own."""
+    if (cut_off := liveness_faults(case).get("cut_off")) and (at_ns := duration(cut_off["at"])) <= until_ns:
+        text = f"{fault_type(cut_off).describe(cut_off)} (by liveness.cut_off) begins"
+        insort_left(links, Link(at_ns, "", text), key=attrgetter("at_ns"))
 
 
 def _variables(is_ours: bool, run: Replay) -> dict[int, str]:
@@ -147,8 +164,12 @@ def _candidates(
 ) -> tuple[records.Violated | None, list[_Candidate], list[_Candidate]]:
     """Return the violation, the faults and restarts to show, and the other steps, the highest rank first."""
     past = _Past(run)
-    faults = {record.fault: record for record in run.records if type(record) is records.FaultStarted}
-    texts = {s: narration.describe_event(s.trigger, faults, names) for s in run.steps if s.kind == "event"}
+    faults = {(each.fault, each.targets): each for each in run.records if type(each) is records.FaultStarted}
+    texts = {
+        step: narration.describe_event(step.trigger, faults, names, run.groups.get(id(step.trigger), ()))
+        for step in run.steps
+        if step.kind == "event"
+    }
     happened = [step for step, text in texts.items() if text]
     fixed = [_Candidate(step.index, past.link(step, texts[step])) for step in happened[-MAX_EVENTS:]]
     if earlier := happened[:-MAX_EVENTS]:

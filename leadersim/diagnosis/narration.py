@@ -178,10 +178,16 @@ def format_time(at_ns: int) -> str:
     return f"{at_ns / SECOND:.3f} s"
 
 
-def describe_event(event: Any, faults: Mapping[int, records.FaultStarted], names: Sequence[str]) -> str:
+def describe_event(
+    event: Any,
+    faults: Mapping[tuple[int, tuple[str, ...]], records.FaultStarted],
+    names: Sequence[str],
+    groups: Sequence[Sequence[str]],
+) -> str:
     """Return a fault, or what it does to a node, as a clause; "" if other lines tell it.
 
-    `faults` and `names` have a start and the description of each entry of `faults:`.
+    `faults` has the starts of faults by index and targets, and `names` the description of each entry of
+    `faults:`. `groups` has the nodes of each selector of this occurrence.
     """
     match event:
         case records.Crashed():
@@ -195,15 +201,16 @@ def describe_event(event: Any, faults: Mapping[int, records.FaultStarted], names
         case records.Started():
             return f"{event.node} restarts" if event.incarnation else ""
     has_ended = type(event) is records.FaultEnded
-    fault = faults[event.fault] if has_ended else event
+    fault = faults[event.fault, event.targets] if has_ended else event
     by_node = fault.category in ("crash", "pause")  # each affected node has an event of its own
-    if has_ended:
-        return "" if by_node or fault.missed else f"{fault.noun} ends"
-    if fault.missed or (by_node and not fault.planned):
+    if fault.missed or (by_node and (has_ended or not fault.planned)):
         return ""
     name = names[fault.fault] if fault.fault < len(names) else fault.noun
-    is_named = all(re.search(rf"\b{target}\b", name) for target in fault.targets)
-    return name + f" ({', '.join(fault.targets)})" * (not is_named) + " begins" * (not fault.at_once)
+    if not all(re.search(rf"\b{target}\b", name) for target in fault.targets):
+        sides = list(dict.fromkeys(", ".join(group) for group in groups if group))
+        separator = " to " if fault.action in ("cut", "degrade") else " | "
+        name += f" ({separator.join(sides) or ', '.join(fault.targets)})"
+    return name + (" ends" if has_ended else " begins" * (not fault.at_once))
 
 
 def describe_trigger(step: Step, received: Sequence[Sent]) -> str:

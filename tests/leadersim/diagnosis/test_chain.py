@@ -72,12 +72,12 @@ def only(chain: Chain, pattern: str) -> Link:
     return link
 
 
+def ignores_the_term(self: Surrender, row: Row, now: int) -> Row | None:
+    return row.updated(None, row.term, row.expires_at) if row.owner == self.owner else None
+
+
 def test_a_late_release_is_shown_on_the_server_that_obeys_it(monkeypatch: pytest.MonkeyPatch) -> None:
     """The release of term 1 frees the row of term 2. Neither of the two leaders receives it."""
-
-    def ignores_the_term(self: Surrender, row: Row, now: int) -> Row | None:
-        return row.updated(None, row.term, row.expires_at) if row.owner == self.owner else None
-
     monkeypatch.setattr(Surrender, "run", ignores_the_term)
     chain = chain_of(LATE_RELEASE)
 
@@ -148,7 +148,34 @@ def test_each_occurrence_of_a_repeated_fault_begins_and_ends() -> None:
     chain = chain_of(f"duration: 2500ms\nprotocol: raft\n{faults}\nexpect: {{detail.leaderships: 0}}")
 
     texts = [link.text for link in chain.links if "isolation" in link.text]
-    assert texts == ["isolation of n1 begins", "isolation ends"] * 2
+    assert texts == ["isolation of n1 begins", "isolation of n1 ends"] * 2
+
+
+def test_a_fault_between_nodes_begins_and_ends_with_its_sides() -> None:
+    faults = """faults:
+      - {at: 100ms, partition: [[n2], [others]], for: 200ms}
+      - {at: 200ms, cut: {from: n3, to: others}, for: 200ms}
+    """
+    check = "liveness: {heal_at: 400ms, settle: 100ms, within: 1s, cut_off: n1}"
+    head = "duration: 2s\nprotocol: {name: raft, nodes: 3}\nexpect: {detail.leaderships: 0}"
+    chain = chain_of(f"{head}\n{check}\n{faults}")
+
+    assert [(link.at_ns // 10**6, link.text) for link in chain.links if not link.node] == [
+        (100, "partition between n2 and others (n2 | n1, n3) begins"),
+        (200, "link cut from n3, to others (n3 to n1, n2) begins"),
+        (300, "partition between n2 and others (n2 | n1, n3) ends"),
+        (400, "link cut from n3, to others (n3 to n1, n2) ends"),
+        (500, "isolation of n1 (by liveness.cut_off) begins"),
+    ]
+
+
+def test_no_step_is_marked_if_too_many_would_be(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Surrender, "run", ignores_the_term)
+    monkeypatch.setattr("leadersim.diagnosis.chain.MAX_DECISIVE", 0)
+    chain = chain_of(LATE_RELEASE)
+
+    assert not any(link.decisive for link in chain.links)
+    assert "depends on the details of this run" in chain.limits[0]
 
 
 ROUGH = """
