@@ -165,8 +165,9 @@ def _candidates(
     """Return the violation, the faults and restarts to show, and the other steps, the highest rank first."""
     past = _Past(run)
     faults = {(each.fault, each.targets): each for each in run.records if type(each) is records.FaultStarted}
+    groups = {id(event): nodes for event, nodes in run.groups}  # records are not hashable
     texts = {
-        step: narration.describe_event(step.trigger, faults, names, run.groups.get(id(step.trigger), ()))
+        step: narration.describe_event(step.trigger, faults, names, groups.get(id(step.trigger), ()))
         for step in run.steps
         if step.kind == "event"
     }
