@@ -28,7 +28,7 @@ from leadersim.conclusions import Conclusions, preformatted
 from leadersim.fuzzing import shrink
 from leadersim.fuzzing.branches import Branch, branches_of
 from leadersim.fuzzing.corpus import Seeds
-from leadersim.fuzzing.generate import case_name
+from leadersim.fuzzing.generate import CaseGenerator, case_name
 from leadersim.fuzzing.oracle import (
     DEADLINE_FACTOR,
     EXCEPTION,
@@ -37,6 +37,7 @@ from leadersim.fuzzing.oracle import (
     check_replay,
     judge,
     may_need_more_time,
+    step_budget,
     with_extended_deadline,
 )
 from leadersim.fuzzing.search import (
@@ -65,6 +66,8 @@ if TYPE_CHECKING:
 
 SHRINK_S = 16.0
 """The shrinking budget, in seconds of `work_s`. With many clients the real CPU time is higher."""
+LARGE, MORE_CASES = 30, 100
+"""If a shrunk scenario still has more than `LARGE` values, up to `MORE_CASES` more cases are tried."""
 LINES = 8
 """How many missed branches, and how many skipped files, are printed."""
 
@@ -368,12 +371,35 @@ def search_into(result: FuzzResult, limits: SearchLimits, jobs: int | None, sche
             # Shrinking an earlier result again would extend its recovery deadline each time.
             is_shrunk = found.case.get("description", "").startswith(f"{violated} is violated: ")
             result.scenario = as_found if is_shrunk else minimize(found)
+            if found.source is None and _size(result.scenario) > LARGE and (other := _another(target, found)):
+                result.scenario = min(result.scenario, minimize(other), key=_size)
     finally:
         is_new = result.counterexample and result.counterexample.source not in seeds.counterexamples()
         try:
             seeds.save(result.scenario if is_new else None, search.corpus.cases(), search.replayed)
         except UserError as error:  # the result matters more
             result.skipped.append(f"saving the corpus: {error}")
+
+
+def _size(case: dict[str, Any]) -> int:
+    """Return the number of values in a scenario, apart from its expectations."""
+    return sum(not isinstance(value, dict | list) for _, value in shrink.walk(case | {"expect": []}))
+
+
+def _another(target: FuzzTarget, found: Counterexample) -> Counterexample | None:
+    """Return the next generated test case that violates the same property, if one follows soon.
+
+    A failure that needs a coincidence hardly shrinks, but the same bug often has a simpler trigger.
+    """
+    generator, end_s = CaseGenerator(target.protocol, target.keep), work_s() + SHRINK_S
+    for number in range(found.case["seed"] + 1, found.case["seed"] + 1 + MORE_CASES):
+        case = generator.case(number)
+        finding = judge(case, ignore=found.ignore)
+        if finding is not None and finding.property == found.finding.property:
+            return replace(found, case=case, finding=finding, steps=step_budget(case))
+        if work_s() > end_s:
+            break
+    return None
 
 
 def fuzz_target(protocol: str, keep: Sequence[str], ignore: Sequence[str]) -> FuzzTarget:

@@ -333,6 +333,18 @@ def test_another_seed_may_fail_sooner_but_not_beyond_the_duration() -> None:
     assert (minimal["seed"], minimal["duration"]) == (3, "1015ms")  # 1 % and 5 ms after the failure
 
 
+def test_a_counterexample_that_stays_large_is_replaced_by_a_smaller_one(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """Every test case of this protocol fails, and here only the second one shrinks."""
+    sizes = iter([fuzzing.LARGE, 1])
+    monkeypatch.setattr(
+        fuzzing, "minimize", lambda found: {"seed": found.case["seed"], "faults": [0] * next(sizes)}
+    )
+
+    assert leadersim.fuzz(NOT_FINISHED.name, cases=1, jobs=1).scenario == {"seed": 1, "faults": [0]}
+
+
 def test_settings_that_need_more_nodes_go_with_the_nodes() -> None:
     """Priorities and voters are for five, and the failure needs them as long as there are five."""
     five = {"priorities": "1 2 2 1 2", "voters": 5}
