@@ -168,11 +168,15 @@ class OmniPaxos(Member):
         self.host.send(source, Promise(message.ballot))
 
     def on_promise(self, source: NodeId, message: Promise) -> None:
-        """Become the leader once a majority has promised."""
+        """Become the leader once a majority that includes this member has promised.
+
+        Without its own promise on disk, a leader could restart and then lead under an older ballot.
+        """
         if message.ballot != self.elected or self.owner(message.ballot) != self.id:
             return
         self.promises.add(source)
-        if self.leading != message.ballot and has_majority(self.members, self.promises):
+        is_prepared = self.id in self.promises and has_majority(self.members, self.promises)
+        if is_prepared and self.leading != message.ballot:
             self.lead(message.ballot)
 
     def on_prepare_request(self, source: NodeId, message: PrepareRequest) -> None:

@@ -121,11 +121,14 @@ class MultiPaxos(Member):
         self.host.send(source, Promise(message.ballot))
 
     def on_promise(self, source: NodeId, message: Promise) -> None:
-        """Become the leader once a majority has promised."""
+        """Become the leader once a majority that includes this member has promised.
+
+        Without its own promise on disk, a leader could restart and then lead under an older ballot.
+        """
         if message.ballot != self.trying or self.leading == message.ballot:
             return
         self.promises.add(source)
-        if has_majority(self.members, self.promises):
+        if self.id in self.promises and has_majority(self.members, self.promises):
             self.lead(message.ballot)
             self._suspicion.cancel()
             self.send_all(Accept(message.ballot))

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from typing import Any
 
 import pytest
 
+from protocols.api import ProtocolSpec
+from protocols.classic import paxos
 from protocols.classic.omni_paxos import SPEC, HeartbeatReply, OmniPaxosParameters
-from protocols.classic.paxos import Prepare
+from protocols.classic.paxos import Prepare, Promise
 from tests.support.classic import ClassicBench
 
 ROUND = "round"
@@ -175,3 +178,20 @@ def test_any_setting_makes_sense(nodes: int) -> None:
 
     assert len(bench.leaders()) == 1
     assert list(SPEC.check(OmniPaxosParameters(nodes=nodes))) == []
+
+
+@pytest.mark.parametrize(
+    ("spec", "field"), [(SPEC, "elected"), (paxos.SPEC, "trying")], ids=["omni", "multi"]
+)
+def test_a_member_leads_only_with_its_own_promise(spec: ProtocolSpec, field: str) -> None:
+    """Otherwise it could restart, and lead under an older ballot when late promises for that arrive."""
+    bench = ClassicBench(spec, 3)
+    member: Any = bench.processes["n3"]
+    ballot = member.term(7)
+    setattr(member, field, ballot)
+    for other in ("n1", "n2"):
+        bench.tell(other, "n3", Promise(ballot))
+    assert not bench.leaders()
+    bench.tell("n3", "n3", Promise(ballot))
+
+    assert list(bench.leaders()) == ["n3"]
