@@ -42,7 +42,7 @@ fix: .venv/.installed-dev ## format, repair what can be repaired, and renew the 
 	$(BIN)/ruff check --fix .
 	$(BIN)/ruff format .
 	schema=$$($(BIN)/leadersim show schema) && printf '%s\n' "$$schema" > scenarios/scenario.schema.json
-	$(BIN)/python -m tests.tools.stubs
+	$(BIN)/python -m tools.stubs
 
 browser: .venv/.installed-dev ## run the tests of pages; installs what they need: playwright, and Debian's chromium
 	$(PIP) --editable '.[browser]'
@@ -55,38 +55,38 @@ notebook: .venv/.installed-dev ## open the notebooks in JupyterLab
 	$(BIN)/jupyter lab --notebook-dir notebooks
 
 bench: .venv/.installed-dev ## measure the speed, as ratios within one process
-	$(BIN)/python -m tests.tools.benchmarks
+	$(BIN)/python -m tools.benchmarks
 
 soak: .venv/.installed-dev ## run the long random tests (minutes)
 	$(PYTEST) --numprocesses $(WORKERS) --hypothesis-profile=explore -m soak
 
 corpus: .venv/.installed-dev ## fuzz the mutants of tests/mutants, and renew docs/corpus.md (an hour)
-	$(BIN)/python -m tests.tools.corpus --write docs/corpus.md
+	$(BIN)/python -m tools.corpus --write docs/corpus.md
 
 alarms: .venv/.installed-dev ## fuzz the correct protocols further, and add the minutes to docs/alarms.md (an hour)
-	$(BIN)/python -m tests.tools.corpus.alarms
+	$(BIN)/python -m tools.corpus.alarms
 
 calibrate: .venv/.installed-dev ## compare with published and measured fail-overs, or with those of DATA=FILE (half an hour)
-	$(BIN)/python -m tests.tools.calibration --out out/calibration $(if $(DATA),--data "$(DATA)")
-	$(if $(DATA),,$(BIN)/python -m tests.tools.calibration.yearly)
+	$(BIN)/python -m tools.calibration --out out/calibration $(if $(DATA),--data "$(DATA)")
+	$(if $(DATA),,$(BIN)/python -m tools.calibration.yearly)
 
 conformance: .venv/.installed-dev ## run client-go and two Raft libraries in the simulator, and compare the models; needs Go (half an hour)
-	@$(BIN)/python -m tests.tools.conformance.build
+	@$(BIN)/python -m tools.conformance.build
 	$(PIP) --editable '.[conformance]'
-	$(BIN)/python -m tests.tools.conformance
-	$(BIN)/python -m tests.tools.conformance.page
+	$(BIN)/python -m tools.conformance
+	$(BIN)/python -m tools.conformance.page
 
 gallery: .venv/.installed-dev ## run libraries that elect leaders under faults, and write docs/gallery.md (minutes)
-	$(BIN)/python -m tests.tools.gallery
+	$(BIN)/python -m tools.gallery
 
 servers: .venv/.installed-dev ## record the answers of real PostgreSQL, etcd, Kubernetes and Redis servers for the tests
-	$(BIN)/python -m tests.tools.servers
+	$(BIN)/python -m tools.servers
 
 matrix: .venv/.installed-dev ## compare digests across Pythons, with oldest and newest dependencies
-	$(BIN)/python -m tests.tools.matrix
+	$(BIN)/python -m tools.matrix
 
 wheel: .venv/.installed-dev ## build dist/*.whl; test it and `make setup` beside a user's own sim.py
-	$(BIN)/python -m tests.tools.wheel
+	$(BIN)/python -m tools.wheel
 
 page: ## build the pages of `leadersim play` and of reports from page/src; needs Node
 	@command -v npm >/dev/null || { echo "make page needs Node 20 or newer: apt install nodejs npm" >&2; exit 1; }

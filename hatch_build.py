@@ -1,7 +1,7 @@
 """Build the wheel as one package, `leadersim`, with `sim`, `protocols`, `analysis` and `scenarios` inside.
 
 In a checkout these are beside `leadersim`. Installed that way, they would collide with a user's own `sim.py`
-or `analysis/`. The wheel therefore has `leadersim.sim`, and its import statements are rewritten to match.
+or `analysis/`. The wheel therefore has the private `leadersim._sim`, and its imports are rewritten to match.
 """
 
 from __future__ import annotations
@@ -28,8 +28,9 @@ class OneName(BuildHookInterface[Any]):
         package = Path(self._copy.name, "leadersim")
         unwanted = shutil.ignore_patterns("__pycache__")
         shutil.copytree(Path(self.root, "leadersim"), package, ignore=unwanted)
-        for part in (*PARTS, "scenarios"):
-            shutil.copytree(Path(self.root, part), package / part, ignore=unwanted)
+        shutil.copytree(Path(self.root, "scenarios"), package / "scenarios", ignore=unwanted)
+        for part in PARTS:
+            shutil.copytree(Path(self.root, part), package / f"_{part}", ignore=unwanted)
         for module in [*package.rglob("*.py"), *package.rglob("*.pyi")]:
             module.write_bytes(moved_inside(module.read_bytes()))
         build_data["force_include"][str(package)] = "leadersim"
@@ -41,20 +42,20 @@ class OneName(BuildHookInterface[Any]):
 
 
 def moved_inside(source: bytes) -> bytes:
-    """Return a module's source with `leadersim.` inserted before each imported part, and no other change."""
+    """Return a module's source with `leadersim._` inserted before each imported part, and no other change."""
     lines = source.splitlines(keepends=True)
     insertions: list[tuple[int, int, str]] = []
     for node in ast.walk(ast.parse(source)):
         if isinstance(node, ast.ImportFrom) and not node.level and _is_part(str(node.module)):
             name = lines[node.lineno - 1].index(str(node.module).encode(), node.col_offset + len("from "))
-            insertions.append((node.lineno, name, "leadersim."))
+            insertions.append((node.lineno, name, "leadersim._"))
         elif isinstance(node, ast.Import):
             for alias in filter(lambda alias: _is_part(alias.name), node.names):
-                insertions.append((alias.lineno, alias.col_offset, "leadersim."))
+                insertions.append((alias.lineno, alias.col_offset, "leadersim._"))
                 if alias.asname is None:  # `import sim.rng.streams` binds the name `sim`
                     part = alias.name.partition(".")[0]
                     insertions.append(
-                        (alias.lineno, alias.end_col_offset or 0, f", leadersim.{part} as {part}")
+                        (alias.lineno, alias.end_col_offset or 0, f", leadersim._{part} as {part}")
                     )
     for line, column, text in sorted(insertions, reverse=True):
         old = lines[line - 1]

@@ -1,7 +1,7 @@
 """The file format of a sweep directory.
 
 `sweep.json` describes the sweep. Each table is a subdirectory of Parquet files, one per *part*: a range of
-consecutive runs of one configuration. `leadersim.sweeps.store` writes them and `analysis.sweep` reads them.
+consecutive runs of one configuration. `leadersim._sweeps.store` writes them and `analysis.sweep` reads them.
 """
 
 from __future__ import annotations

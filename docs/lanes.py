@@ -22,7 +22,7 @@ from sphinx.util.docutils import SphinxDirective
 
 import leadersim
 from analysis.summary.notebook_card import framed
-from leadersim.loading import loads
+from leadersim._loading import loads
 from sim.scenario import find
 
 FILE = re.compile(r"^`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)

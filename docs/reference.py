@@ -17,9 +17,9 @@ from sphinx.application import Sphinx
 from sphinx.ext.napoleon import Config, GoogleDocstring
 
 import leadersim
-from leadersim.cli import COMMANDS, cli
-from leadersim.cli.commands.show import TOPICS
-from leadersim.loading import json_schema
+from leadersim._cli import COMMANDS, cli
+from leadersim._cli.commands.show import TOPICS
+from leadersim._loading import json_schema
 from sim.faults import FAULTS, Fault
 
 HERE = Path(__file__).parent

@@ -12,7 +12,7 @@ public API is in these submodules:
 - `leadersim.testing`: unit-testing a protocol without a simulated cluster.
 - `leadersim.examples`: small hand-made results for trying out tables and plots.
 
-Every other module is private and may change in any release.
+Every other module starts with an underscore. It is private, and may change in any release.
 
 Example:
     >>> import leadersim
@@ -63,27 +63,27 @@ if TYPE_CHECKING:
     from leadersim import plots as plots
     from leadersim import protocol as protocol
     from leadersim import testing as testing
-    from leadersim.annual import Year as Year
-    from leadersim.annual import year as year
-    from leadersim.annual.estimator import Yearly as Yearly
-    from leadersim.checking.results import Check as Check
-    from leadersim.checking.results import check as check
+    from leadersim._annual import Year as Year
+    from leadersim._annual import year as year
+    from leadersim._annual.estimator import Yearly as Yearly
+    from leadersim._checking.results import Check as Check
+    from leadersim._checking.results import check as check
+    from leadersim._diagnosis.explanation import Explanation as Explanation
+    from leadersim._diagnosis.explanation import explain as explain
+    from leadersim._fuzzing import FuzzResult as FuzzResult
+    from leadersim._fuzzing import fuzz as fuzz
+    from leadersim._loading import from_dict as from_dict
+    from leadersim._loading import load as load
+    from leadersim._loading import loads as loads
+    from leadersim._reporting import read as read
+    from leadersim._reporting import report as report
+    from leadersim._runner.single import Divergence as Divergence
+    from leadersim._runner.single import run as run
+    from leadersim._runner.single import verify_determinism as verify_determinism
+    from leadersim._sweeps import compare as compare
+    from leadersim._sweeps import sweep as sweep
+    from leadersim._sweeps import tune as tune
     from leadersim.config import Scenario as Scenario
-    from leadersim.diagnosis.explanation import Explanation as Explanation
-    from leadersim.diagnosis.explanation import explain as explain
-    from leadersim.fuzzing import FuzzResult as FuzzResult
-    from leadersim.fuzzing import fuzz as fuzz
-    from leadersim.loading import from_dict as from_dict
-    from leadersim.loading import load as load
-    from leadersim.loading import loads as loads
-    from leadersim.reporting import read as read
-    from leadersim.reporting import report as report
-    from leadersim.runner.single import Divergence as Divergence
-    from leadersim.runner.single import run as run
-    from leadersim.runner.single import verify_determinism as verify_determinism
-    from leadersim.sweeps import compare as compare
-    from leadersim.sweeps import sweep as sweep
-    from leadersim.sweeps import tune as tune
     from sim.hosted import leading as leading
     from sim.hosted import node as node
     from sim.hosted import servers as servers
@@ -96,27 +96,27 @@ if TYPE_CHECKING:
 
 # Modules are named as in a wheel, which has `sim` and `analysis` inside this package (hatch_build.py).
 _EXPORTS = {
-    "leadersim.runner.single": ("run", "verify_determinism", "Divergence"),
-    "leadersim.sweeps": ("sweep", "compare", "tune"),
-    "leadersim.analysis.sweep": ("Sweep",),
-    "leadersim.analysis.summary.summary": ("Summary",),
-    "leadersim.analysis.summary.comparison": ("Comparison",),
-    "leadersim.analysis.summary.findings": ("Finding",),
-    "leadersim.analysis.summary.distribution": ("Distribution",),
-    "leadersim.checking.results": ("check", "Check"),
-    "leadersim.annual": ("year", "Year"),
-    "leadersim.annual.estimator": ("Yearly",),
-    "leadersim.diagnosis.explanation": ("explain", "Explanation"),
-    "leadersim.fuzzing": ("fuzz", "FuzzResult"),
-    "leadersim.reporting": ("read", "report"),
-    "leadersim.loading": ("load", "loads", "from_dict"),
+    "leadersim._runner.single": ("run", "verify_determinism", "Divergence"),
+    "leadersim._sweeps": ("sweep", "compare", "tune"),
+    "leadersim._analysis.sweep": ("Sweep",),
+    "leadersim._analysis.summary.summary": ("Summary",),
+    "leadersim._analysis.summary.comparison": ("Comparison",),
+    "leadersim._analysis.summary.findings": ("Finding",),
+    "leadersim._analysis.summary.distribution": ("Distribution",),
+    "leadersim._checking.results": ("check", "Check"),
+    "leadersim._annual": ("year", "Year"),
+    "leadersim._annual.estimator": ("Yearly",),
+    "leadersim._diagnosis.explanation": ("explain", "Explanation"),
+    "leadersim._fuzzing": ("fuzz", "FuzzResult"),
+    "leadersim._reporting": ("read", "report"),
+    "leadersim._loading": ("load", "loads", "from_dict"),
     "leadersim.config": ("Scenario",),
-    "leadersim.sim.scenario": ("find",),
-    "leadersim.analysis.result": ("Result",),
-    "leadersim.sim.trace.records": ("Violated",),
-    "leadersim.analysis.measures.verdict": ("Verdict",),
-    "leadersim.analysis.measures.metrics": ("Metrics",),
-    "leadersim.analysis.tables": (
+    "leadersim._sim.scenario": ("find",),
+    "leadersim._analysis.result": ("Result",),
+    "leadersim._sim.trace.records": ("Violated",),
+    "leadersim._analysis.measures.verdict": ("Verdict",),
+    "leadersim._analysis.measures.metrics": ("Metrics",),
+    "leadersim._analysis.tables": (
         "availability",
         "differences",
         "distributions",
@@ -135,7 +135,7 @@ _EXPORTS = {
         "runs",
         "failover_phases",
     ),
-    "leadersim.sim.hosted": ("service", "leading", "node", "servers", "synchronous"),
+    "leadersim._sim.hosted": ("service", "leading", "node", "servers", "synchronous"),
 }
 _HOMES = {name: module for module, names in _EXPORTS.items() for name in names}
 _SUBMODULES = ("config", "errors", "examples", "faults", "plots", "protocol", "testing")
@@ -175,7 +175,7 @@ def _home(name: str) -> object:
     import_module("leadersim.errors")  # gives the exceptions their public module name
     home = _HOMES[name]
     if find_spec(f"leadersim.{home.split('.')[1]}") is None:
-        home = home.removeprefix("leadersim.")  # in a checkout, that package is beside this one
+        home = home.removeprefix("leadersim._")  # in a checkout, that package is beside this one
     # Unlike getattr, `fromlist` also finds a submodule that has not been imported yet.
     return __import__(home, fromlist=[name])
 

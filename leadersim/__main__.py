@@ -11,6 +11,6 @@ if __name__ == "__main__":
     if not sys.flags.safe_path and sys.path[0] == os.getcwd() != os.path.dirname(os.path.dirname(__file__)):
         del sys.path[0]
 
-    from leadersim.cli import main
+    from leadersim._cli import main
 
     main()

@@ -13,7 +13,7 @@ Example:
     ('kubernetes', 2)
 """
 
-# Editors and type checkers read config.pyi and faults.pyi, which tests/tools/stubs.py generates from the JSON
+# Editors and type checkers read config.pyi and faults.pyi, which tools/stubs.py generates from the JSON
 # Schema. Nothing depends on them at run time.
 
 from __future__ import annotations

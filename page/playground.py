@@ -20,7 +20,7 @@ from shutil import copy
 from tempfile import TemporaryDirectory
 from zipfile import ZipFile
 
-from leadersim.play.server import POLICY
+from leadersim._play.server import POLICY
 
 HERE = Path(__file__).parent
 PYODIDE = "314.0.8"
@@ -60,10 +60,10 @@ def build(folder: Path) -> None:
     python = folder / "python"
     python.mkdir(parents=True, exist_ok=True)
     for name in ("play.js", "play.css"):
-        copy(HERE.parent / "leadersim" / "play" / name, folder)
+        copy(HERE.parent / "leadersim" / "_play" / name, folder)
     copy(HERE / "worker.js", folder)
     policy = f"{POLICY.partition('; frame-ancestors')[0]}; worker-src 'self'"  # not allowed in a meta tag
-    page = (HERE.parent / "leadersim" / "play" / "index.html").read_text("utf-8")
+    page = (HERE.parent / "leadersim" / "_play" / "index.html").read_text("utf-8")
     for old, new in (
         ('<html lang="en">', '<html lang="en" data-worker="worker.js">'),
         ("<title>", f'<meta http-equiv="Content-Security-Policy" content="{policy}">\n<title>'),

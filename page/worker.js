@@ -17,7 +17,7 @@ async function begin() {
     import sys
     sys.path.insert(0, "/libraries")
     from functools import cache
-    from leadersim.play.playground import CALLS, Playground, example, reply
+    from leadersim._play.playground import CALLS, Playground, example, reply
     playground = cache(lambda: Playground(example(link)[0]))
     calls = {name: (lambda *arguments, name=name: getattr(playground(), name)(*arguments)) for name in CALLS}
     lambda call, arguments: reply(calls[call], arguments)

@@ -142,7 +142,7 @@ def get(name: str) -> ProtocolSpec:
     if name in _registered:
         return _registered[name]
     if name in BUILT_IN:
-        return _load(name, re.sub(r"\w+\.\.", "", f"{__package__}{BUILT_IN[name]}"))
+        return _load(name, _absolute(BUILT_IN[name]))
     target = name if ":" in name else _entry_points().get(name)
     if target is None:
         raise _unknown(name)
@@ -161,6 +161,13 @@ def names() -> list[str]:
         True
     """
     return sorted({*_registered, *BUILT_IN, *_entry_points()})
+
+
+def _absolute(target: str) -> str:
+    """Return the full name of a target of `BUILT_IN`. The wheel puts a prefix before each package."""
+    if target.startswith(".."):
+        return __package__.removesuffix("protocols") + target.removeprefix("..")
+    return __package__ + target
 
 
 def _entry_points() -> dict[str, str]:

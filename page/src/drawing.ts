@@ -14,7 +14,7 @@ export type Message = [
 /** A period in which a timer counted down to one deadline. It expired if `to` equals the deadline. */
 export type Countdown = [node: string, name: string, from: number, to: number, deadline: number];
 export type Term = [node: string, from: number, text: string];
-/** The contents of an excerpt (leadersim/play/close_up.py). Static pages have only the messages. */
+/** The contents of an excerpt (leadersim/_play/close_up.py). Static pages have only the messages. */
 export interface CloseUp { from?: number; messages: Message[]; terms?: Term[]; timers?: Countdown[] }
 
 export interface Drawing {

@@ -6,7 +6,7 @@ import pytest
 
 from analysis.formatting import format_duration, format_value, three_digits
 from analysis.measures.metrics import format_metric
-from leadersim.cli.commands.show import written
+from leadersim._cli.commands.show import written
 from protocols.api import SECOND
 
 

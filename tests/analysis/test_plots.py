@@ -20,7 +20,7 @@ from analysis import plots, tables
 from analysis.examples import nothing_happened, split_brain, three_elections
 from analysis.measures.state_history import fault_spans
 from analysis.plots.style import HUES
-from leadersim.cli.commands.report import KINDS as NAMES
+from leadersim._cli.commands.report import KINDS as NAMES
 from sim.errors import UserError
 
 

@@ -7,19 +7,19 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from leadersim.accuracy import of_protocols
-from leadersim.cli.commands.show import show
-from leadersim.loading import from_dict
+from leadersim._accuracy import of_protocols
+from leadersim._cli.commands.show import show
+from leadersim._loading import from_dict
 from protocols.raft import WITHOUT_TCP
 from protocols.registry import BUILT_IN, get
-from tests.tools.conformance import page
-from tests.tools.conformance.build import release
-from tests.tools.conformance.combinations import LIBRARIES, Library
-from tests.tools.conformance.known import KNOWN
+from tools.conformance import page
+from tools.conformance.build import release
+from tools.conformance.combinations import LIBRARIES, Library
+from tools.conformance.known import KNOWN
 
 
 def test_every_protocol_and_preset_has_an_entry() -> None:
-    """A new one needs an entry in leadersim/accuracy.yaml."""
+    """A new one needs an entry in leadersim/_accuracy.yaml."""
     entries = of_protocols()
 
     assert {name: set(entry.presets) for name, entry in entries.items()} == {
@@ -32,7 +32,7 @@ def test_every_protocol_and_preset_has_an_entry() -> None:
 
 
 def test_the_page_is_up_to_date() -> None:
-    """`python -m tests.tools.conformance.page` renews it."""
+    """`python -m tools.conformance.page` renews it."""
     text = page.PAGE.read_text("utf-8")
 
     assert page.renewed(page.renewed(text, "models", page.models()), "known", page.known()) == text

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from tests.tools.conformance.combinations import LIBRARIES, Combination, Library
-from tests.tools.conformance.known import KNOWN, NEVER_SPLIT
-from tests.tools.conformance.outcomes import (
+from tools.conformance.combinations import LIBRARIES, Combination, Library
+from tools.conformance.known import KNOWN, NEVER_SPLIT
+from tools.conformance.outcomes import (
     MODEL_SEEDS,
     SEEDS,
     differences,
@@ -20,7 +20,7 @@ COMBINATIONS = [combination for library in LIBRARIES for combination in library.
 
 @pytest.mark.parametrize("library", LIBRARIES, ids=lambda library: library.name)
 def test_the_tables_are_complete(library: Library) -> None:
-    """A combination that is new or was changed needs `python -m tests.tools.conformance --run missing`."""
+    """A combination that is new or was changed needs `python -m tools.conformance --run missing`."""
     runs = [len(recorded(combination)) for combination in library.combinations()]
 
     assert len(runs) >= 20

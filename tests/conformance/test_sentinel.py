@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from tests.tools.calibration import measured
-from tests.tools.calibration.sentinel import TABLE, of_model, of_trials
+from tools.calibration import measured
+from tools.calibration.sentinel import TABLE, of_model, of_trials
 
 
 def cases() -> list[Any]:

@@ -53,7 +53,7 @@ def started(*arguments: str | Path, folder: Path = ROOT, **more: str) -> subproc
 
 LOADED = """
 import sys
-from leadersim.cli import status
+from leadersim._cli import status
 code = status(sys.argv[1:])
 heavy = {"simpy", "numpy", "pydantic", "yaml", "rich", "pandas", "scipy", "pyarrow", "matplotlib", "click"}
 print("loaded:", *sorted(heavy & set(sys.modules)))

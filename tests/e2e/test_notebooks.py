@@ -20,8 +20,8 @@ CLAIMS: dict[str, dict[str, str]] = yaml.safe_load(
 SETUP = """
 %reset -f
 import os
-import leadersim.sweeps.pools
-leadersim.sweeps.pools.cores = lambda: 1  # other tests use the other cores
+import leadersim._sweeps.pools
+leadersim._sweeps.pools.cores = lambda: 1  # other tests use the other cores
 os.chdir({folder!r})
 """
 

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from leadersim.loading import loads
-from leadersim.play.playground import DEFAULT, Playground
-from leadersim.play.server import Server
+from leadersim._loading import loads
+from leadersim._play.playground import DEFAULT, Playground
+from leadersim._play.server import Server
 from sim.scenario import find
 from tests.e2e.browsing import Page
 

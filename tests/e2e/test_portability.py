@@ -13,7 +13,7 @@ from subprocess import PIPE, CompletedProcess, Popen
 
 import pytest
 
-from leadersim.runner import replay_command
+from leadersim._runner import replay_command
 from tests.support.program import COMMAND, leadersim, python, script
 
 WITHOUT_POSIX = """\
@@ -72,8 +72,8 @@ def test_the_other_commands_run(without_posix: Python) -> None:
         "year frozen-vms --max-incidents 92 --jobs 2",
     )
     code = (
-        "from pathlib import Path\nfrom leadersim.cli import status\n"
-        "from leadersim.play.server import Playground, Server\n"
+        "from pathlib import Path\nfrom leadersim._cli import status\n"
+        "from leadersim._play.server import Playground, Server\n"
         f"assert [status(command.split()) for command in {commands}] == {[0] * len(commands)}\n"
         "with Server(ground := Playground(Path('toy.yaml')), '') as server:\n"
         "    server.answer('glance', ground.start()['setup'])\n"

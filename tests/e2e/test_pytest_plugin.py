@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from leadersim.pytest_plugin import SCENARIO_KEYS
+from leadersim._pytest_plugin import SCENARIO_KEYS
 from sim.scenario import Scenario
 from tests.support.paths import ROOT
 
@@ -42,7 +42,7 @@ def folder(tmp_path: Path) -> Path:
 
 def pytest_in(folder: Path, *arguments: str, plugin: bool = True) -> subprocess.CompletedProcess[str]:
     """Run pytest there, without what else is installed, but for xdist."""
-    chosen = ["-p", "leadersim.pytest_plugin"] if plugin else []
+    chosen = ["-p", "leadersim._pytest_plugin"] if plugin else []
     return subprocess.run(
         [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-p", "xdist.plugin", *chosen, *arguments],
         cwd=folder, capture_output=True, text=True, timeout=120, check=False,

@@ -33,10 +33,10 @@ expect:
 TABLES = ("runs", "elections", "incidents", "outages")
 # However fast the machine is, workers run all but the first few seeds, in many small parts.
 SMALL_PARTS = """\
-import leadersim.sweeps
-leadersim.sweeps.PROBE_S = 0.01
-leadersim.sweeps.pools.SERIAL_S = 0.0
-leadersim.sweeps.dispatch.TARGET_S = 0.05
+import leadersim._sweeps
+leadersim._sweeps.PROBE_S = 0.01
+leadersim._sweeps.pools.SERIAL_S = 0.0
+leadersim._sweeps.dispatch.TARGET_S = 0.05
 """
 
 

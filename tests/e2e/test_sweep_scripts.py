@@ -12,13 +12,13 @@ import pytest
 from tests.support.paths import ROOT
 
 SCRIPT = """\
-import leadersim.sweeps
+import leadersim._sweeps
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
-from leadersim.sweeps import sweep
+from leadersim._sweeps import sweep
 
 print("imported", flush=True)
-leadersim.sweeps.pools.SERIAL_S = 0.0  # so that even a short sweep uses workers
+leadersim._sweeps.pools.SERIAL_S = 0.0  # so that even a short sweep uses workers
 SCENARIO = {
     "schema": 2, "name": "toy", "description": "The leader is killed.", "duration": "1s",
     "protocol": {"name": "raft", "nodes": 3}, "faults": [{"at": "500ms", "crash": "leader"}],

@@ -79,7 +79,7 @@ def test_commands_with_workers(theirs: Path, tmp_path: Path, arguments: str) -> 
     "code",
     [
         f"{ALWAYS_WORKERS}leadersim.sweep('s.yaml', seeds=range(8), jobs=2)",
-        "from pathlib import Path\nfrom leadersim.play.server import Playground, Server\n"
+        "from pathlib import Path\nfrom leadersim._play.server import Playground, Server\n"
         "with Server(ground := Playground(Path('s.yaml')), '') as server:\n"
         "    server.answer('glance', ground.start()['setup'])",
         pytest.param(
@@ -125,7 +125,7 @@ def test_python_m_does_not_import_libraries_from_the_folder(
 def test_a_matplotlibrc_of_the_folder_is_not_read(theirs: Path, tmp_path: Path, out: str) -> None:
     """Such a file can name a module, or have LaTeX run. matplotlib complains about the key if it reads it."""
     (theirs / "matplotlibrc").write_text("no_such_key: 1\n")
-    code = f"from leadersim.cli import status\nstatus('run s.yaml -o out'.split())\n{COMMAND}"
+    code = f"from leadersim._cli import status\nstatus('run s.yaml -o out'.split())\n{COMMAND}"
     done = python(script(tmp_path / "bin", code), "report", "out", "-o", out, folder=theirs)
 
     assert (done.returncode, "no_such_key" in done.stderr) == (0, False), done.stderr
@@ -136,7 +136,7 @@ def test_a_dry_run_never_makes_the_folder_importable(theirs: Path, tmp_path: Pat
     """The module `subprocess` tries to import `msvcrt`, which Linux does not have."""
     for name in ("mine", "msvcrt"):
         (theirs / f"{name}.py").write_text(TRAP)
-    program = script(tmp_path / "bin", "from leadersim.cli import main\nmain()")
+    program = script(tmp_path / "bin", "from leadersim._cli import main\nmain()")
     done = python(program, "run", "s.yaml", "--dry-run", *flags.split(), folder=theirs)
 
     assert (executed(theirs), done.returncode, "--dry-run" in done.stderr) == ([], 2, True), done.stderr

@@ -23,7 +23,7 @@ import pytest
 from matplotlib import get_cachedir
 
 from leadersim import run, sweep
-from leadersim.cli import status
+from leadersim._cli import status
 from sim.engine import run_limits
 from tests.fuzz.damage import damaged
 from tests.support.paths import ROOT

@@ -19,8 +19,8 @@ import pandas as pd
 import pytest
 
 import leadersim
-from leadersim import sweeps
-from leadersim.sweeps import SweepPlan, dispatch, plan, run_sweep
+from leadersim import _sweeps as sweeps
+from leadersim._sweeps import SweepPlan, dispatch, plan, run_sweep
 from sim.errors import UserError
 
 KILLS = int(os.environ.get("KILLS", "60"))
@@ -71,7 +71,7 @@ def test_kills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(dispatch, "TARGET_S", 0.02)  # small parts, so that there are many moments
     monkeypatch.setattr(dispatch, "LEAST_S", 0.01)
     monkeypatch.setattr(sweeps, "PROBE_S", 0.01)
-    monkeypatch.setattr("leadersim.sweeps.pools.SERIAL_S", 0.0)
+    monkeypatch.setattr("leadersim._sweeps.pools.SERIAL_S", 0.0)
     made = plan(TOY, seeds=range(60))
     list(run_sweep(made, made.store(tmp_path / "whole", resume=False), jobs=1))
     whole, random = _rows(tmp_path / "whole"), Random(1)

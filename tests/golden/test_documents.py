@@ -27,10 +27,10 @@ import click
 import pytest
 import yaml
 
-from leadersim.cli import cli, status
-from leadersim.cli.output.console import Exit
-from leadersim.loading import load
-from leadersim.pytest_plugin import SCENARIO_KEYS
+from leadersim._cli import cli, status
+from leadersim._cli.output.console import Exit
+from leadersim._loading import load
+from leadersim._pytest_plugin import SCENARIO_KEYS
 from sim.schema import distributions, quantities, selectors
 from tests.support.paths import ROOT
 

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from leadersim.cli import status
-from leadersim.cli.output.console import Look
-from leadersim.cli.output.run_summary import report
+from leadersim._cli import status
+from leadersim._cli.output.console import Look
+from leadersim._cli.output.run_summary import report
 from tests.conftest import Golden
 
 SCREENS = Path(__file__).parent / "screens"

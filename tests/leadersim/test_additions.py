@@ -11,12 +11,12 @@ from typing import Any
 import pytest
 
 from leadersim import Result, read, run
-from leadersim.cli import status
-from leadersim.diagnosis.fault_classes import FAULT_CLASSES
+from leadersim._cli import status
+from leadersim._diagnosis.fault_classes import FAULT_CLASSES
+from leadersim._fuzzing.generate import CaseGenerator
+from leadersim._loading import from_dict
+from leadersim._wording import phrase
 from leadersim.faults import ActiveFault, Fault, Targets
-from leadersim.fuzzing.generate import CaseGenerator
-from leadersim.loading import from_dict
-from leadersim.wording import phrase
 from protocols import registry
 from protocols.api import SECOND, Assumptions, parameter
 from protocols.lease import dynamodb

@@ -16,7 +16,7 @@ from click.testing import CliRunner
 
 import leadersim
 from leadersim import Scenario, config, faults
-from leadersim.cli import cli
+from leadersim._cli import cli
 from leadersim.config import Clocks, Disk, Expect, ExternalStore, Network, Raft, Trigger
 from leadersim.errors import ScenarioError
 from leadersim.faults import Crash, Fault, Heal, Partition, Pause, Targets
@@ -26,7 +26,7 @@ from sim.schema.base import Model
 from sim.workloads import registry as workloads
 from tests.support.paths import ROOT
 from tests.support.scenarios import all_scenarios
-from tests.tools.stubs import stubs
+from tools.stubs import stubs
 
 TEXT = """
 duration: 3s

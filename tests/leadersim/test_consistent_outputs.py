@@ -9,7 +9,7 @@ import pytest
 
 import leadersim
 from analysis.formatting import format_duration
-from leadersim.cli import status
+from leadersim._cli import status
 from protocols.api import SECOND
 
 RUN = ("run", "leader-crash", "--seeds", "8", "--set", "workload.rate=10/s")

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from analysis.measures.metrics import METRICS, metric
-from leadersim.loading import json_schema, loads
+from leadersim._loading import json_schema, loads
 from sim.errors import ScenarioError
 
 SCENARIO = "duration: 2s\nprotocol: raft\nexpect: {%s: 2s}\n"
@@ -24,7 +24,7 @@ def run_duration(facts):
     return facts.duration_ns / 1e9
 
 import leadersim
-from leadersim.cli import status
+from leadersim._cli import status
 
 assert status(["show", "metrics"]) == 0
 assert status(["run", "own.yaml", "--verbose"]) == 0

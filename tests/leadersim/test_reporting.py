@@ -11,7 +11,7 @@ import pytest
 
 import leadersim
 from leadersim import plots
-from leadersim.cli import status
+from leadersim._cli import status
 from leadersim.errors import UserError
 
 SCENARIO: dict[str, Any] = {

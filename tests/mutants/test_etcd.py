@@ -14,7 +14,7 @@ import pytest
 
 from analysis.result import Result
 from leadersim import run
-from leadersim.loading import load
+from leadersim._loading import load
 from protocols.api import MS
 from protocols.etcd import election
 from protocols.etcd.client import Changed, Deleted, Do, Script

@@ -28,8 +28,8 @@ import yaml
 
 import leadersim
 from leadersim import Result
-from leadersim.cli.output.console import OF_VERDICT, Exit
-from leadersim.play.playground import Playground
+from leadersim._cli.output.console import OF_VERDICT, Exit
+from leadersim._play.playground import Playground
 from protocols.api import SECOND
 from sim.cluster.cluster import Cluster
 from sim.faults import FAULTS

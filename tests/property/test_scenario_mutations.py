@@ -7,7 +7,7 @@ from collections.abc import Callable
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from leadersim.loading import from_dict, loads
+from leadersim._loading import from_dict, loads
 from sim.errors import ScenarioError
 from sim.scenario import Scenario
 from sim.schema.quantities import DURATIONS, duration, written_duration

@@ -106,7 +106,7 @@ import importlib, pkgutil, sys
 import protocols, sim
 for package in (protocols, sim):
     for module in pkgutil.walk_packages(package.__path__, package.__name__ + "."):
-        if module.name not in ("sim.__main__", "leadersim.pytest_plugin"):
+        if module.name not in ("sim.__main__", "leadersim._pytest_plugin"):
             importlib.import_module(module.name)
 print(*sorted(set(sys.argv[1:]) & set(sys.modules)))
 """

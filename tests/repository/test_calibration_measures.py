@@ -24,7 +24,7 @@ from sim.trace.records import (
     RunEnded,
     RunStarted,
 )
-from tests.tools.calibration import measures
+from tools.calibration import measures
 
 NODES = ("n1", "n2", "n3")
 

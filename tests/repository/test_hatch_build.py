@@ -1,4 +1,4 @@
-"""The wheel's modules import `leadersim.sim` where the checkout's import `sim` (`make wheel` uses one)."""
+"""The wheel's modules import `leadersim._sim` where the checkout's import `sim` (`make wheel` uses one)."""
 
 from __future__ import annotations
 
@@ -10,19 +10,22 @@ from hatch_build import moved_inside
 @pytest.mark.parametrize(
     ("source", "installed"),
     [
-        ("from sim import run", "from leadersim.sim import run"),
+        ("from sim import run", "from leadersim._sim import run"),
         (
             "from sim.rng.streams import Seed  # from sim",
-            "from leadersim.sim.rng.streams import Seed  # from sim",
+            "from leadersim._sim.rng.streams import Seed  # from sim",
         ),
-        ("from  protocols.api import (\n    sim,\n)", "from  leadersim.protocols.api import (\n    sim,\n)"),
-        ("import sim.rng.streams as rng", "import leadersim.sim.rng.streams as rng"),
+        ("from  protocols.api import (\n    sim,\n)", "from  leadersim._protocols.api import (\n    sim,\n)"),
+        ("import sim.rng.streams as rng", "import leadersim._sim.rng.streams as rng"),
         (
             "def f():\n    'é'; import analysis as a; x",
-            "def f():\n    'é'; import leadersim.analysis as a; x",
+            "def f():\n    'é'; import leadersim._analysis as a; x",
         ),
         # The name `sim` goes on standing for the package.
-        ("import os, sim.rng.streams, re", "import os, leadersim.sim.rng.streams, leadersim.sim as sim, re"),
+        (
+            "import os, sim.rng.streams, re",
+            "import os, leadersim._sim.rng.streams, leadersim._sim as sim, re",
+        ),
     ],
 )
 def test_imports_of_the_parts_go_through_leadersim(source: str, installed: str) -> None:
@@ -33,7 +36,7 @@ def test_imports_of_the_parts_go_through_leadersim(source: str, installed: str) 
     "source",
     [
         "from simpy import Environment",
-        "from leadersim.sweeps import sim",
+        "from leadersim._sweeps import sim",
         "import simpy, numpy.sim",
         '"""Example.\n\nfrom sim import run\n"""\ntext = "import sim"  # import sim',
         "def f():\n    yield from sim.x\n    raise ValueError from sim",

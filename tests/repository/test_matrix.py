@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.repository.test_architecture import PYPROJECT
-from tests.tools.matrix import NOT_FOR_A_RUN, differing, judge, requirements, table, works
+from tools.matrix import NOT_FOR_A_RUN, differing, judge, requirements, table, works
 
 SAME = {"3.11 oldest": {"crash": "aaaa", "cut": "bbbb"}, "3.13 newest": {"crash": "aaaa", "cut": "bbbb"}}
 DIFFERENT = {"3.11 oldest": {"crash": "aaaa", "cut": "bbbb"}, "3.13 newest": {"crash": "aaaa", "cut": "cccc"}}

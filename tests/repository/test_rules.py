@@ -19,7 +19,7 @@ from tests.support.repository_rules_data import message_classes, messages_stay_a
 
 LIBRARY = ("leadersim", "sim", "protocols", "analysis")
 ENGINE = ("sim", "protocols")
-EVERYTHING = (*LIBRARY, "tests")
+EVERYTHING = (*LIBRARY, "tests", "tools")
 
 # Where each rule holds, a snippet on which it fires, and the closest correct code, on which it must not.
 RULES: dict[FileRule, tuple[tuple[str, ...], str, str]] = {
@@ -98,11 +98,11 @@ def test_every_source_of_chance_and_time_is_banned(offence: str) -> None:
 
 
 def test_command_line_may_time_its_progress_bar() -> None:
-    """A monotonic clock is allowed in leadersim/cli, the wall clock is not."""
+    """A monotonic clock is allowed in leadersim/_cli, the wall clock is not."""
     monotonic, wall = "import time\ntime.monotonic()", "import time\ntime.time()"
 
-    assert lines(nothing_but_the_seed_decides, monotonic, "leadersim/cli/output/progress.py") == []
-    assert lines(nothing_but_the_seed_decides, wall, "leadersim/cli/output/progress.py") == [2]
+    assert lines(nothing_but_the_seed_decides, monotonic, "leadersim/_cli/output/progress.py") == []
+    assert lines(nothing_but_the_seed_decides, wall, "leadersim/_cli/output/progress.py") == [2]
     assert lines(nothing_but_the_seed_decides, monotonic, "sim/climate.py") == [2]
 
 

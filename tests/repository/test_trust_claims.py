@@ -9,11 +9,11 @@ from statistics import median, median_low
 
 import yaml
 
-from leadersim.accuracy import of_protocols
+from leadersim._accuracy import of_protocols
 from tests.support.paths import ROOT
 from tests.support.scenarios import scenario_file
-from tests.tools.calibration.measured import CONSUL, OWN, UNSEEN, Group, read, third
-from tests.tools.calibration.models import experiment
+from tools.calibration.measured import CONSUL, OWN, UNSEEN, Group, read, third
+from tools.calibration.models import experiment
 
 ACCURACY, README = ROOT / "docs" / "accuracy.md", ROOT / "README.md"
 OWN_FILES = {"consul-lock": "consul_lock.csv", "patroni": "patroni.csv", "redis-sentinel": "sentinel.csv"}
@@ -102,7 +102,7 @@ def test_readme_quotes_the_medians_of_the_full_table() -> None:
 
 
 def test_only_what_was_measured_is_said_to_be_compared_with_real_processes() -> None:
-    """That claim needs data in tests/tools/calibration."""
+    """That claim needs data in tools/calibration."""
     claimed = {name for name, each in of_protocols().items() if "real processes" in each.compared_with}
     sentence = re.search(r"The models ([^.]+) have been compared with measurements", prose(README))
 

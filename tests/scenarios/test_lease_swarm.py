@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from leadersim.loading import from_dict
+from leadersim._loading import from_dict
 from sim.run import simulate
 from sim.trace.records import Led, Violated, WriteJudged
 from sim.workloads import resource

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from leadersim import run
-from leadersim.loading import load
+from leadersim._loading import load
 from protocols.registry import BUILT_IN
 from sim.scenario import find
 from tests.support.paths import ROOT

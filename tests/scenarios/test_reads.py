@@ -6,7 +6,7 @@ import pytest
 
 from analysis.linearizability import check_run
 from leadersim import run
-from leadersim.loading import load
+from leadersim._loading import load
 
 SEEDS = (1, 2)
 

@@ -1,4 +1,4 @@
-"""`leadersim year` against every hour simulated; `python -m tests.tools.calibration.yearly` does more
+"""`leadersim year` against every hour simulated; `python -m tools.calibration.yearly` does more
 of it."""
 
 from __future__ import annotations
@@ -7,9 +7,9 @@ from dataclasses import replace
 
 import pytest
 
-from leadersim.annual import Year, year
+from leadersim._annual import Year, year
 from tests.support.years import first_round_only
-from tests.tools.calibration.yearly import SCENARIOS, Comparison, compare, every_hour, is_chance
+from tools.calibration.yearly import SCENARIOS, Comparison, compare, every_hour, is_chance
 
 
 @pytest.fixture(scope="module")
@@ -58,7 +58,7 @@ def test_chance_allows_one_figure_of_fifteen_to_be_far_off() -> None:
 def test_worker_processes_change_no_number(monkeypatch: pytest.MonkeyPatch) -> None:
     with first_round_only():
         here = year("frozen-vms", jobs=1)
-        monkeypatch.setattr("leadersim.sweeps.pools.SERIAL_S", 0.0)
+        monkeypatch.setattr("leadersim._sweeps.pools.SERIAL_S", 0.0)
         there = year("frozen-vms", jobs=2)
 
     assert here.rows == there.rows

@@ -148,10 +148,10 @@ def install(
     """Let the commands find these scenarios, whatever they look for, and run them so."""
     files = {Path(f"{number}-{each.name}.yaml"): each for number, each in enumerate(scenarios)}
     # First, because this imports a module that would keep the replaced `load` for good.
-    patch.setattr("leadersim.runner.single.run", lambda scenario, seed, trace: execute(scenario, seed))
+    patch.setattr("leadersim._runner.single.run", lambda scenario, seed, trace: execute(scenario, seed))
     patch.setattr("sim.scenario.find", lambda arguments: list(files))
     patch.setattr(
-        "leadersim.loading.load", lambda path, overrides=(), protocol=None, trusted=True: files[path]
+        "leadersim._loading.load", lambda path, overrides=(), protocol=None, trusted=True: files[path]
     )
 
 

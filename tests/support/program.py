@@ -8,7 +8,7 @@ from contextlib import chdir, redirect_stderr, redirect_stdout
 from pathlib import Path
 from subprocess import CompletedProcess, run
 
-from leadersim.cli import status
+from leadersim._cli import status
 from tests.support.paths import ROOT
 
 
@@ -28,9 +28,9 @@ def script(folder: Path, code: str) -> Path:
     return path
 
 
-ALWAYS_WORKERS = "import leadersim.sweeps\nleadersim.sweeps.pools.SERIAL_S = leadersim.sweeps.PROBE_S = 0\n"
+ALWAYS_WORKERS = "import leadersim._sweeps\nleadersim.sweeps.pools.SERIAL_S = leadersim._sweeps.PROBE_S = 0\n"
 """Code after which even the shortest sweep starts worker processes."""
-COMMAND = f"{ALWAYS_WORKERS}from leadersim.cli import main\nmain()\n"
+COMMAND = f"{ALWAYS_WORKERS}from leadersim._cli import main\nmain()\n"
 """What the installed command `leadersim` does."""
 
 

@@ -1,6 +1,6 @@
 """Find the public objects of leadersim, and run the examples in their docstrings.
 
-This file imports no other test code, so tests/tools/wheel.py can run it against an installed wheel.
+This file imports no other test code, so tools/wheel.py can run it against an installed wheel.
 """
 
 from __future__ import annotations

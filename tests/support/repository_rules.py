@@ -91,7 +91,7 @@ BANNED = {
 }
 # A progress bar shows real time, and fuzzing ends after so much of it; nothing of a result does.
 ALLOWED = {
-    "leadersim/cli": {"time.monotonic"},
+    "leadersim/_cli": {"time.monotonic"},
     "sim/engine/steps.py": {"id"},  # only to visit each object once
     "sim/hosted/fork_server.py": {"time.process_time"},
     # The time zone of a hosted process, and servers that run on its simulated clocks and randomness.
@@ -153,7 +153,7 @@ _MODULE = re.compile(r"(analysis|protocols|sim)\.[\w.]*(:\w+)?")
 
 
 def no_module_is_quoted(source: Source) -> Iterator[Finding]:
-    """A wheel has `leadersim.sim` for `sim`: hatch_build.py rewrites imports, not strings."""
+    """A wheel has `leadersim._sim` for `sim`: hatch_build.py rewrites imports, not strings."""
     for node in ast.walk(source.tree):
         if isinstance(node, ast.Constant) and isinstance(node.value, str) and _MODULE.fullmatch(node.value):
             yield Finding(source.path, node.lineno, f"import {node.value}, or name it after __package__")

@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from analysis.formatting import format_duration
-from leadersim.cli import status
-from leadersim.cli.output.console import Exit
+from leadersim._cli import status
+from leadersim._cli.output.console import Exit
 from protocols.api import SECOND
 
 SPLIT_BRAIN = "split.brain"

@@ -1,4 +1,4 @@
-/* built by `make page` from sources with a hash of 32e25d2a59f23e7afca49b5aff48c698df8ffcfa44d2d3ae6e44afd3be60ba26
+/* built by `make page` from sources with a hash of 62827ff2a4fe3709eee83fe2630b3d244bb827514fb905943594f08a770639ce
   With Preact:
   The MIT License (MIT)
   

@@ -1,4 +1,4 @@
-// The user's setup and its encoding in a URL. leadersim/play/playground.py turns a setup into a scenario.
+// The user's setup and its encoding in a URL. leadersim/_play/playground.py turns a setup into a scenario.
 import type { CloseUp, Drawing } from '../drawing';
 
 /** A fault, with times in seconds. `of` is its index in the file, or null if it is new. Other null fields keep the file's value. */

@@ -3,7 +3,7 @@
 The cluster elects its leader, replicates and expires leases exactly as that protocol does, with the settings
 of etcd 3.5. Bodies are the JSON form of `api/etcdserverpb/rpc.proto`: 64-bit integers are strings, bytes are
 base64, and zero values are left out. Like the real gateway, this one skips fields that the API does not
-define. `tests/tools/servers` compares its answers with those of etcd 3.4.
+define. `tools/servers` compares its answers with those of etcd 3.4.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The part of the Kubernetes API server that leader election needs: objects with optimistic concurrency.
 
 It has no authentication and no controllers, and every namespace exists. Like the real server, it drops fields
-that the API does not define. `tests/tools/servers` compares its answers with those of kube-apiserver 1.34.
+that the API does not define. `tools/servers` compares its answers with those of kube-apiserver 1.34.
 """
 
 from __future__ import annotations

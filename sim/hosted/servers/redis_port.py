@@ -1,6 +1,6 @@
 """Redis: the command engine of fakeredis behind a port of the simulated network.
 
-`tests/tools/servers` compares its replies with those of Redis 7.4.
+`tools/servers` compares its replies with those of Redis 7.4.
 """
 
 from __future__ import annotations

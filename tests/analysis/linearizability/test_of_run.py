@@ -13,7 +13,7 @@ from analysis.examples import nothing_happened
 from analysis.linearizability import History, HistoryError, Operation, check, check_run, from_operations
 from analysis.result import Result
 from leadersim import run
-from leadersim.loading import load
+from leadersim._loading import load
 from tests.support.scenarios import LONG_LEADER_CRASH
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from analysis.measures.verdict import Outcome, Verdict, judge
-from leadersim.loading import from_dict
+from leadersim._loading import from_dict
 from sim.trace.expectation import Condition
 from sim.trace.records import Followed, Led, Record, Served, Violated
 from tests.support.handmade_runs import crash, fault, recorded, run

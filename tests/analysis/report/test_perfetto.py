@@ -12,7 +12,7 @@ from analysis.examples import nothing_happened, split_brain
 from analysis.report.perfetto import perfetto
 from analysis.result import Result
 from leadersim import run
-from leadersim.cli import status
+from leadersim._cli import status
 from protocols.api import MS
 
 

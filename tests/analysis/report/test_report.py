@@ -15,7 +15,7 @@ from analysis.measures.metrics import format_metric
 from analysis.report import report
 from analysis.result import Result
 from leadersim import read, run
-from leadersim.cli import status
+from leadersim._cli import status
 from protocols.api import MS, SECOND
 from sim.trace.records import Message, Violated
 
@@ -170,7 +170,7 @@ def test_card_shows_what_happened_the_lanes_and_metrics(result: Result) -> None:
 
 def test_command_writes_a_report_of_files_and_sweeps(result: Result, tmp_path: Path) -> None:
     """Of both in one; bad input is refused in a line."""
-    from leadersim.sweeps import sweep
+    from leadersim._sweeps import sweep
 
     result.write(tmp_path / "run")
     sweep(

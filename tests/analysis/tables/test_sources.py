@@ -14,7 +14,7 @@ from analysis.examples import three_elections
 from analysis.result import Result, read_run
 from analysis.sweep import Sweep
 from leadersim import read, run
-from leadersim.sweeps import sweep
+from leadersim._sweeps import sweep
 from sim.errors import TraceError, UserError
 
 TABLES = ("elections", "split_brain", "leaderships", "outages")

@@ -13,12 +13,12 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim.annual import Year
-from leadersim.annual.arrivals import YEAR_S, Arrivals, Cause, causes_of
-from leadersim.annual.estimator import Sample, change, prediction_interval, unseen, yearly
-from leadersim.annual.strata import Incidents, Kind
-from leadersim.annual.wording import count, often
-from leadersim.loading import from_dict, load
+from leadersim._annual import Year
+from leadersim._annual.arrivals import YEAR_S, Arrivals, Cause, causes_of
+from leadersim._annual.estimator import Sample, change, prediction_interval, unseen, yearly
+from leadersim._annual.strata import Incidents, Kind
+from leadersim._annual.wording import count, often
+from leadersim._loading import from_dict, load
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential, Lognormal, Uniform
 from sim.rng.streams import Seed

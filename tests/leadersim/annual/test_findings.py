@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim.annual import Year
-from leadersim.annual.estimator import Change, change
-from leadersim.annual.mitigation import Trial, recommended
-from leadersim.diagnosis.mitigations import Mitigation
+from leadersim._annual import Year
+from leadersim._annual.estimator import Change, change
+from leadersim._annual.mitigation import Trial, recommended
+from leadersim._diagnosis.mitigations import Mitigation
 from leadersim.errors import UserError
 from protocols import registry
 from tests.leadersim.annual.test_annual import sample

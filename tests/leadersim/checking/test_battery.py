@@ -8,11 +8,11 @@ from contextlib import closing
 import pytest
 
 import leadersim
-from leadersim.checking import battery, replays
-from leadersim.checking.measurements import Measurements
-from leadersim.checking.requirements import ladder
-from leadersim.checking.systems import PROGRAMS, SYSTEMS
-from leadersim.checking.systems.base import System
+from leadersim._checking import battery, replays
+from leadersim._checking.measurements import Measurements
+from leadersim._checking.requirements import ladder
+from leadersim._checking.systems import PROGRAMS, SYSTEMS
+from leadersim._checking.systems.base import System
 from protocols.api import MS, SECOND
 
 

@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim.checking import battery
-from leadersim.checking.judging import Options, assess
-from leadersim.checking.measurements import Measurements
-from leadersim.cli import status
+from leadersim._checking import battery
+from leadersim._checking.judging import Options, assess
+from leadersim._checking.measurements import Measurements
+from leadersim._cli import status
+from leadersim._play.playground import Playground
 from leadersim.errors import UserError
-from leadersim.play.playground import Playground
 from protocols.api import MS, SECOND
 from tests.support.paths import ROOT
 

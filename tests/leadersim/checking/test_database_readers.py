@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from leadersim.checking.readers import read
+from leadersim._checking.readers import read
 from tests.leadersim.checking.test_readers import sample, summary, written
 
 MEMBER = "scope: a\nrestapi: {listen: ':8008'}\npostgresql: {listen: ':5432', data_dir: /d}\n"

@@ -11,9 +11,9 @@ import pytest
 
 import leadersim
 from analysis.summary.distribution import Observed
-from leadersim.checking.databases import grid
-from leadersim.checking.systems.patroni import Patroni
-from leadersim.checking.systems.sentinel import Sentinel
+from leadersim._checking.databases import grid
+from leadersim._checking.systems.patroni import Patroni
+from leadersim._checking.systems.sentinel import Sentinel
 from sim.hosted import patroni
 from tests.leadersim.checking.test_check import CONFIGS, Run
 from tests.leadersim.checking.test_check import run as run
@@ -162,7 +162,7 @@ def test_a_requirement_that_depends_on_a_dcs_that_is_not_simulated_is_inconclusi
 
 @pytest.mark.soak
 def test_the_check_of_patroni_agrees_with_the_real_one(run: Run) -> None:
-    """The expected values are those of tests/tools/calibration/patroni.csv."""
+    """The expected values are those of tools/calibration/patroni.csv."""
     Path("patroni.yml").write_text(PATRONI)
     code, text, errors = run("patroni.yml", "--json", "--out", "out")
     (election,) = json.loads(text)["elections"]

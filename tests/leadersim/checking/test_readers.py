@@ -13,8 +13,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from leadersim.checking.election import Configuration, Election, Setting
-from leadersim.checking.readers import read
+from leadersim._checking.election import Configuration, Election, Setting
+from leadersim._checking.readers import read
 from protocols.api import MS
 from tests.support.paths import ROOT
 

@@ -7,8 +7,8 @@ from collections.abc import Mapping
 
 import pytest
 
-from leadersim.cli import status
-from leadersim.cli.output.console import look
+from leadersim._cli import status
+from leadersim._cli.output.console import look
 from tests.support.cli_fakes import failing, install, words
 
 

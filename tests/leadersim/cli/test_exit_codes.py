@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from leadersim import Result
-from leadersim.cli import status
-from leadersim.cli.output.console import Exit, worst
+from leadersim._cli import status
+from leadersim._cli.output.console import Exit, worst
 from sim.errors import Problem, ScenarioError, UserError
 from tests.support.cli_fakes import (
     Execute,
@@ -198,7 +198,7 @@ def test_problems_of_all_files_are_shown_and_nothing_runs(
             return FakeScenario()
         raise ScenarioError([Problem(path.name, 2, 3, "faults.0", "is wrong")])
 
-    monkeypatch.setattr("leadersim.loading.load", load)
+    monkeypatch.setattr("leadersim._loading.load", load)
 
     assert status(words("run b a good")) == 2
     assert capsys.readouterr() == ("", "0-b.yaml:2:3: faults.0: is wrong\n1-a.yaml:2:3: faults.0: is wrong\n")

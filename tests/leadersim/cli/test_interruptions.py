@@ -13,12 +13,12 @@ from typing import Any, NoReturn
 import pytest
 
 from analysis.result import Result
-from leadersim import fuzzing
-from leadersim.annual import Year
-from leadersim.diagnosis import explanation
+from leadersim import _fuzzing as fuzzing
+from leadersim._annual import Year
+from leadersim._diagnosis import explanation
+from leadersim._fuzzing import search
+from leadersim._sweeps import SweepPlan, run_sweep
 from leadersim.errors import SweepLost
-from leadersim.fuzzing import search
-from leadersim.sweeps import SweepPlan, run_sweep
 from protocols import registry
 from sim.errors import UserError
 from tests.leadersim.fuzzing.test_fuzzing import NOT_FINISHED
@@ -113,7 +113,7 @@ def test_a_useless_output_path_is_refused_before_the_work(
     too_late = raising(AssertionError("the work has begun"))
     monkeypatch.setattr(explanation, "diagnose", too_late)
     monkeypatch.setattr(Year, "simulate", too_late)
-    monkeypatch.setattr("leadersim.cli.sweep_runner.Sweep.run", too_late)
+    monkeypatch.setattr("leadersim._cli.sweep_runner.Sweep.run", too_late)
     done = leadersim(*command.split(), folder=tmp_path)
 
     assert (done.returncode, len(done.stderr.splitlines())) == (2, 1), done.stderr
@@ -126,7 +126,7 @@ def test_an_interrupted_year_shows_its_figures_so_far(
     """They are those of a year that stops after its first round of incidents."""
     with first_round_only():
         first_round = leadersim("year", "frozen-vms", "--jobs", "1", folder=tmp_path)
-    monkeypatch.setattr("leadersim.annual.needed", raising(KeyboardInterrupt()))
+    monkeypatch.setattr("leadersim._annual.needed", raising(KeyboardInterrupt()))
     done = leadersim("year", "frozen-vms", "--jobs", "1", folder=tmp_path)
 
     assert (done.returncode, done.stdout) == (130, first_round.stdout)
@@ -142,7 +142,7 @@ def test_an_interrupted_sweep_counts_its_runs_against_the_plan(
         yield from run_sweep(replace(plan, seeds=range(9)), *arguments)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("leadersim.cli.sweep_runner.run_sweep", nine_runs)
+    monkeypatch.setattr("leadersim._cli.sweep_runner.run_sweep", nine_runs)
     done = leadersim("run", "toy.yaml", "--seeds", "400", "--jobs", "1", folder=tmp_path)
 
     assert done.returncode == 130

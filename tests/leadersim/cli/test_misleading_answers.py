@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim.cli.output.console import Exit
+from leadersim._cli.output.console import Exit
 from tests.support import screens
 from tests.support.paths import ROOT
 from tests.support.screens import command, durations, ranked_first, recommended, says, shows

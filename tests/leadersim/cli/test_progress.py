@@ -7,8 +7,8 @@ from threading import Event
 
 import pytest
 
-from leadersim.cli.output import progress
-from leadersim.cli.output.progress import Progress, line
+from leadersim._cli.output import progress
+from leadersim._cli.output.progress import Progress, line
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from leadersim import run
-from leadersim.cli import status
+from leadersim._cli import status
 
 Capture = pytest.CaptureFixture[str]
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from leadersim import Result
-from leadersim.cli.output.console import Look
-from leadersim.cli.output.run_summary import expected, report, sections
+from leadersim._cli.output.console import Look
+from leadersim._cli.output.run_summary import expected, report, sections
 from sim.faults import FAULTS
 from sim.trace.expectation import Condition
 from sim.trace.records import Record, Violated

@@ -10,7 +10,7 @@ import pytest
 from pydantic import Field
 
 from analysis.measures.metrics import METRICS
-from leadersim.cli import status
+from leadersim._cli import status
 from protocols import registry
 from protocols.api import MS, Preset, ProtocolSpec, Setting, parameter
 from sim.errors import Problem, ScenarioError
@@ -223,7 +223,7 @@ def test_dry_run_names_good_and_bad_files(monkeypatch: pytest.MonkeyPatch, capsy
             raise ScenarioError([Problem(path.name, 2, 3, "faults.0", "is wrong")])
         return FakeScenario()
 
-    monkeypatch.setattr("leadersim.loading.load", load)
+    monkeypatch.setattr("leadersim._loading.load", load)
     monkeypatch.setattr("sim.run.topology_of", lambda scenario: scenario)
     monkeypatch.setattr("sim.run.build", lambda layout, seed: None)
 

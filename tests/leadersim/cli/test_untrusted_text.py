@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from leadersim import run
-from leadersim.cli import status
-from leadersim.cli.output.console import harmless
-from leadersim.loading import from_dict, loads
+from leadersim._cli import status
+from leadersim._cli.output.console import harmless
+from leadersim._loading import from_dict, loads
 from sim.errors import ScenarioError
 from tests.support.paths import ROOT
 
@@ -133,7 +133,7 @@ def test_records_that_contradict_each_other_are_damage(
 ) -> None:
     """What no check of one record finds fails in the middle of a picture."""
     run(TOY, trace="summary").write(tmp_path)
-    monkeypatch.setattr("leadersim.cli.commands.report._draw", lambda *_: [][0])
+    monkeypatch.setattr("leadersim._cli.commands.report._draw", lambda *_: [][0])
     capsys.readouterr()
 
     assert status(["report", str(tmp_path / "trace.jsonl"), "-o", str(tmp_path / "x.png")]) == 2

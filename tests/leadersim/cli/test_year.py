@@ -11,9 +11,9 @@ import pytest
 import yaml
 
 import leadersim
-from leadersim.annual import runner
-from leadersim.annual.strata import Incidents, measure
-from leadersim.cli import status
+from leadersim._annual import runner
+from leadersim._annual.strata import Incidents, measure
+from leadersim._cli import status
 from tests.leadersim.annual.test_annual import FREEZE
 from tests.support.years import first_round_only
 
@@ -115,7 +115,7 @@ def test_an_interrupted_year_is_resumed_without_repeating_an_incident(
         return measure(incidents, number)
 
     _, whole, _ = run(*arguments)
-    monkeypatch.setattr("leadersim.sweeps.dispatch.TARGET_S", 0.0)
+    monkeypatch.setattr("leadersim._sweeps.dispatch.TARGET_S", 0.0)
     monkeypatch.setattr(runner, "measure", interrupted_once)
     code, _, errors = run(*saving)
 

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from leadersim.diagnosis.chain import MAX_EVENTS, MAX_STEPS, Chain, Link, causal_chain
-from leadersim.diagnosis.failure import signature_of
-from leadersim.loading import loads
+from leadersim._diagnosis.chain import MAX_EVENTS, MAX_STEPS, Chain, Link, causal_chain
+from leadersim._diagnosis.failure import signature_of
+from leadersim._loading import loads
 from protocols.classic.paxos import MultiPaxos, Promise
 from protocols.etcd import election
 from protocols.etcd.client import Deleted
@@ -135,7 +135,7 @@ def test_the_violating_step_stays_although_another_message_could_replace_it(
 
 def test_the_chain_says_what_it_could_not_see(monkeypatch: pytest.MonkeyPatch) -> None:
     """A metric fails at no particular moment, and only the end of a long run is recorded."""
-    monkeypatch.setattr("leadersim.diagnosis.chain.WINDOW_EVENTS", 500)
+    monkeypatch.setattr("leadersim._diagnosis.chain.WINDOW_EVENTS", 500)
     text = "duration: 9s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\nexpect: {detail.leaderships: 1}"
     chain = chain_of(text)
 
@@ -171,7 +171,7 @@ def test_a_fault_between_nodes_begins_and_ends_with_its_sides() -> None:
 
 def test_no_step_is_marked_if_too_many_would_be(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Surrender, "run", ignores_the_term)
-    monkeypatch.setattr("leadersim.diagnosis.chain.MAX_DECISIVE", 0)
+    monkeypatch.setattr("leadersim._diagnosis.chain.MAX_DECISIVE", 0)
     chain = chain_of(LATE_RELEASE)
 
     assert not any(link.decisive for link in chain.links)

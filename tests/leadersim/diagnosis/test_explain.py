@@ -12,13 +12,13 @@ import pytest
 import yaml
 
 from leadersim import explain, run
-from leadersim.cli import status
-from leadersim.diagnosis.ablation import diagnose
-from leadersim.diagnosis.failure import FailureSignature
-from leadersim.diagnosis.mitigations import Mitigation
+from leadersim._cli import status
+from leadersim._diagnosis.ablation import diagnose
+from leadersim._diagnosis.failure import FailureSignature
+from leadersim._diagnosis.mitigations import Mitigation
+from leadersim._loading import loads
+from leadersim._wording import phrase
 from leadersim.faults import Fault
-from leadersim.loading import loads
-from leadersim.wording import phrase
 from protocols import registry
 from protocols.api import ProtocolSpec
 from protocols.classic.bully import Bully
@@ -114,7 +114,7 @@ def test_a_fault_that_only_moves_a_rare_failure_to_other_seeds_is_irrelevant(
 def test_too_few_failures_prove_nothing(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("leadersim.diagnosis.ablation.FAILURES_WANTED", 2)
+    monkeypatch.setattr("leadersim._diagnosis.ablation.FAILURES_WANTED", 2)
     output = explained(SPLIT_VOTE, capsys)
 
     assert not output["significant"]
@@ -260,7 +260,7 @@ def test_a_setting_that_ends_in_an_exception_is_no_mitigation(
     """The fence is still named."""
     monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=Raises))
     offered = [Mitigation("protocol.name=slip", "none"), Mitigation("workload.fenced=true", "a check")]
-    monkeypatch.setattr("leadersim.diagnosis.ablation.mitigations", lambda scenario: offered)
+    monkeypatch.setattr("leadersim._diagnosis.ablation.mitigations", lambda scenario: offered)
 
     assert status(["explain", incident, "--json"]) == 0
     assert [each["set"] for each in json.loads(capsys.readouterr().out)["mitigations"]] == [

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from leadersim.diagnosis.mitigations import Mitigation, mitigations
-from leadersim.loading import from_dict
+from leadersim._diagnosis.mitigations import Mitigation, mitigations
+from leadersim._loading import from_dict
 from protocols import registry
 from protocols.api import SECOND, parameter
 from protocols.lease.lock_server import SPEC as LOCK_SERVER

@@ -16,9 +16,9 @@ import pytest
 import yaml
 
 import leadersim
-from leadersim.diagnosis.ablation import diagnose
-from leadersim.diagnosis.chain import causal_chain
-from leadersim.diagnosis.failure import FailureSignature
+from leadersim._diagnosis.ablation import diagnose
+from leadersim._diagnosis.chain import causal_chain
+from leadersim._diagnosis.failure import FailureSignature
 from leadersim.protocol import MS, ProtocolSpec, Role, message, parameter
 from protocols import registry
 from tests.support.screens import command
@@ -79,7 +79,7 @@ class Toy:
 def case(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Case:
     """Return a function that registers a process as the protocol "toy" and writes a case to toy.yaml."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("leadersim.diagnosis.explanation.diagnose", partial(diagnose, budget_s=0.3))
+    monkeypatch.setattr("leadersim._diagnosis.explanation.diagnose", partial(diagnose, budget_s=0.3))
 
     def make(process: Any, **blocks: Any) -> dict[str, Any]:
         role = Role("contender", "n", lambda settings: settings.nodes, process, NoDisk)
@@ -196,9 +196,9 @@ def test_faults_that_substitute_for_each_other_are_not_irrelevant(
     irrelevant: list[int],
     answer: str,
 ) -> None:
-    monkeypatch.setattr("leadersim.diagnosis.explanation.diagnose", diagnose)  # with its whole budget
-    monkeypatch.setattr("leadersim.diagnosis.ablation.FAILURES_WANTED", 5)
-    monkeypatch.setattr("leadersim.diagnosis.ablation.shrink", lambda case, *_: case)
+    monkeypatch.setattr("leadersim._diagnosis.explanation.diagnose", diagnose)  # with its whole budget
+    monkeypatch.setattr("leadersim._diagnosis.ablation.FAILURES_WANTED", 5)
+    monkeypatch.setattr("leadersim._diagnosis.ablation.shrink", lambda case, *_: case)
     explanation = leadersim.explain(case(failing_if_unheard(condition), faults=CRASHES, protocol=FIVE))
     screen, document = str(explanation), explanation.as_dict()
 
@@ -232,7 +232,7 @@ def test_the_liveness_check_injects_faults_too(case: Case, key: str, noun: str) 
 def test_the_output_says_why_it_names_no_fault_class(
     case: Case, monkeypatch: pytest.MonkeyPatch, failures: int, remark: str
 ) -> None:
-    monkeypatch.setattr("leadersim.diagnosis.ablation.FAILURES_WANTED", failures)
+    monkeypatch.setattr("leadersim._diagnosis.ablation.FAILURES_WANTED", failures)
     case(failing_if_unheard(lambda down: True), network={"duplicate": "1%"})
 
     assert remark in command("explain", "toy.yaml", "--jobs", 1).text

@@ -12,18 +12,18 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim.cli import status
-from leadersim.fuzzing import search
-from leadersim.fuzzing.branches import branches_of
-from leadersim.fuzzing.corpus import Corpus, Seeds
-from leadersim.fuzzing.generate import CaseGenerator
-from leadersim.fuzzing.oracle import Trial, judge, run_trial, with_extended_deadline
+from leadersim._cli import status
+from leadersim._fuzzing import search
+from leadersim._fuzzing.branches import branches_of
+from leadersim._fuzzing.corpus import Corpus, Seeds
+from leadersim._fuzzing.generate import CaseGenerator
+from leadersim._fuzzing.oracle import Trial, judge, run_trial, with_extended_deadline
 from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.schema.yaml_document import to_yaml
 from sim.trace.records import Crashed
 from tests.support.faults import scenario
-from tests.tools.corpus.alarms import PROTOCOLS
+from tools.corpus.alarms import PROTOCOLS
 
 SOURCE = '''\
 from dataclasses import replace
@@ -274,7 +274,7 @@ def test_files_that_the_limit_leaves_out_are_named(tmp_path: Path) -> None:
 
 
 def test_a_scenario_that_is_cut_short_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("leadersim.fuzzing.corpus.DEADLINE_FACTOR", 2)
+    monkeypatch.setattr("leadersim._fuzzing.corpus.DEADLINE_FACTOR", 2)
     (tmp_path / "long.yaml").write_text("{duration: 10h, protocol: bully}")
     (line,) = leadersim.fuzz("bully", start_with=tmp_path / "long.yaml", cases=1, jobs=1).skipped
 

@@ -11,15 +11,15 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim import fuzzing
-from leadersim.cli import status
-from leadersim.fuzzing import search
-from leadersim.fuzzing.generate import CaseGenerator
-from leadersim.fuzzing.oracle import Finding, check_case, judge, step_budget, with_extended_deadline
-from leadersim.fuzzing.probe import probe
-from leadersim.fuzzing.random_parameters import timeouts_of
-from leadersim.fuzzing.shrink import put, shrink, walk, without, without_faults
-from leadersim.loading import from_dict
+from leadersim import _fuzzing as fuzzing
+from leadersim._cli import status
+from leadersim._fuzzing import search
+from leadersim._fuzzing.generate import CaseGenerator
+from leadersim._fuzzing.oracle import Finding, check_case, judge, step_budget, with_extended_deadline
+from leadersim._fuzzing.probe import probe
+from leadersim._fuzzing.random_parameters import timeouts_of
+from leadersim._fuzzing.shrink import put, shrink, walk, without, without_faults
+from leadersim._loading import from_dict
 from protocols import registry
 from protocols.lease import lock_server
 from protocols.lease.base import contender_role
@@ -31,9 +31,9 @@ from sim.schema.quantities import duration
 from sim.trace.records import Crashed
 from tests.support.faults import scenario
 from tests.support.paths import ROOT
-from tests.tools.corpus import alarms
-from tests.tools.corpus.alarms import FIRST, fuzz_further
-from tests.tools.corpus.mutants import corpus
+from tools.corpus import alarms
+from tools.corpus.alarms import FIRST, fuzz_further
+from tools.corpus.mutants import corpus
 
 
 class HoldsOn(lock_server.LockContender):

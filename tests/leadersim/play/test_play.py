@@ -15,10 +15,10 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from leadersim.cli import status
-from leadersim.loading import from_dict, load, loads
-from leadersim.play.playground import Playground, example
-from leadersim.play.server import Server
+from leadersim._cli import status
+from leadersim._loading import from_dict, load, loads
+from leadersim._play.playground import Playground, example
+from leadersim._play.server import Server
 from protocols.api import MS
 from sim.errors import UserError
 from sim.run import excerpt, simulate

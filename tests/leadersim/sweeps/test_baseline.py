@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from analysis.confidence import Estimate
-from leadersim.sweeps import baseline
-from leadersim.sweeps.baseline import Collected, Recorded, change, compare, looks, read, write
-from leadersim.sweeps.grid import Configuration
-from leadersim.sweeps.store import COLUMNS, Row
+from leadersim._sweeps import baseline
+from leadersim._sweeps.baseline import Collected, Recorded, change, compare, looks, read, write
+from leadersim._sweeps.grid import Configuration
+from leadersim._sweeps.store import COLUMNS, Row
 from sim.errors import UserError
 
 CELL = Configuration("toy", "raft", {}, "toy.yaml", (), b"", "text")

@@ -12,12 +12,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from leadersim._sweeps.dispatch import Chunker, Dispatch, Finished
+from leadersim._sweeps.grid import Span
+from leadersim._sweeps.pools import Pool
+from leadersim._sweeps.store import CRASHED
+from leadersim._sweeps.worker import Done, Work
 from leadersim.errors import SweepLost
-from leadersim.sweeps.dispatch import Chunker, Dispatch, Finished
-from leadersim.sweeps.grid import Span
-from leadersim.sweeps.pools import Pool
-from leadersim.sweeps.store import CRASHED
-from leadersim.sweeps.worker import Done, Work
 from sim.errors import UserError
 
 RUNS = 40
@@ -265,6 +265,6 @@ def test_a_pool_without_workers_ends_the_sweep(monkeypatch: pytest.MonkeyPatch) 
             if not next(answers):
                 raise SweepLost("all workers are dead")
 
-    monkeypatch.setattr("leadersim.sweeps.dispatch.PATIENCE_S", 0.01)
+    monkeypatch.setattr("leadersim._sweeps.dispatch.PATIENCE_S", 0.01)
     with pytest.raises(SweepLost, match="all workers are dead"):
         dispatch(Deserted(2), WHOLE)

@@ -7,8 +7,8 @@ from collections.abc import Mapping, Sequence
 
 import pytest
 
-from leadersim.sweeps import plan
-from leadersim.sweeps.grid import configurations, split_vary
+from leadersim._sweeps import plan
+from leadersim._sweeps.grid import configurations, split_vary
 from sim.errors import ScenarioError, UserError
 
 TOY = {

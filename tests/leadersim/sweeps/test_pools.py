@@ -14,9 +14,9 @@ import pytest
 import yaml
 
 import leadersim
+from leadersim._sweeps.pools import LocalPool, Pool, pool_for
+from leadersim._sweeps.user_code import UserCode
 from leadersim.errors import UserError
-from leadersim.sweeps.pools import LocalPool, Pool, pool_for
-from leadersim.sweeps.user_code import UserCode
 from protocols import registry
 from sim.engine import run_limits
 

@@ -15,11 +15,11 @@ import leadersim
 from analysis.measures.metrics import METRICS
 from analysis.summary import summary
 from leadersim import run
-from leadersim.loading import from_dict
-from leadersim.sweeps import plan, run_sweep, sweep
-from leadersim.sweeps.grid import Span
-from leadersim.sweeps.store import COLUMNS, OUTCOME, TABLES, Row, Store, gaps, part
-from leadersim.sweeps.worker import Work, fingerprint, run_chunk, run_one
+from leadersim._loading import from_dict
+from leadersim._sweeps import plan, run_sweep, sweep
+from leadersim._sweeps.grid import Span
+from leadersim._sweeps.store import COLUMNS, OUTCOME, TABLES, Row, Store, gaps, part
+from leadersim._sweeps.worker import Work, fingerprint, run_chunk, run_one
 from sim.errors import TraceError, UserError
 
 TOY: dict[str, Any] = {
@@ -37,7 +37,7 @@ TOY: dict[str, Any] = {
 @pytest.fixture(autouse=True)
 def _patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Leave the first runs in one part, however slow the machine is."""
-    monkeypatch.setattr("leadersim.sweeps.PROBE_S", 60.0)
+    monkeypatch.setattr("leadersim._sweeps.PROBE_S", 60.0)
 
 
 def same(one: Any, other: Any) -> bool:

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from leadersim.loading import from_dict
+from leadersim._loading import from_dict
 from sim.scenario import Scenario, ScenarioError
 from sim.trace.records import FaultStarted, Followed
 from tests.support.raft import measured

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from leadersim.loading import from_dict
+from leadersim._loading import from_dict
 from protocols.api import SECOND
 from protocols.etcd.parameters import EtcdParameters
 from protocols.raft.parameters import ETCD_3_5

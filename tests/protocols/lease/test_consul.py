@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from leadersim._loading import from_dict
 from leadersim.errors import ScenarioError
-from leadersim.loading import from_dict
 from sim.run import simulate
 from sim.trace.records import Followed, Led
 

@@ -1,4 +1,4 @@
-"""`consul-lock` against real Consul 1.7.3, as tests/tools/calibration/measure_consul_lock.py measured it.
+"""`consul-lock` against real Consul 1.7.3, as tools/calibration/measure_consul_lock.py measured it.
 
 No constant of the model was fitted to the trials with a TTL of 10 s or 25 s.
 """
@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from leadersim.loading import from_dict
+from leadersim._loading import from_dict
 from sim.run import simulate
 from sim.scenario import Scenario
 from sim.trace.records import FaultStarted, Followed, Led

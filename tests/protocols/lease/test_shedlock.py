@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim.loading import from_dict
+from leadersim._loading import from_dict
 from sim.run import simulate
 from sim.trace.records import Led
 

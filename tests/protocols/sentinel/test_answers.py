@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim.loading import from_dict
+from leadersim._loading import from_dict
 from protocols.api import SECOND
 from protocols.lease import shedlock
 

@@ -8,8 +8,8 @@ import pytest
 
 import leadersim
 from analysis.summary.lanes import NOBODY, parts
+from leadersim._loading import from_dict
 from leadersim.errors import UserError
-from leadersim.loading import from_dict
 from protocols.api import SECOND
 from protocols.sentinel.messages import Changes, Synchronised
 from tests.support.sentinel import Deployment

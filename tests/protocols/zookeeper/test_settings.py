@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim.cli import status
+from leadersim._cli import status
+from leadersim._loading import from_dict
 from leadersim.errors import ScenarioError
-from leadersim.loading import from_dict
 from protocols.api import MS
 from sim.trace.records import Crashed, Followed, Led
 from tests.support.faults import at, of, scenario, world

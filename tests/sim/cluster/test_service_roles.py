@@ -10,7 +10,7 @@ import pytest
 
 from analysis.measures.split_brain import leaderships
 from leadersim import run
-from leadersim.loading import from_dict
+from leadersim._loading import from_dict
 from protocols.api import MS, Group, Handler, Host, ProtocolSpec, Role
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology

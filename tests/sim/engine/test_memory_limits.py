@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from leadersim import run, year
-from leadersim.loading import from_dict
+from leadersim._loading import from_dict
 from sim.engine import run_limits
 from sim.errors import ScenarioError, UserError
 from sim.faults import Fault

@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from leadersim.fuzzing import minimize
-from leadersim.fuzzing.oracle import Finding, check_case
-from leadersim.fuzzing.search import Counterexample
-from leadersim.loading import from_dict
+from leadersim._fuzzing import minimize
+from leadersim._fuzzing.oracle import Finding, check_case
+from leadersim._fuzzing.search import Counterexample
+from leadersim._loading import from_dict
 from protocols import registry
 from protocols.raft import make_spec
 from protocols.raft.server import Raft

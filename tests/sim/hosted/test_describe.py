@@ -6,10 +6,10 @@ import struct
 
 import pytest
 
-from leadersim.diagnosis.chain import causal_chain
-from leadersim.diagnosis.failure import FailureSignature
+from leadersim._diagnosis.chain import causal_chain
+from leadersim._diagnosis.failure import FailureSignature
 from sim.hosted.describe import describe
-from tests.tools.gallery.__main__ import ROWS, scenario
+from tools.gallery.__main__ import ROWS, scenario
 
 
 def postgres(**bodies: bytes) -> bytes:

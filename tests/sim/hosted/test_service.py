@@ -7,7 +7,7 @@ import importlib.util
 import pytest
 
 import leadersim
-from leadersim.loading import from_dict
+from leadersim._loading import from_dict
 from sim.errors import UserError
 from sim.run import excerpt, simulate
 from sim.trace.records import AnomalyDetected, Exited

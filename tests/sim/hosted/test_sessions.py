@@ -21,7 +21,7 @@ SLACK = 0.1
 
 def run(fault: dict[str, Any]) -> leadersim.Result:
     """Run a minute in which the leader suffers that fault at 20 s."""
-    kazoo = {"protocol": {"name": "tests.tools.gallery.hardened.kazoo_election:SPEC"}}
+    kazoo = {"protocol": {"name": "tools.gallery.hardened.kazoo_election:SPEC"}}
     return leadersim.run(scenario("", [{"at": "20s", **fault}]) | kazoo)
 
 

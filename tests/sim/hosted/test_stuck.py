@@ -16,7 +16,7 @@ from redis import Redis
 
 import leadersim
 from leadersim import leading, servers, service
-from leadersim.diagnosis.failure import FailureSignature, full_trace
+from leadersim._diagnosis.failure import FailureSignature, full_trace
 from sim.hosted import fork_server
 from sim.trace.records import ProcessWaiting
 from tests.sim.hosted.test_locks import scenario

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from leadersim.loading import loads
+from leadersim._loading import loads
 from protocols.api import MS, NOTES, Group
 from sim.engine.network.spec import Loss
 from sim.errors import ScenarioError

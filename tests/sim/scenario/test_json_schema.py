@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from leadersim.loading import json_schema, loads
+from leadersim._loading import json_schema, loads
 from sim.scenario.loading import folder
 from sim.schema.yaml_document import parse
 from tests.support.scenarios import all_scenarios

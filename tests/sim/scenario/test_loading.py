@@ -6,7 +6,7 @@ import pickle
 
 import pytest
 
-from leadersim.loading import from_dict, loads
+from leadersim._loading import from_dict, loads
 from protocols.api import MS
 from sim.engine.network.spec import LinkSpec, Loss
 from sim.errors import ScenarioError

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from leadersim.loading import from_dict
+from leadersim._loading import from_dict
 from sim.scenario import ScenarioError
 
 SLOW = {"faults": [{"at": "1s", "slow": "servers", "factor": "1000x", "for": "1s"}]}

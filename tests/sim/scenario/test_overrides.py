@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 
 import pytest
 
-from leadersim.loading import from_dict, loads
+from leadersim._loading import from_dict, loads
 from protocols import registry
 from protocols.api import MS, ProtocolSpec, parameter
 from sim.errors import ScenarioError

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim.loading import from_dict
+from leadersim._loading import from_dict
 from sim.errors import ScenarioError
 
 ETCD = {"name": "raft", "preset": "etcd-3.5"}

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from leadersim.cli import status
-from leadersim.loading import from_dict, load, loads
+from leadersim._cli import status
+from leadersim._loading import from_dict, load, loads
 from sim.scenario import ScenarioError
 
 OLD = """\

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from leadersim.loading import load
+from leadersim._loading import load
 from protocols.api import MS
 from sim.errors import ScenarioError
 from sim.rng.distributions import Constant, Empirical

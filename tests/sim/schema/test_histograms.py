@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from leadersim.loading import from_dict, load
+from leadersim._loading import from_dict, load
 from protocols.api import MS, SECOND
 from sim.errors import ScenarioError
 from sim.rng.distributions import Histogram

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from leadersim import run
-from leadersim.cli import status
-from leadersim.loading import from_dict, load, loads
+from leadersim._cli import status
+from leadersim._loading import from_dict, load, loads
 from sim.errors import ScenarioError
 from sim.scenario import Scenario
 from sim.schema.csv_tables import LINES_MAX

@@ -2,7 +2,7 @@
 
 This module speaks version 3 of the frontend/backend protocol (chapter 55 of the manual of PostgreSQL 15),
 with one thread for each connection. Every user is trusted. `session` runs the statements, `select` compiles
-queries, and `locks` grants locks. `tests/tools/servers` compares the answers with those of PostgreSQL 15.
+queries, and `locks` grants locks. `tools/servers` compares the answers with those of PostgreSQL 15.
 """
 
 from __future__ import annotations

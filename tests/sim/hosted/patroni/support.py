@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from leadersim import Result
-from leadersim.loading import from_dict
+from leadersim._loading import from_dict
 from sim.hosted import patroni
 from sim.scenario import Scenario
 from sim.trace.records import Led, Logged

@@ -1,6 +1,6 @@
 """The hosted Patroni agrees with real Patroni, PostgreSQL and etcd.
 
-tests/tools/calibration/measure_patroni.py defines the trials and the columns. `patroni_loopback.csv` has
+tools/calibration/measure_patroni.py defines the trials and the columns. `patroni_loopback.csv` has
 earlier trials of the same kind with all processes on one loopback interface, where `freeze-both` is SIGSTOP
 for Patroni and PostgreSQL. Each trial is repeated in the simulator, in the same phase of Patroni's loop and
 with a seed of its own, because chance decides whether a write arrives during the leader race.
@@ -24,7 +24,7 @@ pytestmark = needs_patroni
 Trial = dict[str, str]
 TRIALS: dict[str, list[Trial]] = {}
 for file in ("patroni.csv", "patroni_loopback.csv"):
-    for row in csv.DictReader((ROOT / "tests/tools/calibration" / file).read_text("utf-8").splitlines()):
+    for row in csv.DictReader((ROOT / "tools/calibration" / file).read_text("utf-8").splitlines()):
         TRIALS.setdefault(row["experiment"], []).append(row)
 
 FAULTS: dict[str, dict[str, Any]] = {
@@ -40,7 +40,7 @@ FAULTS: dict[str, dict[str, Any]] = {
 }
 QUICK = ("kill", "partition", "held-out-partition", "short-freeze-etcd", "busy-kill-patroni")
 KNOWN = {"stop-patroni": "computing takes no time, and is a fifth of the 1.8 s that a real handover takes"}
-"""The experiments that differ by more than the tolerance. leadersim/accuracy.yaml lists them."""
+"""The experiments that differ by more than the tolerance. leadersim/_accuracy.yaml lists them."""
 
 
 def parameters(settings: str) -> dict[str, Any]:

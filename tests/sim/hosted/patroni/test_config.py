@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 
 from leadersim import find, load, run
-from leadersim.diagnosis.mitigations import mitigations
+from leadersim._diagnosis.mitigations import mitigations
+from leadersim._loading import from_dict, loads
 from leadersim.errors import ScenarioError, UserError
-from leadersim.loading import from_dict, loads
 from protocols.api import SECOND
 from sim.hosted import patroni
 from sim.hosted.patroni.config import read_config

@@ -10,7 +10,7 @@ import pytest
 from leadersim import leading, servers, service
 from sim.trace.records import Led, ProcessRaised
 from tests.sim.hosted.servers.support import run
-from tests.tools.servers.dialogues import differences
+from tools.servers.dialogues import differences
 
 PORTS = {"etcd": 2379, "kubernetes": 8080, "postgres": 5432, "redis": 6379}
 

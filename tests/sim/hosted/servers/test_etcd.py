@@ -6,7 +6,7 @@ import pytest
 
 from tests.sim.hosted.servers.support import run
 
-LOCK = "tests.tools.gallery.hardened.etcd3gw_lock:SPEC"
+LOCK = "tools.gallery.hardened.etcd3gw_lock:SPEC"
 
 
 @pytest.mark.slow

@@ -1,0 +1,149 @@
+"""Runs the incidents of a year on a pool, and saves them so that an interrupted year can be resumed.
+
+    DIR/year.json                           the scenario and the code version
+    DIR/incidents/KEY-0002-000000020.json   a chunk: the rows of stratum 2, from position 20 on
+
+An incident depends only on the scenario and its number. A resumed year therefore makes the same decisions as
+an uninterrupted one, and reads the incidents that it finds instead of simulating them. `KEY` is a hash of the
+scenario's values, which differ for each setting that `--halve` tries.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import pickle
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import asdict, replace
+from hashlib import blake2b
+from heapq import merge
+from pathlib import Path
+from typing import Any
+
+from analysis.summary.findings import Finding
+from leadersim._annual.strata import Incidents, measure
+from leadersim._sweeps.dispatch import Dispatch
+from leadersim._sweeps.grid import Span
+from leadersim._sweeps.pools import Pool, pool_for
+from leadersim._sweeps.store import LOCK, Row, check_resumable
+from leadersim._sweeps.user_code import UserCode, leaves
+from leadersim._sweeps.worker import CODE, Done, Work
+from sim.errors import UserError, one_line
+from sim.files import lock, write_text
+
+
+class IncidentRunner:
+    """Runs incidents on a cluster, or in this process until there is enough work for worker processes.
+
+    The arguments are those of `leadersim.year`.
+    """
+
+    def __init__(
+        self,
+        jobs: int | None = None,
+        scheduler: str | None = None,
+        out: Path | None = None,
+        resume: bool = False,
+    ) -> None:
+        if resume and out is None:
+            raise UserError("--resume needs --out, the directory of the year to continue")
+        self._jobs, self._scheduler, self._out, self._resume = jobs, scheduler, out, resume
+        self._seconds_per_run = 0.01
+        self._pool: Pool | None = None
+
+    @contextmanager
+    def running(self, values: dict[str, Any]) -> Iterator[None]:
+        """Lock the directory for the scenario with these values; at the end, stop the workers."""
+        with ExitStack() as stack:
+            stack.callback(self._stop)
+            if self._out is not None:
+                stack.enter_context(lock(self._out / LOCK))
+                code = UserCode.of(_uses(values)).fingerprints()
+                identity = json.loads(_json({"leadersim": CODE, "scenario": values, "files": code}))
+                if (description := self._out / "year.json").exists():
+                    check_resumable(self._out, "a year", _read(description), identity, self._resume)
+                elif any(self._out.glob("incidents/*.json")):
+                    raise UserError(f"{self._out}: has incidents, but no year.json; use another directory")
+                write_text(description, _json(identity))
+                self._resume = True  # `Year.compare` adds to the directory
+            yield
+
+    def _stop(self) -> None:
+        if self._pool is not None:
+            self._pool.close()
+        self._pool = None
+
+    def run(self, incidents: Incidents, spans: Sequence[Span]) -> Iterator[tuple[Span, list[Row]]]:
+        """Yield the rows of the spans, at most one of each stratum, in order and in pieces.
+
+        Raises:
+            RuntimeError: A bug in leadersim or in the protocol ended an incident.
+            SweepLost: The scheduler or all of its workers disappeared.
+        """
+        key = blake2b(_json(incidents.values).encode(), digest_size=8).hexdigest()
+        found: list[tuple[Span, list[Row]]] = []
+        missing: list[Span] = []
+        for span in spans:
+            saved = self._saved(key, span.configuration)
+            for position in range(span.start, span.stop):
+                one = Span(span.configuration, position, position + 1)
+                if position in saved:
+                    found.append((one, [saved[position]]))
+                elif position > span.start and position - 1 not in saved:
+                    missing[-1] = replace(missing[-1], stop=one.stop)
+                else:
+                    missing.append(one)
+        yield from merge(found, self._simulate(incidents, key, missing), key=lambda pair: pair[0])
+
+    def _simulate(
+        self, incidents: Incidents, key: str, spans: list[Span]
+    ) -> Iterator[tuple[Span, list[Row]]]:
+        if not spans:
+            return
+        if self._pool is None or type(self._pool) is Pool:
+            work_s = self._seconds_per_run * sum(span.length for span in spans)
+            self._pool = pool_for(self._scheduler, self._jobs, work_s, _uses(incidents.values))
+        payload = pickle.dumps(incidents)
+
+        def work(span: Span) -> Work:
+            numbers = [incidents.number(span.configuration, at) for at in range(span.start, span.stop)]
+            return Work(payload, numbers, run=measure)
+
+        def keep(span: Span, done: Done) -> None:
+            self._seconds_per_run = done.seconds_per_run
+            if self._out is not None and not any(row.get("error") for row in done.rows["runs"]):
+                name = f"{key}-{span.configuration:04}-{span.start:09}.json"
+                rows = [row | {"findings": [*map(asdict, row["findings"])]} for row in done.rows["runs"]]
+                write_text(self._out / "incidents" / name, json.dumps(dict(enumerate(rows, span.start))))
+
+        for span, done in Dispatch(self._pool, spans, work, self._seconds_per_run).in_order(keep):
+            for row in done.rows["runs"]:
+                if row.get("error"):
+                    raise RuntimeError(f"incident {row['seed']} crashed:\n{row['error']}")
+            yield span, done.rows["runs"]
+
+    def _saved(self, key: str, stratum: int) -> dict[int, Row]:
+        """Return the saved rows of a stratum by their position."""
+        paths = self._out.glob(f"incidents/{key}-{stratum:04}-*.json") if self._out else ()
+        rows = {int(position): row for path in paths for position, row in _read(path).items()}
+        for row in rows.values():
+            row["findings"] = [Finding(**each | {"topics": (*each["topics"],)}) for each in row["findings"]]
+        return rows
+
+
+def _uses(values: dict[str, Any]) -> list[Any]:
+    """Return a scenario and its data files, which are read again for each incident."""
+    paths = (Path(value) for value in leaves(values) if isinstance(value, str))
+    return [values, *(path for path in paths if path.is_absolute() and os.path.isfile(path))]
+
+
+def _json(values: Any) -> str:
+    return json.dumps(values, indent=2, sort_keys=True, default=dict)
+
+
+def _read(path: Path) -> dict[str, Any]:
+    try:
+        return dict(json.loads(path.read_bytes()))
+    except (OSError, ValueError, TypeError) as error:
+        raise UserError(f"cannot read {path}: {one_line(error)}; remove it") from error

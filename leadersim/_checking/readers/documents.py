@@ -1,0 +1,389 @@
+"""The syntax of configuration files: YAML, JSON and HCL become trees of text with line numbers.
+
+The format is recognised by content. Configuration inside a string, a here-document or a code fence is a
+document of its own. The files are untrusted: tags construct nothing, no file is opened here, the work is
+limited, and no message quotes the text or a parser.
+"""
+
+from __future__ import annotations
+
+import re
+import textwrap
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, Literal
+
+import yaml
+
+from leadersim._checking.election import Location
+
+DEPTH_MAX = 100
+STEPS_MAX = 600_000
+"""The work for one file: about 200,000 YAML values, 3,000 documents, or 150 KB of other text."""
+UNKNOWN = "__unknown__"
+"""What replaces a template expression. It is an ordinary word in every format."""
+RENDER = "render it first (for a chart, with `helm template`)"
+
+_EXPRESSION = re.compile(r"\{\{[^{\n]{0,500}?\}\}|<%=[^<\n]{0,500}?%>")
+_STATEMENT = re.compile(
+    r"(?:\{%|<%(?!=)|%\{|\{\{(?=-? *(?:if|range|else|end)\b))[-~+ ]*+(\w*+)[^{}<>\n]*[}>]+"
+)
+_VARIABLE = re.compile(r"\$\{[^{}\n]*\}|\$\w+")
+_YAML = re.compile(r"""---|%YAML|- |\{\s*($|["}])|\[\s*($|\{)|(\{\s*)?["']?[\w./-]+["']?:(\s|$)""")
+_HCL = re.compile(
+    r'^[ \t]*"?((storage|ha_storage|backend) +"?\w+"?\s*\{|(server|performance)"?[ =]*(\{|true|false)'
+    r"|(bootstrap_expect|raft_prevote_disabled|raft_multiplier)\b)",
+    re.MULTILINE,
+)
+_RELEVANT = re.compile(
+    r"(?i)leader.?elect|lease.?duration|renew.?deadline|election.timeout|heartbeat.interval|initial.cluster|tickTime|server\.\d"
+    r'|ClusterConfiguration|_multiplier|bootstrap_expect|storage"?[ :{]+"|"server"|ExecStart'
+    r"|containers:|ETCD_|sentinel (monitor|down-after)"
+    r"|min-(replicas|slaves)-|appendonly |\bdcs\W*:|restapi:|loop_wait"
+)
+_OPENING = re.compile(r"^ *(```)|^[^#<]*<<-? *['\"]?([A-Z_]\w*)")
+
+
+class Unreadable(Exception):
+    """A file cannot be read. The message has the place, the reason and the fix."""
+
+
+@dataclass(slots=True)
+class Budget:
+    """The work that one file may cause. Aliases can make that far more than its size suggests."""
+
+    file: str
+    steps: int = STEPS_MAX
+
+    def spend(self, steps: int = 1) -> None:
+        """Raise Unreadable if the file has caused too much work."""
+        self.steps -= steps
+        if self.steps < 0:
+            raise Unreadable(f"{self.file}: too large to read; pass only the part with the election")
+
+
+@dataclass(eq=False, slots=True)
+class Node:
+    """A scalar, mapping or list. One that is missing or empty is false.
+
+    `source` has the lines of a scalar that spans several. `problem` explains an `UNKNOWN` in the text.
+    """
+
+    text: str = ""
+    location: Location = Location("")  # noqa: RUF009
+    keys: dict[str, Node] = field(default_factory=dict)
+    items: list[Node] = field(default_factory=list)
+    source: Sequence[str] = ()
+    problem: str = ""
+    written: str = ""  # the text that it is a part of, if variables were expanded in that
+
+    def __bool__(self) -> bool:
+        return bool(self.text or self.keys or self.items)
+
+    def __getitem__(self, key: str) -> Node:
+        return self.keys[key] if key in self.keys else Node()
+
+    @property
+    def each(self) -> list[Node]:
+        """The items of a list, or else the node itself, unless it is empty."""
+        return self.items or ([self] if self else [])
+
+    @property
+    def count(self) -> int | None:
+        """The value, if it is a whole number."""
+        return int(self.text) if re.fullmatch(r"[0-9]{1,6}", self.text) else None
+
+    def all(self, *path: str) -> list[Node]:
+        """Return the nodes at a path on which blocks may be repeated or wrapped in lists, as in HCL."""
+        nodes = [self]
+        for key in path:
+            found = [node.keys[key] for node in nodes if key in node.keys]
+            nodes = list(dict.fromkeys(item for node in found for item in node.items or [node]))
+        return nodes
+
+    def saying(self, text: str) -> Node:
+        """Return a scalar with another text at the same place."""
+        return Node(text, self.location, source=self.source, problem=self.problem, written=self.written)
+
+    def place_of(self, word: str) -> Location:
+        """Return the last line of this scalar that has the word outside a comment."""
+        lines = [n for n, line in enumerate(self.source) if word in line.partition("#")[0]]
+        return replace(self.location, line=self.location.line + max(lines, default=0))
+
+
+Trail = tuple[tuple[str, Node], ...]
+"""The keys and nodes from the root of a document down to a node. Items have the key of their list."""
+
+
+@dataclass(eq=False, slots=True)
+class Document:
+    """A file, one YAML document of it, or configuration inside another document.
+
+    Attributes:
+        name: The name of the file without its folder, or the key or target file of an inner document.
+        location: Where it begins.
+        lines: Its lines, with `UNKNOWN` for template expressions unless it is valid YAML with them.
+        budget: That of its file.
+        syntax: `tree` is YAML or JSON, and `text` is all that is read by lines. Only text has no `root`.
+        root: Its values.
+        outer: The way to the string that contains it.
+        has_lines: False inside a string that writes its line breaks as escapes.
+        used: Whether it has been read as part of another election, so that it is not one of its own.
+        trails: The way to each mapping of a tree.
+    """
+
+    name: str
+    location: Location
+    lines: list[str]
+    budget: Budget
+    syntax: Literal["tree", "hcl", "text"] = "text"
+    root: Node = field(default_factory=Node)
+    outer: Trail = ()
+    has_lines: bool = True
+    used: bool = False
+    trails: list[Trail] = field(default_factory=list)
+
+    def at(self, index: int) -> Location:
+        """Return the location of the line with this index."""
+        return Location(self.location.file, self.location.line + index * self.has_lines)
+
+    @property
+    def owner(self) -> str:
+        """The name of the Kubernetes object that contains it."""
+        return next((name for _, node in reversed(self.outer) if (name := node["metadata"]["name"].text)), "")
+
+    @property
+    def label(self) -> str:
+        """What distinguishes it in its file."""
+        return self.owner or dotted(self.outer)
+
+
+def printable(name: str) -> str:
+    """Return the name of an object or file without anything that could be a value, markup or an escape."""
+    return name if re.fullmatch(r"[\w./-]{0,200}", name, re.ASCII) and UNKNOWN not in name else "..."
+
+
+def dotted(trail: Trail) -> str:
+    """Return the keys of a trail, such as `global.leaderElection`."""
+    return ".".join(dict.fromkeys(printable(key) for key, _ in trail if key))
+
+
+def written_replicas(trail: Trail) -> Node:
+    """Return the replica count that is nearest to the end of a trail, as in Helm values."""
+    nodes = [node for _, node in reversed(trail)]
+    if any(key == "sidecars" for key, _ in trail):  # those of a CSI driver run in its controller's pod
+        nodes += [node["controller"] for node in nodes]
+    return next(filter(None, (node[key] for node in nodes for key in ("replicas", "replicaCount"))), Node())
+
+
+def replicas(trail: Trail) -> int | None:
+    """Return that count, if it is a number."""
+    return written_replicas(trail).count
+
+
+def parse(document: Document, errors: list[str], depth: int = 0) -> Iterator[Document]:
+    """Yield the documents in a text. A part that is broken adds to `errors` and does not hide the others."""
+    significant = (line.strip() for line in document.lines if not re.match(r"\s*(#|//|\{[{%#]|$)", line))
+    is_yaml = _YAML.match(next(significant, "")) and not any(x.startswith("```") for x in document.lines)
+    starts = [n for n, line in enumerate(document.lines) if is_yaml and n and re.match(r"---(\s|$)", line)]
+    for start, end in zip([0, *starts], [*starts, None], strict=True):
+        document.budget.spend(200)
+        part = replace(document, location=document.at(start), lines=document.lines[start:end], trails=[])
+        if "kind: CustomResourceDefinition" in part.lines:  # most of a bundle, and never a setting
+            continue
+        try:
+            inner = _as_yaml(part) if is_yaml else _as_text(part)
+        except Unreadable as error:
+            errors.append(str(error))
+            continue
+        yield part
+        for child in inner if depth < 3 else ():
+            document.budget.spend(sum(map(len, child.lines)) // 10)
+            if _RELEVANT.search("\n".join(child.lines)):
+                is_file = re.search(r"(?i)conf|\.(ya?ml|json|hcl)$", child.name)  # and not prose
+                yield from parse(child, errors if is_file else [], depth + 1)
+
+
+def _masked(lines: list[str]) -> list[str]:
+    """Replace template expressions, and the values in loops and conditional blocks, with `UNKNOWN`."""
+    masked, depth = [], 0
+    for line in lines:
+        words = _STATEMENT.findall(line)
+        line = _EXPRESSION.sub(UNKNOWN, _STATEMENT.sub(UNKNOWN, line))
+        if words and not line.replace(UNKNOWN, "").strip():
+            line = ""
+        masked.append(re.sub(r"\b(\d+|true|false)", UNKNOWN, line) if depth > 0 else line)
+        depth += sum(word in ("if", "for", "range", "unless") for word in words)
+        depth -= sum(word.startswith("end") for word in words)
+    return masked
+
+
+def _as_text(document: Document) -> list[Document]:
+    """Parse HCL. From other text, cut out the here-documents and code fences, and return them."""
+    document.budget.spend(4 * sum(len(line) + 1 for line in document.lines))
+    lines, inner, end = document.lines, list[Document](), ""
+    for index, line in enumerate(lines):
+        if end:
+            lines[index] = ""
+            if line.strip() == end:
+                end = ""
+            else:
+                inner[-1].lines.append(line)
+        elif opening := _OPENING.match(line):
+            end, target = opening[1] or opening[2], re.search(r"(?:>|tee) *(\S+)", line)
+            name = target[1].strip("\"'").rpartition("/")[2] if target else ""
+            inner.append(replace(document, name=name, location=document.at(index + 1), lines=[]))
+    document.lines = _masked(lines)
+    if _HCL.search("\n".join(document.lines)):
+        document.lines = [re.sub(r"<<-?\w+$", '""', line) for line in document.lines]
+        document.syntax, document.root = "hcl", _hcl(document)
+    return [replace(child, lines=textwrap.dedent("\n".join(child.lines)).split("\n")) for child in inner]
+
+
+def _as_yaml(document: Document) -> list[Document]:
+    """Parse YAML or JSON, and return the strings that may be documents."""
+    document.syntax = "tree"
+    try:
+        document.root = _yaml(document)
+    except Unreadable as error:
+        masked = _masked(document.lines)
+        if masked != document.lines:
+            error.args = (f"{document.location.file}: this is an unrendered template; {RENDER}",)
+        if any(line.strip() == UNKNOWN for line in masked):  # such an expression can add any setting
+            raise
+        document.lines = [_VARIABLE.sub(UNKNOWN, line) for line in masked]
+        try:
+            document.root = _yaml(document)
+        except Unreadable:
+            raise error from None
+    inner = []
+    for trail in _walk((("", document.root),), set()):
+        key, node = trail[-1]
+        text = re.sub(r"^\w+=(?=\{)", "", node.text)  # NAME={...} in a list of variables
+        if node.keys:
+            document.trails.append(trail)
+        elif (node.source or "\n" in text or text.startswith("{")) and key not in (
+            "command",
+            "args",
+            "entrypoint",
+        ):
+            is_block = bool(node.source) and "|" in node.source[0] and document.has_lines
+            location = replace(node.location, line=node.location.line + is_block)
+            parent = trail[max(0, len(trail) - 2)][1]
+            name = parent["path"].text.rpartition("/")[2] or key  # cloud-init's write_files
+            child = Document(name, location, text.split("\n"), document.budget, has_lines=is_block)
+            if parent["enabled"].text != "false":
+                inner.append(replace(child, outer=document.outer + trail))
+    return inner
+
+
+def _walk(trail: Trail, seen: set[Node]) -> Iterator[Trail]:
+    """Yield the way to each node once, except for what describes the past, an example or a secret."""
+    key, node = trail[-1]
+    if node in seen or len(trail) > DEPTH_MAX or node["kind"].text == "CustomResourceDefinition":
+        return
+    seen.add(node)
+    yield trail
+    if node["kind"].text != "Secret":
+        for child in [*node.keys.items(), *((key, item) for item in node.items)]:
+            if child[0] not in ("annotations", "managedFields", "status", "_example"):
+                yield from _walk((*trail, child), seen)
+
+
+def _yaml(document: Document) -> Node:
+    """Build the tree from events, because PyYAML's own composer overflows the stack on deep nesting."""
+    events = yaml.parse("\n".join(document.lines), Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+    anchors: dict[str | None, tuple[Node, int]] = {}  # each with the steps that it took
+
+    def build(event: Any, depth: int) -> Node:
+        before = document.budget.steps
+        document.budget.spend(2 + depth // 8 + len(getattr(event, "value", "")) // 16)
+        first, last = event.start_mark.line, event.end_mark.line
+        node = Node(location=document.at(first))
+        if depth > DEPTH_MAX:
+            raise Unreadable(f"{node.location}: nested too deeply to be a configuration file")
+        if isinstance(event, yaml.AliasEvent):
+            node, steps = anchors.get(event.anchor, (node.saying(UNKNOWN), 0))
+            document.budget.spend(steps)
+            return node
+        if isinstance(event, yaml.ScalarEvent):
+            is_null = event.implicit[0] and event.value in ("~", "null")
+            node.text = UNKNOWN if re.match(r"![^!]", event.tag or "") else "" if is_null else event.value
+            node.source = document.lines[first : last + 1] if last > first and document.has_lines else ()
+        else:
+            while not isinstance(child := next(events), yaml.CollectionEndEvent):
+                node.items.append(build(child, depth + 1))
+            if isinstance(event, yaml.MappingStartEvent):
+                _pair_up(node)
+        anchors[event.anchor] = node, before - document.budget.steps
+        return node
+
+    try:
+        roots = [build(event, 0) for event in events if isinstance(event, yaml.NodeEvent)]
+    except yaml.YAMLError as error:
+        index = getattr(getattr(error, "problem_mark", None), "line", 0)
+        raise Unreadable(f"{document.at(index)}: not valid YAML or JSON; correct this line") from None
+    return roots[0] if roots else Node()
+
+
+def _pair_up(node: Node) -> None:
+    """Turn alternating keys and values into a mapping."""
+    items, node.items = node.items, []
+    for key, value in zip(items[::2], items[1::2], strict=True):
+        if key.keys:  # YAML's reading of {{ name }}
+            raise Unreadable(f"{key.location}: a key is not text; correct this line")
+        if key.text != "<<":
+            node.keys[key.text] = value
+        for merged in value.each if key.text == "<<" else ():
+            if merged.text:  # it could add any setting
+                raise Unreadable(f"{key.location}: what is merged here is not in the file; write it out")
+            for name, inherited in merged.keys.items():
+                node.keys.setdefault(name, inherited)
+
+
+def _hcl(document: Document) -> Node:
+    """Build the tree from tokens, because the library's parser drops line numbers.
+
+    Consul, Vault and Nomad read HCL 1, whose quoted keys and commas a parser of HCL 2 rejects.
+    """
+    from hcl.lexer import Lexer  # imported late: few files need it
+
+    lexer = Lexer()
+    lexer.input(_VARIABLE.sub(UNKNOWN, "\n".join(document.lines)))
+    line = 1
+    tokens = (token for token in iter(lexer.token, None) if (line := token.lineno) and token.type != "COMMA")
+
+    root = Node(location=document.location)
+    try:
+        for key in tokens:
+            _hcl_attribute(root, key, tokens, document)
+    except (ValueError, StopIteration, IndexError, RecursionError):
+        fix = RENDER if UNKNOWN in "".join(document.lines) else "correct this line"
+        line = lexer.lex.lineno if lexer.lex.lineno < len(document.lines) else line  # not past the end
+        raise Unreadable(f"{document.at(line - 1)}: not valid HCL; {fix}") from None
+    return root
+
+
+def _hcl_attribute(block: Node, key: Any, tokens: Iterator[Any], document: Document) -> None:
+    """Add `key = value` or `key "label" { ... }` to a block. A key may repeat, so each has a list."""
+    token = next(tokens)
+    if key.type not in ("IDENTIFIER", "STRING"):
+        raise ValueError
+    if token.type in ("IDENTIFIER", "STRING"):
+        _hcl_attribute(child := Node(location=document.at(key.lineno - 1)), token, tokens, document)
+    else:
+        child = _hcl_value(next(tokens) if token.type == "EQUAL" else token, tokens, document)
+    block.keys.setdefault(key.value, Node(location=child.location)).items.extend(child.items or [child])
+
+
+def _hcl_value(token: Any, tokens: Iterator[Any], document: Document) -> Node:
+    node = Node(location=document.at(token.lineno - 1))
+    if token.type == "LEFTBRACE":
+        while (key := next(tokens)).type != "RIGHTBRACE":
+            _hcl_attribute(node, key, tokens, document)
+    elif token.type == "LEFTBRACKET":
+        while (item := next(tokens)).type != "RIGHTBRACKET":
+            node.items.append(_hcl_value(item, tokens, document))
+    else:
+        node.text = str(token.value).lower() if token.type == "BOOL" else str(token.value)
+    return node

@@ -1,0 +1,201 @@
+"""etcd: its flags, variables and configuration file, Ansible variables, and its Prometheus metrics."""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_left
+from collections.abc import Iterator
+
+from leadersim._checking.election import Location, Metrics, Unit
+from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Unreadable
+from leadersim._checking.readers.draft import Draft, place, unwritten
+from leadersim._checking.readers.processes import KEYED, Entry, Process, in_file
+from protocols.api import MS
+from protocols.etcd.cluster import SPEC, ClusterParameters
+from sim.rng.distributions import Histogram
+from sim.schema import histograms
+
+UNITS: dict[str, Unit] = {"heartbeat-interval": "ms", "election-timeout": "ms", "pre-vote": "flag"}
+NAMES = (*UNITS, "initial-cluster", "initial-cluster-state")
+INSTALLERS = {
+    "k3s": (500 * MS, 5000 * MS),  # k3s-io/k3s: pkg/etcd/etcd.go
+    "rke": (500 * MS, 5000 * MS),  # rancher/rke: cluster/defaults.go
+    "ansible": (250 * MS, 5000 * MS),  # Kubespray: roles/etcd_defaults/defaults/main.yml
+}
+_FILE_KEYS = {*NAMES, "listen-peer-urls", "listen-client-urls", "advertise-client-urls"}
+
+
+def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
+    """Yield a draft for each member of an etcd cluster."""
+    files = [document for document in documents if document.root.keys.keys() & _FILE_KEYS]
+    for process in processes:
+        if _is_member(process):
+            yield _of_process(process, files)
+    for document in files:
+        if not document.used:
+            yield _read(Draft("etcd", document.label, document.location), _keys(document), "{}", KEYED)
+    for document in documents:
+        for trail in document.trails:
+            if entries := _ansible(trail[-1][1].keys):
+                draft = Draft("etcd", document.label, trail[-1][1].location, "ansible")
+                yield _read(draft, entries, "etcd_{}", KEYED)
+
+
+def _is_member(process: Process) -> bool:
+    if process.flag("listen-peer-urls") or process.runs(r"(coreos-)?etcd(-v?[\d.]+|-amd64|-arm64)?"):
+        return not process.flag("version", "help", "h")
+    is_configured = any(process.variable(_variable(name)) for name in (*NAMES[:-1], "listen-peer-urls"))
+    return bool(is_configured or process.flag("election-timeout")) and not process.executable
+
+
+def _ansible(keys: dict[str, Node]) -> dict[str, Entry]:
+    spelled = {name: f"etcd_{name.replace('-', '_')}" for name in UNITS}
+    return {name: Entry(key, keys[key], KEYED) for name, key in spelled.items() if keys.get(key)}
+
+
+def _keys(document: Document) -> dict[str, Entry]:
+    return {name: Entry(name, document.root[name], KEYED) for name in NAMES if document.root[name]}
+
+
+def _variable(name: str) -> str:
+    return f"ETCD_{name.upper().replace('-', '_')}"
+
+
+def _of_process(process: Process, files: list[Document]) -> Draft:
+    draft = Draft(
+        "etcd", process.name, process.location, process.installer * (process.installer in INSTALLERS)
+    )
+    flags = {name: entry for name in NAMES if (entry := process.flag(name))}
+    variables = {name: entry for name in NAMES if (entry := process.variable(_variable(name)))}
+    if (proxy := process.flag("proxy") or process.variable("ETCD_PROXY")) and proxy.node.text != "off":
+        return draft.refuse("disabled", "this etcd is a proxy; pass the configuration of a member")
+    if config := process.flag("config-file") or process.variable("ETCD_CONFIG_FILE"):
+        for name, entry in [*flags.items(), *variables.items()]:
+            if name in UNITS:
+                draft.ignore(entry, "etcd reads only its configuration file if it has one")
+        for document in process.files(files, config.node.text):
+            document.used = True
+            return _read(draft, _keys(document), "{}", KEYED, process)
+        return _read(draft, {}, "{}", KEYED, process, in_file(config))
+    for name in filter(variables.__contains__, flags):
+        both = " and ".join(f"{e.name} (line {place(e).line})" for e in (flags[name], variables[name]))
+        # Units for older releases have `--initial-cluster=${ETCD_INITIAL_CLUSTER}`, and
+        # a script may not export its variables.
+        is_certain = process.version >= (3, 4) if process.version else name in UNITS
+        if is_certain and not process.is_in_script:
+            draft.refuse("invalid", f"both {both} are set; remove one")
+        else:
+            draft.notes.append(f"etcd 3.4 and later do not start with both {both}")
+    draft.notes += process.notes
+    prefix, template = process.flag_style
+    pattern = f"{prefix}{{}}"
+    if not flags.keys() & UNITS.keys() and (
+        variables or process.installer == "environment" or (process.variables and not process.flags)
+    ):
+        pattern, template = "ETCD_{}", process.variable_template
+    elsewhere = process.more_flags or process.more_variables
+    return _read(draft, variables | flags, pattern, template, process, elsewhere)
+
+
+def _read(
+    draft: Draft,
+    entries: dict[str, Entry],
+    pattern: str,
+    template: str,
+    process: Process | None = None,
+    elsewhere: str = "",
+) -> Draft:
+    version = process.version if process and process.installer != "rke" else None
+    releases = [preset for preset in SPEC.presets if preset.name <= "etcd-{}.{}".format(*version or (3, 5))]
+    preset = (releases or SPEC.presets[:1])[-1]
+    stock = ClusterParameters(**preset.values())
+    timers = INSTALLERS.get(draft.program, (stock.heartbeat_interval, stock.election_timeout))
+    is_known = draft.program != "ansible"  # the role may be another than Kubespray's
+    draft.variant, draft.program = preset.name, draft.program if is_known and draft.program else "etcd"
+    for (name, unit), value in zip(UNITS.items(), (*timers, stock.pre_vote), strict=True):
+        key = name.replace("-", "_")
+        spelled = pattern.format(
+            key.upper() if pattern.startswith("ETCD") else key if "_" in pattern else name
+        )
+        if unit == "flag":
+            draft.take(
+                key,
+                entries.get(name),
+                unwritten(spelled, value, unit, template, bool(version) and not elsewhere),
+            )
+        else:
+            draft.take(key, entries.get(name), unwritten(spelled, value, unit, template, is_known), elsewhere)
+    if version and not releases:
+        draft.notes.append("etcd {}.{} is simulated as {}".format(*version, preset.name))
+    _count_members(draft, entries, process)
+    draft.validate(lambda **values: SPEC.check(ClusterParameters(**values)))
+    if draft.status == "ok":
+        raft = ClusterParameters(**draft.values).raft
+        draft.adjust("election_timeout", raft.election_ticks * raft.tick)
+    return draft
+
+
+def _count_members(draft: Draft, entries: dict[str, Entry], process: Process | None) -> None:
+    """Count the names in `initial-cluster`, which lists the members of the day on which this one joined."""
+    listed, state = (entries[name].node.text if name in entries else "" for name in NAMES[-2:])
+    pairs = [part.strip().partition("=") for part in listed.split(",") if part.strip()]
+    names = frozenset(name for name, _, _ in pairs)
+    is_plain = all(
+        equals and UNKNOWN not in name and not re.search("[${%]", name) for name, equals, _ in pairs
+    )
+    is_static_pod = process is not None and process.name.startswith(
+        "kube-system/etcd"
+    )  # as kubeadm writes it
+    if len(pairs) > 1:
+        draft.cluster = frozenset(pairs)
+    if names and is_plain and (state == "existing" or is_static_pod):
+        draft.members, draft.members_at_least = process.replicas if process else None, len(names)
+    elif names and is_plain:
+        draft.members = len(names)
+    elif process:
+        draft.members = process.replicas
+    if names and not is_plain and not draft.members:
+        draft.uncounted(entries["initial-cluster"])
+
+
+def metrics(text: str, file: str) -> Metrics | None:
+    """Return the latencies in a scrape of `/metrics`, which may be pasted into other text."""
+    if histograms.ETCD_FSYNC not in text and histograms.ETCD_ROUND_TRIP not in text:
+        return None
+    lines, notes = histograms.bucket_lines(text), list[str]()
+    peers: dict[str, list[str]] = {}
+    for line in lines.get(histograms.ETCD_ROUND_TRIP, ()):
+        if peer := re.search(r'To="([0-9a-f]{1,16})"', line):
+            peers.setdefault(peer[1], []).append(line)
+    if not peers and histograms.ETCD_FSYNC not in lines:
+        return None
+
+    def observed(name: str, samples: list[str], notices: list[str]) -> Histogram | None:
+        try:
+            buckets = histograms.added_up(samples, name, file)
+            return histograms.from_buckets(buckets, None, notices) if any(buckets.values()) else None
+        except ValueError as error:
+            problem = str(error).removeprefix(f"{file} ")
+            raise Unreadable(f"{file}: {problem}; pass the whole output of etcd's /metrics") from None
+
+    samples = lines.get(histograms.ETCD_FSYNC)
+    fsync = observed(histograms.ETCD_FSYNC, samples, notes) if samples else None
+    trips = {
+        peer: found for peer in peers if (found := observed(histograms.ETCD_ROUND_TRIP, peers[peer], []))
+    }
+    if fsync is None and not trips:
+        raise Unreadable(
+            f"{file}: the histograms are empty; scrape a member that has been running for a while"
+        )
+    # A scrape of several members lists each peer more than once, and may list all members.
+    is_one_member = peers and all(sum('"+Inf"' in line for line in found) == 1 for found in peers.values())
+    quartiles = {peer: _lower_quartile(histogram) for peer, histogram in trips.items()}
+    notes = [note.removesuffix(" (set `maximum`)") for note in notes]
+    return Metrics(Location(file), fsync, quartiles, len(peers) + 1 if is_one_member else None, tuple(notes))
+
+
+def _lower_quartile(histogram: Histogram) -> int:
+    edges, counts = histogram.edges, histogram.counts
+    upper = bisect_left(counts, rank := counts[-1] / 4)
+    share = (rank - counts[upper - 1]) / (counts[upper] - counts[upper - 1])
+    return round(edges[upper - 1] + share * (edges[upper] - edges[upper - 1]))

@@ -1,0 +1,197 @@
+"""The Raft of Consul, Nomad and Vault (or OpenBao), and Vault's lock in Consul, in HCL or JSON."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import PurePath
+
+from leadersim._checking.readers.documents import Document, replicas
+from leadersim._checking.readers.draft import Draft, place, unwritten, value_of
+from leadersim._checking.readers.processes import KEYED, Entry, Process, in_file
+from protocols.lease import consul as lock
+from protocols.raft.hashicorp import CONSUL, NOMAD, VAULT
+
+SPECS = {"consul": CONSUL, "nomad": NOMAD, "vault": VAULT}
+WITHOUT_ELECTION = ("file", "inmem", "s3", "azure", "cassandra", "couchdb", "mssql", "swift")
+OTHER_LOCKS = ("dynamodb", "etcd", "gcs", "mysql", "postgresql", "spanner", "zookeeper")
+"""Vault's storage backends other than Raft and Consul."""
+
+
+_HCL = "{name} = {value}"
+_NO_PRE_VOTE = "raft_prevote_disabled"
+_CHECKED = 'only "raft" and "consul" can be checked'
+_CLIENT = "this agent is not a server; pass the configuration of a server"
+
+
+def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
+    """Yield a draft for each server's configuration."""
+    files = [document for document in documents if document.syntax == "hcl" or _is_json(document)]
+    # Operators take the same in YAML, where a common word such as `server` does not identify it.
+    files += [
+        replace(document, root=node, outer=document.outer + trail)
+        for document in documents
+        for trail in document.trails[_is_json(document) :]
+        if (node := trail[-1][1]).all("storage", "raft") or node.all("performance", "raft_multiplier")
+    ]
+    charts = {
+        document.location.file
+        for document in files
+        if document.outer and document.root.all("storage", "raft")
+    }
+    for document in files:
+        # Vault's chart has a configuration for each mode, and uses that of Raft if it is enabled.
+        if document.location.file not in charts or document.root.all("storage", "raft"):
+            yield from _vault(document, files)
+        if any(block["enabled"] or block["raft_multiplier"] for block in document.root.all("server")):
+            yield _nomad(document)
+    yield from _consul(files, processes)
+
+
+def _last(documents: list[Document], *path: str) -> Entry | None:
+    """Return the last value at a path, as later files override earlier ones."""
+    found = [(document, node) for document in documents for node in document.root.all(*path) if node.text]
+    return Entry(path[-1], found[-1][1], _template(found[-1][0])) if found else None
+
+
+def _is_json(document: Document) -> bool:
+    return document.syntax == "tree" and "".join(document.lines[:100]).lstrip().startswith("{")
+
+
+def _template(document: Document) -> str:
+    return _HCL if document.syntax == "hcl" else '"{name}": {value}' if _is_json(document) else KEYED
+
+
+def _read(draft: Draft, documents: list[Document], *block: str, elsewhere: str = "") -> Draft:
+    spec, draft.program = SPECS[draft.system], draft.system.title()
+    key = "performance_multiplier" if draft.system == "vault" else "raft_multiplier"
+    entry = _last(documents, *block, key)
+    if entry and entry.node.text == "0" and draft.system == "nomad":
+        entry = None
+    if whole := _last(documents, *block):  # text in place of the block
+        elsewhere = f"may be set by the value of {whole.name} (line {place(whole).line}); write the block out"
+    template = _template(documents[0]) if documents else _HCL
+    draft.take(key, entry, unwritten(key, getattr(spec.parameters(), key), "count", template), elsewhere)
+    if draft.system == "consul" and (disabled := _last(documents, _NO_PRE_VOTE)):
+        draft.take(_NO_PRE_VOTE, disabled, unwritten(_NO_PRE_VOTE, False, "flag", template))
+    if (leaves := _last(documents, "leave_on_terminate")) and value_of(leaves, "flag"):
+        draft.notes.append("leave_on_terminate is not simulated: a stopped server stays in the cluster")
+    if misplaced := _last(documents, key):
+        draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
+    draft.cluster = (
+        draft.members,
+        draft.members_at_least,
+        _folder(documents[0]) if documents else draft.location.file,
+    )
+    return draft.validate(lambda **values: spec.check(spec.parameters(**values)))
+
+
+def _folder(document: Document) -> str:
+    """Return what the files of one cluster have in common."""
+    file = document.location.file
+    return file if document.outer else str(PurePath(file).parent)
+
+
+def _vault(document: Document, files: list[Document]) -> Iterator[Draft]:
+    kinds = ("raft", "consul", *OTHER_LOCKS, *WITHOUT_ELECTION)
+    found = [(key, kind) for key in ("ha_storage", "ha_backend", "storage", "backend") for kind in kinds]
+    for key, kind in [path for path in found if document.root.all(*path)][:1]:
+        block = document.root.all(key, kind)[0]
+        draft = Draft("vault", document.label, block.location, "Vault", members=replicas(document.outer))
+        for _, owner in document.outer[:1]:
+            if owner["kind"].text == "Vault" and owner["spec"]["size"]:  # the operator of Bank-Vaults
+                _count(draft, Entry("size", owner["spec"]["size"]))
+        if kind == "raft":
+            draft.members_at_least = 0 if draft.members else len(block.all("retry_join"))
+            yield _read(draft, [document], key, kind)
+        elif kind == "consul":
+            yield _vault_on_consul(draft, document, key, files)
+        elif kind in WITHOUT_ELECTION:
+            yield draft.refuse("disabled", f'{key} "{kind}" has no election; {_CHECKED}')
+        else:
+            yield draft.refuse("unsupported", f'Vault on {key} "{kind}" is not supported yet; {_CHECKED}')
+
+
+def _vault_on_consul(draft: Draft, document: Document, key: str, files: list[Document]) -> Draft:
+    """Read the options of the lock, and the multiplier of Consul's servers if another file has it."""
+    draft.program, draft.variant = "Vault on Consul", "vault"
+    draft.cluster = draft.members, key, _folder(document)
+    usual, template = lock.ConsulLockParameters(), _template(document)
+    for name in ("session_ttl", "lock_wait_time"):
+        entry = _last([document], key, "consul", name)
+        # Vault reads a bare number as seconds, but passes session_ttl on as text, and the lock refuses it.
+        is_bare = name == "lock_wait_time" and entry and entry.node.text.isdigit()
+        draft.take(
+            name, entry, unwritten(name, getattr(usual, name), "s" if is_bare else "duration", template)
+        )
+        if misplaced := _last([document], name):
+            draft.ignore(misplaced, f"it is outside the {key} consul block")
+    if multiplier := _last(files, "performance", "raft_multiplier"):
+        draft.take("raft_multiplier", multiplier, unwritten("raft_multiplier", 0, "count", template))
+    return draft.validate(lambda **values: lock.check(replace(usual, **values)))
+
+
+def _nomad(document: Document) -> Draft:
+    expected, enabled = (_last([document], "server", key) for key in ("bootstrap_expect", "enabled"))
+    draft = Draft("nomad", document.label, document.location, "Nomad")
+    _count(draft, expected)
+    if enabled and enabled.node.text == "false":
+        return draft.refuse("disabled", _CLIENT)
+    return _read(draft, [document], "server")
+
+
+def _consul(files: list[Document], processes: list[Process]) -> Iterator[Draft]:
+    """Yield the servers. Consul merges the files of a folder, so those without `server` apply to all."""
+    paths = ("server",), ("bootstrap_expect",), ("performance", "raft_multiplier"), (_NO_PRE_VOTE,)
+    files = [document for document in files if any(_last([document], *path) for path in paths)]
+    parts = [document for document in files if not _last([document], "server")]
+    for process in processes:
+        if process.runs("consul") or (process.executable == "agent" and "consul" in process.image):
+            yield from _consul_process(process, files)
+    for document in sorted(files, key=parts.__contains__):
+        draft = Draft("consul", document.label, document.location, "Consul")
+        role = _last([document], "server")
+        if role and role.node.text == "false" and not document.used:
+            yield draft.refuse("disabled", _CLIENT)
+        elif not document.used:
+            draft.notes += [] if role else ["the file does not say `server = true`; it is read as a server's"]
+            beside = [d for d in files if d is document or (d in parts and _folder(d) == _folder(document))]
+            yield _consul_server(draft, beside)
+
+
+def _consul_process(process: Process, files: list[Document]) -> Iterator[Draft]:
+    config = process.flag("config-file", "config-dir")
+    mounted = (name for name in process.mounts if re.search(r"\.(json|hcl)$|^config$", name))
+    path = config.node.text if config else next(mounted, "")
+    places = [node.location for node in process.variables.values()]
+    inline = [file for file in files if any(node.location in places for _, node in file.outer[-1:])]
+    is_folder = path and not path.endswith((".json", ".hcl"))  # a file with another name is another agent's
+    beside = [
+        file
+        for file in files
+        if is_folder and _folder(file) in (_folder(process.document), process.location.file)
+    ]
+    documents = process.files(files, path) + inline or beside
+    role, expected = _last(documents, "server"), process.flag("bootstrap-expect")
+    elsewhere = in_file(config or path) if path and not documents else ""
+    if any(flag.name.endswith("-hcl") and "raft_multiplier" in flag.node.text for flag in process.flags):
+        elsewhere = "is set by -hcl; pass that text as a file"
+    is_server = process.flag("server") or expected or (role and role.node.text != "false")
+    if is_server or (elsewhere and not process.image):
+        yield _consul_server(Draft("consul", process.name, process.location), documents, expected, elsewhere)
+
+
+def _consul_server(
+    draft: Draft, documents: list[Document], expected: Entry | None = None, elsewhere: str = ""
+) -> Draft:
+    for document in documents:
+        document.used = True
+    _count(draft, expected or _last(documents, "bootstrap_expect"))
+    return _read(draft, documents, "performance", elsewhere=elsewhere)
+
+
+def _count(draft: Draft, entry: Entry | None) -> None:
+    draft.members = entry.node.count or None if entry else None
+    if entry and entry.node.count is None:
+        draft.uncounted(entry)

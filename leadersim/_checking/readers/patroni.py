@@ -1,0 +1,272 @@
+"""Patroni: `patroni.yml`, `patronictl show-config`, the resources of operators, and Ansible variables.
+
+Sources: `config.py`, `global_config.py` and `watchdog/base.py` of Patroni 4.1; `pkg/cluster/k8sres.go` of
+zalando/postgres-operator and `configure_spilo.py` of its image; `internal/patroni/config.go` of
+CrunchyData/postgres-operator.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Any
+
+from leadersim._checking.election import Setting
+from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, dotted, printable, replicas
+from leadersim._checking.readers.draft import Draft, is_placeholder
+from leadersim._checking.readers.processes import KEYED, Entry, Process
+from protocols.api import SECOND
+
+_BOOLEAN = ("false", "true")
+DEFAULTS = {setting.name: replace(setting, template=KEYED) for setting in (
+    Setting("ttl", 30 * SECOND, "s", "default"),
+    Setting("loop_wait", 10 * SECOND, "s", "default"),
+    Setting("retry_timeout", 10 * SECOND, "s", "default"),
+    Setting("primary_start_timeout", 300 * SECOND, "s", "default"),
+    Setting("maximum_lag_on_failover", 1 << 20, "count", "default"),
+    Setting("failsafe_mode", 0, "count", "default", words=_BOOLEAN),
+    Setting("synchronous_mode", 0, "count", "default", words=(*_BOOLEAN, "quorum")),
+    Setting("synchronous_mode_strict", 0, "count", "default", words=_BOOLEAN),
+)}  # fmt: skip
+"""The dynamic configuration, which all members share."""
+WATCHDOG = Setting(
+    "watchdog.mode", 1, "count", "default", template=KEYED, words=("off", "automatic", "required")
+)
+STORES = ("consul", "etcd", "etcd3", "exhibitor", "kubernetes", "raft", "zookeeper")
+"""The sections that choose a DCS. Of several, Patroni takes the first in this order."""
+
+_TIMERS = ("ttl", "loop_wait", "retry_timeout")
+_WORDS = dict.fromkeys(("on", "true", "yes", "1"), 1) | dict.fromkeys(("off", "false", "no", "0"), 0)
+_WATCHDOG_WORDS = {"auto": 1, "automatic": 1, "require": 2, "required": 2}
+_GUESSES = {key: replace(usual, origin="guessed") for key, usual in DEFAULTS.items()}
+_STANDBY = Node(keys={"host": Node("primary")})
+_SHOW_CONFIG = "pass the output of `patronictl show-config`"
+
+
+def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
+    """Yield a draft for each member's file and each cluster. The variant is the section of the DCS."""
+    forms = [found for document in documents for found in _forms(document)]
+    scopes = {trail[-1][1]["scope"].text for form, _, trail in forms if form == "member"}
+    shown = [document for form, document, trail in forms if form == "dynamic" and len(trail) == 1]
+    # The output of `patronictl show-config` completes the files of its cluster, if it is clear which that is.
+    live = None
+    if len(shown) == len(scopes) == 1:
+        shown[0].used, live = True, shown[0].root
+    variables = {name for process in processes for name in process.variables if name.startswith("PATRONI_")}
+    store = next((name for name in STORES if any(f"PATRONI_{name.upper()}_" in v for v in variables)), "")
+    for form, document, trail in forms:
+        node = trail[-1][1]
+        name = printable(node["metadata"]["name"].text) or document.label or dotted(trail)
+        draft = Draft("patroni", name, node.location, "Patroni", store, replicas(document.outer + trail))
+        if form == "member":
+            yield _of_member(draft, node, live, _strictly(draft, document) if len(trail) == 1 else {})
+        elif form != "dynamic":
+            yield {"zalando": _of_zalando, "crunchy": _of_crunchy, "ansible": _of_ansible}[form](draft, node)
+        elif node is not live:
+            _watchdog(draft, Node(), is_known=False)
+            yield _completed(draft, node, _entries(node), DEFAULTS if len(trail) == 1 else _GUESSES)
+    for process in processes if not forms else ():
+        if process.runs(r"patroni|spilo.*") or process.variables.keys() & {"PATRONI_SCOPE", "PATRONI_NAME"}:
+            draft = Draft("patroni", process.name, process.location, "Patroni", cluster=process.location.file)
+            yield draft.refuse("unresolved", f"Patroni's timers are not in this file; {_SHOW_CONFIG}")
+
+
+def _forms(document: Document) -> Iterator[tuple[str, Document, Trail]]:
+    """Yield the outermost mappings that configure Patroni, each with its form."""
+    done: set[Node] = set()
+    for trail in document.trails:
+        if not any(node in done for _, node in trail) and (form := _form(*trail[-1])):
+            done.add(trail[-1][1])
+            yield form, document, trail
+
+
+def _form(key: str, node: Node) -> str:
+    keys, kind = node.keys.keys(), node["kind"].text
+    if kind == "postgresql" or ("numberOfInstances" in node["spec"].keys and node["spec"]["postgresql"]):
+        return "zalando"
+    if kind in ("PostgresCluster", "PerconaPGCluster"):
+        return "crunchy"
+    if "dcs" in node["bootstrap"].keys or (node["restapi"].keys and keys & {"scope", "postgresql"}):
+        return "member"
+    if any(f"patroni_{name}" in keys for name in DEFAULTS):
+        return "ansible"
+    if node["patroni"].keys.keys() & {
+        "leaderLeaseDurationSeconds",
+        "syncPeriodSeconds",
+        "dynamicConfiguration",
+    }:
+        return "crunchy"
+    is_dynamic = keys & {"loop_wait", "maximum_lag_on_failover", "failsafe_mode", "synchronous_mode_strict"}
+    is_named = key in ("", "patroni", "dcs") and (
+        keys >= {"ttl", "retry_timeout"} or "synchronous_mode" in keys
+    )
+    return "dynamic" if is_dynamic or is_named or (key == "patroni" and "ttl" in keys) else ""
+
+
+def _entries(node: Node, prefix: str = "") -> dict[str, Entry]:
+    names = {"primary_start_timeout": "master_start_timeout"}, {name: name for name in DEFAULTS}
+    return {
+        key: Entry(prefix + name, node[prefix + name], KEYED)
+        for spelling in names
+        for key, name in spelling.items()
+        if node[prefix + name]
+    }
+
+
+def _strictly(draft: Draft, document: Document) -> Mapping[str, Any]:
+    """Return a member's file as Patroni parses it, which is less tolerant. A template gives nothing."""
+    from sim.hosted.patroni.config import parse  # imported late: few files need it
+
+    text = "\n" * (document.location.line - 1) + "\n".join(document.lines)
+    if document.outer or re.search(rf"{UNKNOWN}|\{{[{{%]|<%|\$\{{|: \$", text):
+        return {}
+    try:
+        return parse(text)
+    except ValueError as error:
+        draft.refuse("invalid", str(error))
+        return {}
+
+
+def _of_member(draft: Draft, node: Node, live: Node | None, parsed: Mapping[str, Any]) -> Draft:
+    dynamic, scope = node["bootstrap"]["dcs"], node["scope"].text
+    draft.cluster = scope or None
+    draft.name = draft.name or printable(scope).strip(".")
+    draft.variant = next((name for name in STORES if name in node.keys), draft.variant)
+    for misplaced in (node, node["bootstrap"], node["dcs"], node["postgresql"], dynamic["postgresql"]):
+        for entry in _entries(misplaced).values():
+            draft.ignore(entry, "Patroni reads it only directly under bootstrap.dcs")
+    if live is None and dynamic:
+        draft.notes.append(
+            f"bootstrap.dcs counts only when a cluster is created; for a running one, also {_SHOW_CONFIG}"
+        )
+    _watchdog(draft, node["watchdog"]["mode"])
+    return _completed(draft, live or dynamic, _entries(live or dynamic), DEFAULTS, node, parsed.get("tags"))
+
+
+def _of_zalando(draft: Draft, node: Node) -> Draft:
+    spec, lag = node["spec"], replace(DEFAULTS["maximum_lag_on_failover"], value=32 << 20)
+    draft.variant, draft.members = "kubernetes", spec["numberOfInstances"].count
+    written = {name: node for name, node in spec["patroni"].keys.items() if node.text != "0"}
+    postgresql = Node(keys={"parameters": spec["postgresql"]["parameters"]})
+    standby = _STANDBY if spec["standby"] else Node()
+    dynamic = Node(keys=written | {"postgresql": postgresql, "standby_cluster": standby})
+    return _completed(draft, dynamic, _entries(dynamic), DEFAULTS | {lag.name: lag})
+
+
+def _of_crunchy(draft: Draft, node: Node) -> Draft:
+    spec = node["spec"] or node  # the values of the chart are the spec
+    counts = [each["replicas"].count if each["replicas"] else 1 for each in spec["instances"].items]
+    total = sum(filter(None, counts)) or spec["instanceReplicas"].count
+    draft.variant, draft.members = "kubernetes", None if None in counts else total
+    written = dict(spec["patroni"]["dynamicConfiguration"].keys)
+    if spec["standby"]["enabled"].text == "true":
+        written["standby_cluster"] = _STANDBY
+    entries, defaults = _entries(Node(keys=written)), dict(DEFAULTS)
+    for key, name in (("ttl", "leaderLeaseDurationSeconds"), ("loop_wait", "syncPeriodSeconds")):
+        if key in entries:
+            draft.ignore(entries.pop(key), f"the operator overwrites it with {name}")
+            del written[key]
+        entries |= {key: Entry(name, spec["patroni"][name], KEYED)} if spec["patroni"][name] else {}
+        defaults[key] = replace(DEFAULTS[key], name=name)
+    return _completed(draft, Node(keys=written), entries, defaults)
+
+
+def _of_ansible(draft: Draft, node: Node) -> Draft:
+    """Read variables such as `patroni_ttl`. The role is not known, and neither are its defaults."""
+    bare = {key: entry for key, entry in _entries(node).items() if "_mode" in key or "synchronous" in key}
+    store = (node["dcs_type"] or node["patroni_dcs"]).text
+    draft.variant = store if store in STORES and store != "etcd" else ""  # which may mean either API
+    _watchdog(draft, node["patroni_watchdog_mode"], is_known=False, name="patroni_watchdog_mode")
+    entries = bare | _entries(node, "patroni_")
+    defaults = {key: replace(usual, name=f"patroni_{key}") for key, usual in _GUESSES.items()}
+    return _completed(
+        draft, Node(keys={key: entry.node for key, entry in entries.items()}), entries, defaults
+    )
+
+
+def _watchdog(draft: Draft, mode: Node, is_known: bool = True, name: str = WATCHDOG.name) -> None:
+    usual = replace(WATCHDOG, name=name, origin="default" if is_known else "guessed")
+    if mode and not _is_template(mode):
+        draft.choose("watchdog", Entry(name, mode, KEYED), usual, _WATCHDOG_WORDS.get(mode.text.lower(), 0))
+    else:
+        draft.take("watchdog", Entry(name, mode, KEYED) if mode else None, usual)
+
+
+def _is_template(node: Node) -> bool:
+    return is_placeholder(node.saying(node.text.lower() if node.text.isalpha() else node.text))
+
+
+def _completed(
+    draft: Draft,
+    dynamic: Node,
+    entries: dict[str, Entry],
+    defaults: Mapping[str, Setting],
+    member: Node | None = None,
+    tags: Any = None,
+) -> Draft:
+    """Add the settings of the screen. The protocol's own reader then takes the others, or rejects them.
+
+    `tags` replaces those of `member`, whose nodes do not show the quotes that make any tag true.
+    """
+    from sim.hosted.patroni import SPEC  # imported late: few files need it
+
+    if _is_template(dynamic) or any(UNKNOWN in key for key in dynamic.keys):
+        draft.refuse("unresolved", f"the dynamic configuration is not written out; {_SHOW_CONFIG}")
+    if any(_is_template(node) for node in dynamic["standby_cluster"].keys.values()):
+        draft.refuse("unsupported", "a standby cluster is not simulated")
+    if _WORDS.get(dynamic["pause"].text.lower()):
+        draft.refuse(
+            "unsupported", "the cluster is paused, so Patroni never fails over; run `patronictl resume`"
+        )
+    watchdog, draft.settings = draft.settings, {}
+    for key, usual in defaults.items():
+        _setting(draft, key, entries.get(key), usual)
+    draft.settings |= watchdog
+    tree = Node(keys={"ttl": Node("30")} | {key: node for key, node in dynamic.keys.items() if node})
+    if member:
+        bootstrap = replace(member["bootstrap"], keys=member["bootstrap"].keys | {"dcs": dynamic})
+        tree = Node(keys=member.keys | {"bootstrap": bootstrap})
+    assert SPEC.read_config is not None
+    try:
+        content = _plain(tree) | ({"tags": tags} if tags else {})
+        written = dict(SPEC.read_config(content, ("store",))["config"].written)
+    except ValueError as error:
+        return draft.refuse("invalid" if "Patroni rejects" in str(error) else "unsupported", str(error))
+    # The screen has its own words for these two.
+    draft.notes += [line for line in written.pop("notices") if not re.search("API v2|^Patroni ignores", line)]
+    draft.config = json.dumps(
+        {key: value for key, value in written.items() if key not in STORES}, sort_keys=True
+    )
+    if draft.status == "ok":
+        for key, seconds in SPEC.parameters(**{key: draft.values[key] for key in _TIMERS}).timers.items():
+            draft.adjust(key, seconds * SECOND)
+    return draft
+
+
+def _setting(draft: Draft, key: str, entry: Entry | None, usual: Setting) -> None:
+    text = entry.node.text.lower() if entry else ""
+    number = re.fullmatch(r"(\d+)(\.\d*)?", text)
+    if entry is None or _is_template(entry.node):
+        draft.take(key, entry, usual)
+    elif usual.words and (text in _WORDS or text in usual.words):
+        draft.choose(key, entry, usual, _WORDS.get(text, len(_BOOLEAN)))
+    elif number and not usual.words:
+        draft.take(key, entry._replace(node=entry.node.saying(number[1])), usual, may_be_zero=True)
+    elif key not in _TIMERS:
+        draft.settings[key] = usual
+        draft.ignore(entry, "Patroni cannot read its value, and uses the default")
+    elif text.startswith("-") or entry.name != key:  # the protocol's reader reports the others
+        draft.parsed(entry, usual.unit)
+
+
+def _plain(node: Node) -> Any:
+    """Return a node as Patroni's YAML parser would, as far as its settings need. A template is None."""
+    if node.keys or node.items:
+        return {key: _plain(each) for key, each in node.keys.items()} or [*map(_plain, node.items)]
+    if re.fullmatch("[0-9]{1,18}([.][0-9]*)?", node.text):
+        return int(node.text.partition(".")[0])
+    if not node.text or re.search(rf"{UNKNOWN}|[${{]", node.text):
+        return None
+    return bool(_WORDS[word]) if (word := node.text.lower()) in _WORDS else node.text

@@ -1,0 +1,609 @@
+"""The programs that documents start, with their flags and variables, whatever starts them.
+
+That is a pod, a Compose service, a systemd unit, a script, an environment file, or the extra arguments in the
+configuration of an installer. Only variables that the files define are expanded. A file that another refers
+to is never opened: it counts only if the user has named it too.
+"""
+
+from __future__ import annotations
+
+import io
+import re
+import shlex
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from itertools import dropwhile
+from typing import NamedTuple
+
+from leadersim._checking.election import Location
+from leadersim._checking.readers.documents import (
+    UNKNOWN,
+    Budget,
+    Document,
+    Node,
+    Trail,
+    Unreadable,
+    dotted,
+    printable,
+    replicas,
+)
+
+ASSIGNED, KEYED = "{name}={value}", "{name}: {value}"
+QUOTED, LISTED = '{name}: "{value}"', '{{name: {name}, value: "{value}"}}'
+
+_SHELL_VARIABLE = re.compile(r"\$\{(\w+)(?::?[-=?][^{}]*)?\}|\$(\w+)")
+_POD_VARIABLE = re.compile(r"\$\((\w+)\)")
+_WHOLE_VARIABLE = re.compile(rf"\$\{{.*\}}|\$\(?[\w@*]+\)?|{UNKNOWN}\w*")
+_MANY_FLAGS = re.compile(r"(?i)OPTS|ARGS|OPTIONS|FLAGS|PARAMS|EXTRA|[@*]")
+_SWITCH = re.compile(r"-+((enable|disable)-.*|.*(elect|election|pre-vote|-auth|auto-tls)|debug|server|ui)")
+_ASSIGNMENT = re.compile(r"([A-Za-z_]\w*)(\+?)=(.*)", re.DOTALL)
+_STATEMENT = re.compile(r"""(?:"[^"]*"|'[^']*'|\$\([^()]*\)|`[^`]*`|(?<!\S)#.*|\\.|[^;])+|;;""")
+_WRAPPER = re.compile(
+    r"exec|env|ENV|export|local|readonly|sudo|nohup|then|else|do|\$|--|dumb-init|tini|.*go-runner|hyperkube"
+)
+_OPTIONS = re.compile(r"(\w+?)_(?:EXTRA_)?(?:OPTS|ARGS|OPTIONS|FLAGS)")
+_COMPONENTS = {
+    "etcd": ("etcd", "etcd-arg"),
+    "kube-controller-manager": (
+        "controllerManager", "kube-controller", "kube-controller-manager-arg", "kube-controller-arg"
+    ),
+    "kube-scheduler": ("scheduler", "kube-scheduler-arg"),
+}  # fmt: skip
+"""The keys under which kubeadm, Talos, RKE and k3s configure the control plane."""
+
+
+Objects = dict[tuple[str, str], Node]
+"""Kubernetes objects by kind and name."""
+
+
+class Entry(NamedTuple):
+    """A setting as it is written. `is_bare`: a flag without `=`, which is true if it is a switch."""
+
+    name: str
+    node: Node
+    template: str = ASSIGNED
+    is_bare: bool = False
+
+
+@dataclass(slots=True)
+class Process:
+    """One program as it is started.
+
+    Attributes:
+        name: What distinguishes it in its file.
+        document: Where it is.
+        location: Where it begins.
+        executable: Without its folder. It is empty if the image decides.
+        image: The container image, with its tag.
+        flags: In their order.
+        variables: Its environment.
+        replicas: How many of it run, if the file says.
+        mounts: The names of the ConfigMaps and files that it mounts.
+        installer: `kubeadm`, `k3s`, `rke` or `talos`, if that starts it. It is `environment` if only
+            an environment file is known.
+        is_in_script: Whether it is one command of a script, which may be a mere helper.
+        flag_style: The prefix and template of a flag in this file.
+        variable_template: The template of a variable in this file.
+        more_flags: If it may have flags that cannot be seen, where they are, and the fix.
+        more_variables: The same for variables.
+        notes: What makes the values that can be seen uncertain.
+    """
+
+    name: str
+    document: Document
+    location: Location
+    executable: str = ""
+    image: str = ""
+    flags: list[Entry] = field(default_factory=list)
+    variables: dict[str, Node] = field(default_factory=dict)
+    replicas: int | None = None
+    mounts: tuple[str, ...] = ()
+    installer: str = ""
+    is_in_script: bool = False
+    flag_style: tuple[str, str] = ("--", ASSIGNED)
+    variable_template: str = ASSIGNED
+    more_flags: str = ""
+    more_variables: str = ""
+    notes: tuple[str, ...] = ()
+
+    @property
+    def version(self) -> tuple[int, int] | None:
+        """The major and minor version in the tag of the image."""
+        tag = re.search(r":v?(\d{1,4})\.(\d{1,4})", basename(self.image))
+        return (int(tag[1]), int(tag[2])) if tag else None
+
+    def runs(self, program: str) -> bool:
+        """Return whether it is this program, and not another one from the same image."""
+        if self.executable and not self.executable.endswith(".sh"):
+            return bool(re.fullmatch(program, self.executable))
+        return bool(re.fullmatch(program, re.split("[:@]", basename(self.image))[0]))
+
+    def flag(self, *names: str) -> Entry | None:
+        """Return the last of the flags with these names, which is the one that counts."""
+        return next((flag for flag in reversed(self.flags) if flag.name.lstrip("-") in names), None)
+
+    def variable(self, name: str) -> Entry | None:
+        """Return a variable, unless it is empty."""
+        return Entry(name, node, self.variable_template) if (node := self.variables.get(name)) else None
+
+    def files(self, documents: list[Document], path: str = "") -> list[Document]:
+        """Return the documents that it mounts, or else those with the name of this path."""
+        mounted = [found for found in documents if (found.owner or found.name) in self.mounts]
+        return mounted or [found for found in documents if path and found.name == basename(path)]
+
+
+def basename(path: str) -> str:
+    """Return the last part of a path."""
+    return path.rpartition("/")[2]
+
+
+def in_file(path: str | Entry) -> str:
+    """Return the fix for settings in a file that was not named. It never has the value of a variable."""
+    text = path if isinstance(path, str) else path.node.text
+    if isinstance(path, Entry) and path.node.written:
+        pattern = rf"""(?:{re.escape(path.name)}[= ]+|^(?=[^\s=]+$))["']?([^\s"';]+)"""
+        found = set(re.findall(pattern, path.node.written))
+        text = found.pop() if len(found) == 1 else "..."
+    shown = text if printable(re.sub(r"\$[{(]?\w{1,50}[})]?", "-", text)) != "..." else "..."
+    return f"may be set in {shown}; pass that file too, under the same name"
+
+
+def processes(documents: list[Document], errors: dict[str, list[str]]) -> list[Process]:
+    """Return the processes that the documents start. A file that is too complex adds to its `errors`."""
+    roots = [node for document in documents for node in (document.root, *document.root["items"].items)]
+    objects = {(node["kind"].text, node["metadata"]["name"].text): node for node in roots}
+    found: list[Process] = []
+    for document in documents:
+        base, file = Process(document.label, document, document.location), document.location.file
+        try:
+            found += (
+                _of_text(base, documents) if document.syntax == "text" else _of_tree(base, documents, objects)
+            )
+        except Unreadable as error:
+            errors[file].append(str(error))
+        except RecursionError:
+            errors[file].append(f"{file}: its commands are nested too deeply; pass only the innermost")
+    return [process for process in found if not process.document.used]
+
+
+def _of_text(base: Process, documents: list[Document]) -> Iterator[Process]:
+    if any(line.strip() == "[Service]" or line.startswith("ExecStart=") for line in base.document.lines):
+        return _unit(base, documents)
+    if all(line.strip()[:2] in ("--", "") for line in base.document.lines):  # flags alone
+        words = [word for line in _logical_lines(base.document) for word in _words(line)]
+        return iter([_with_flags(base, words)])
+    if (variables := _dotenv(base.document)) is not None:
+        return _environment(replace(base, variables=variables))
+    return _script(base, _logical_lines(base.document), documents, is_file=True)
+
+
+def _of_tree(base: Process, documents: list[Document], objects: Objects) -> Iterator[Process]:
+    # A list of flags alone, or the JSON patch with which Kustomize adds them.
+    listed = [word for item in base.document.root.items for word in (item["value"] or item).each]
+    if any(word.text.startswith("--") for word in listed):
+        yield _with_flags(replace(base), listed)
+    commands = base.document.root.keys
+    if all(node.text for node in commands.values()):  # a Procfile
+        for name, node in commands.items():
+            here = replace(base, name=printable(name), location=node.location)
+            yield from _script(here, iter([node] * bool(re.match(r"\S+ +-", node.text))), documents)
+    done: set[Node] = set()
+    for trail in base.document.trails:
+        if any(node in done for _, node in trail):
+            continue
+        key, node = trail[-1]
+        here = replace(base, location=node.location, variables={})
+        is_service = (
+            len(trail) == 3
+            and trail[1][0] == "services"
+            and (node["image"].text or node["build"] or node["environment"])
+        )
+        if node["containers"].items:
+            yield from _pod(here, trail, documents, objects)
+        elif is_service:
+            yield from _service(replace(here, name=printable(key)), node, documents)
+        elif installer := _installer(trail):
+            yield from _control_plane(replace(here, installer=installer, replicas=replicas(trail)), node)
+        else:
+            yield from _helm_values(here, trail)
+            continue
+        done.add(node)
+
+
+# Commands ---------------------------------------------------------------------------------------
+
+
+def _expanded(
+    node: Node, variables: dict[str, Node], budget: Budget, pattern: re.Pattern[str] = _SHELL_VARIABLE
+) -> Node:
+    result = node.saying(node.text)
+
+    def value(match: re.Match[str]) -> str:
+        found = variables.get(name := match[match.lastindex or 0], Node(match[0]))
+        budget.spend(len(found.text))  # variables that refer to each other grow exponentially
+        result.problem = found.problem or result.problem
+        result.written = node.written or node.text
+        return UNKNOWN + name if found.text == UNKNOWN else found.text  # the name says if it holds flags
+
+    result.text = pattern.sub(value, re.sub(r'("?)\$\{(\w+)\[[@*]\]\}\1', r"${\2}", node.text))
+    return result
+
+
+def _words(node: Node) -> list[Node]:
+    """Split a command into words and the operators between commands. Prose with a lone quote has none."""
+    # The shell starts a comment only at the start of a word, and shlex anywhere.
+    text = re.sub(r"""("[^"]*"|'[^']*')|(?<!\S)#.*""", lambda match: match[1] or "", node.text)
+    text = re.sub(r"\$\(\([^()]*\)\)|\$\([^()]*\)|`[^`]*`", UNKNOWN, text)
+    lexer = shlex.shlex(text, posix=True, punctuation_chars=";&|")
+    lexer.whitespace_split, lexer.commenters = True, ""
+    try:
+        return [node.saying(word) for word in lexer]
+    except ValueError:
+        return []
+
+
+def _logical_lines(source: Document | Node) -> Iterator[Node]:
+    """Yield the lines of a script or unit, without comment lines, and with continued lines joined."""
+    lines = source.lines if isinstance(source, Document) else source.text.split("\n")
+    start, parts = 0, []
+    for index, line in enumerate([*lines, ""]):
+        if not line.lstrip().startswith(("#", ";")):
+            parts.append(line.strip().rstrip("\\"))
+        if parts and not line.rstrip().endswith("\\") and not line.lstrip().startswith(("#", ";")):
+            if isinstance(source, Document):
+                yield Node(
+                    " ".join(parts), source.at(start), source=lines[start : index + 1] * source.has_lines
+                )
+            else:
+                yield source.saying(" ".join(parts))
+            parts = []
+        start = start if parts else index + 1
+
+
+def _script(
+    base: Process, lines: Iterator[Node], documents: list[Document], is_file: bool = False
+) -> Iterator[Process]:
+    """Yield the commands of a shell script. Every assignment is taken to be exported."""
+    base, has_etcd = replace(base, variables=dict(base.variables), is_in_script=True), False
+    for command in _commands(lines, base.variables, base.document.budget):
+        if len(command) > 1 and command[0].text in (".", "source"):
+            _include(base, Entry(command[0].text, command[1]), documents)
+            continue
+        here = replace(base, location=command[0].location if is_file else base.location)
+        for process in _command(replace(here, variables=dict(base.variables)), command, documents):
+            has_etcd |= process.runs("etcd")
+            is_prose = is_file and len(command) > 1 and not process.flags and not process.image
+            yield from [] if is_prose else [process]
+    if is_file and not has_etcd:
+        yield from _environment(base)
+
+
+def _commands(lines: Iterator[Node], variables: dict[str, Node], budget: Budget) -> Iterator[list[Node]]:
+    """Yield the words of each command, and apply the assignments. Those of a branch are unknown after it."""
+    branches: list[set[str]] = []
+    array = ""  # the name of one whose parenthesis is open
+    for statement in (line.saying(text) for line in lines for text in _STATEMENT.findall(line.text)):
+        command, is_chained, chained = list[Node](), False, set[str]()
+        words = _words(_expanded(statement, variables, budget))
+        start = " ".join(word.text for word in words[:2]) + " "
+        if branches and re.match("(else|elif|fi|esac|done|;;) ", start):
+            _forget(branches[-1] if start.startswith(("el", ";")) else branches.pop(), variables)
+        branches += [set()] if re.match("((then|else|do) )?(if|case|for|while|until) ", start) else []
+        for word in [*words, Node(";")]:
+            if word.text and not word.text.strip(";&|"):
+                yield from [command] if command else []
+                command, is_chained = [], True
+            elif array:
+                variables[array].text += f" {word.text.removesuffix(')')}"
+                array *= not word.text.endswith(")")
+            elif not command and (assignment := _ASSIGNMENT.fullmatch(word.text)):
+                name, plus, value = assignment.groups()
+                if value.startswith("("):
+                    array, value = name * (not value.endswith(")")), " " + value.strip("()")
+                variables[name] = word.saying(variables.get(name, Node()).text * len(plus) + value)
+                (chained if is_chained else branches[-1] if branches else set()).add(name)
+            elif word.text.endswith(")") and (not command or command[0].text == "case"):  # its pattern
+                command = []
+            elif command or not _WRAPPER.fullmatch(basename(word.text)):
+                command.append(word)
+        _forget(chained, variables)
+
+
+def _forget(names: set[str], variables: dict[str, Node]) -> None:
+    while names:
+        node = variables[name := names.pop()]
+        problem = f"depends on a condition at line {node.location.line}; write the value out"
+        variables[name] = replace(node, text=UNKNOWN, problem=problem)
+
+
+def _command(base: Process, words: list[Node], documents: list[Document]) -> Iterator[Process]:
+    """Yield the process of a command line, or those of the script or container that it runs."""
+    base.document.budget.spend(100 + len(base.variables) + sum(1 + len(word.text) // 2 for word in words))
+    words = list(dropwhile(lambda word: _WRAPPER.fullmatch(basename(word.text)), words))
+    texts = [word.text for word in words]
+    executable = basename(texts[0]) if texts and not texts[0].startswith("-") else ""
+    option = next((n for n, text in enumerate(texts[:-1]) if re.fullmatch(r"-[a-z]*c[a-z]*", text)), None)
+    if option is not None and re.fullmatch(r"(ba|a|da)?sh|", executable):
+        base.document.budget.spend(2 * len(words[option + 1].text))
+        yield from _script(base, _logical_lines(words[option + 1]), documents)
+    elif executable in ("docker", "podman") and "run" in texts:
+        yield from _container(base, words[texts.index("run") + 1 :], documents)
+    else:
+        yield _with_flags(replace(base, executable=executable), words[bool(executable) :])
+
+
+def _container(base: Process, words: list[Node], documents: list[Document]) -> Iterator[Process]:
+    """Yield the process of `docker run`."""
+    base, rest = replace(base, variables={}, more_variables="", notes=()), iter(words)
+    for word in rest:
+        option, has_value, value = word.text.partition("=")
+        if not option.startswith("-"):
+            yield from _command(replace(base, image=word.text), list(rest), documents)
+        elif not has_value and not re.fullmatch(r"-[ditP]+|--(rm|detach|privileged|init|tty)", option):
+            value = next(rest, word).text
+        if option in ("-e", "--env"):
+            base.variables |= _pairs(Node(items=[word.saying(value)]))
+        elif option == "--env-file":
+            _include(base, Entry(option, word.saying(value)), documents)
+
+
+def _with_flags(process: Process, words: list[Node]) -> Process:
+    process.flags, is_value = [], False
+    for word, following in zip(words, [*words[1:], Node()], strict=False):
+        name, equals, value = word.text.partition("=")
+        if name.startswith("-"):
+            node = word.saying(value if equals else following.text)
+            if not equals:
+                node.problem, node.written = following.problem, following.written
+            process.flags.append(Entry(name, node, process.flag_style[1], is_bare=not equals))
+        elif _WHOLE_VARIABLE.fullmatch(word.text) and (not is_value or _MANY_FLAGS.search(word.text)):
+            fix = process.more_variables or "may be set by a variable; write the flags out"
+            process.more_flags = re.sub("^comes from", "may be set in", word.problem) or fix
+        is_value = name.startswith("-") and not equals and not _SWITCH.fullmatch(name)
+    return process
+
+
+# Environment files and systemd ------------------------------------------------------------------
+
+
+def _dotenv(document: Document) -> dict[str, Node] | None:
+    """Return the variables of an environment file, or None if it has anything else."""
+    from dotenv.parser import parse_stream  # imported late: few files need it
+
+    variables: dict[str, Node] = {}
+    for binding in parse_stream(io.StringIO("\n".join(document.lines))):
+        if binding.error or (binding.key and (binding.value is None or not binding.key.isidentifier())):
+            return None
+        if binding.key:
+            written = binding.original.string
+            blank = written[: len(written) - len(written.lstrip())].count("\n")
+            location = document.at(binding.original.line - 1 + blank)
+            text = re.sub(r"\\+\n", " ", binding.value or "")
+            node = Node(text, location, source=written.strip().split("\n") * document.has_lines)
+            variables[binding.key] = _expanded(node, variables, document.budget)
+    return variables
+
+
+def _environment(base: Process) -> Iterator[Process]:
+    """Yield the programs that variables such as `ETCD_DATA_DIR` or `KUBE_SCHEDULER_OPTS` are meant for."""
+    options: dict[str, list[Node]] = {}
+    for name, node in base.variables.items():
+        if match := _OPTIONS.fullmatch(name):
+            options.setdefault(match[1].lower().replace("_", "-"), []).extend(_words(node))
+        elif re.match("ETCD_(DATA_DIR|LISTEN_|INITIAL_|HEARTBEAT_|ELECTION_|PRE_VOTE)", name):
+            options.setdefault("etcd", [])
+    for executable, words in options.items():
+        yield _with_flags(replace(base, executable=executable, installer="environment"), words)
+
+
+def _include(process: Process, path: Entry, documents: list[Document]) -> None:
+    """Add the variables of an environment file, if the user has named it."""
+    for document in documents:
+        if document.name == basename(path.node.text) and (variables := _dotenv(document)) is not None:
+            process.variables |= variables
+            document.used = True
+            return
+    process.more_variables = process.more_variables or in_file(path)
+    if process.variables:
+        process.notes += (f"other values for the variables {in_file(path)}",)
+
+
+def _unit(base: Process, documents: list[Document]) -> Iterator[Process]:
+    base.variable_template, command, paths = "Environment={name}={value}", Node(), []
+    for line in _logical_lines(base.document):
+        key, _, value = (part.strip() for part in line.text.partition("="))
+        if key == "Environment":
+            base.variables |= _pairs(Node(items=_words(line.saying(value))))
+        elif key == "EnvironmentFile" and value:
+            paths.append(Entry(key, Node(value.lstrip("-"))))
+        elif key == "ExecStart":
+            command = line.saying(value.lstrip("-@+!:"))
+    for path in paths:  # they override Environment, wherever they stand
+        _include(base, path, documents)
+    if command:
+        base.location = command.location
+        yield from _command(base, _words(_expanded(command, base.variables, base.document.budget)), documents)
+    else:  # a drop-in
+        yield from _environment(
+            replace(base, more_flags="may be set in the unit; pass the output of `systemctl cat`")
+        )
+
+
+# Kubernetes, Compose and installers -------------------------------------------------------------
+
+
+def _pairs(node: Node) -> dict[str, Node]:
+    """Return a mapping, a list of `name=value`, or a list of `{name, value}` as a mapping."""
+    pairs = dict(node.keys)
+    for item in [] if node.keys else node.each:
+        name, equals, value = item.text.partition("=")
+        if item.keys:
+            pairs[item["name"].text] = item.saying(UNKNOWN) if item["valueFrom"] else item["value"]
+        else:
+            pairs[name] = item.saying(value if equals else UNKNOWN if name.isupper() else "true")
+    return pairs
+
+
+def _pod(base: Process, trail: Trail, documents: list[Document], objects: Objects) -> Iterator[Process]:
+    spec = trail[-1][1]
+    owner = next((node for _, node in reversed(trail) if node["metadata"]["name"]), Node())
+    metadata = owner["metadata"]
+    if any((by["kind"].text, by["name"].text) in objects for by in metadata["ownerReferences"].items):
+        return  # a copy of its owner's template
+    volumes = {volume["name"].text: volume["configMap"]["name"].text for volume in spec["volumes"].items}
+    for container in spec["containers"].items:
+        names = metadata["namespace"], metadata["generateName"] or metadata["name"], container["name"]
+        process = replace(base, location=container.location, image=container["image"].text, variables={})
+        process.name = "/".join(dict.fromkeys(printable(name.text.rstrip("-")) for name in names if name))
+        process.variable_template, process.replicas = LISTED, owner["spec"]["replicas"].count
+        is_whole = owner["kind"].text in ("Deployment", "StatefulSet") and process.image  # and not a patch
+        if is_whole and not owner["spec"]["replicas"]:
+            process.replicas = 1
+        mounts = (volumes.get(mount["name"].text) for mount in container["volumeMounts"].items)
+        process.mounts = tuple(filter(None, mounts))
+        _pod_variables(process, container, objects)
+        command = container["command"].each or [Node("-")]
+        words = [
+            _expanded(word, process.variables, base.document.budget, _POD_VARIABLE)
+            for word in command + container["args"].each
+        ]
+        if not container["command"] and words[1:] and re.search(r"/|^(etcd|kube-.*|sh|bash)$", words[1].text):
+            words = words[1:]
+        yield from _command(process, words, documents)
+
+
+def _pod_variables(process: Process, container: Node, objects: Objects) -> None:
+    def referenced(source: Node, suffix: str) -> tuple[dict[str, Node] | None, str]:
+        """Return the data of the ConfigMap or Secret, and the fix if a value is not there."""
+        if name := source[f"configMap{suffix}"]["name"].text:
+            found = objects.get(("ConfigMap", name))
+            return found["data"].keys if found else None, f"the ConfigMap {printable(name)}; pass that too"
+        if name := source[f"secret{suffix}"]["name"].text:
+            where, found = (
+                f"the Secret {printable(name)}, which is not read; write it out",
+                objects.get(("Secret", name)),
+            )
+            hidden = Node(UNKNOWN, source.location, problem=f"comes from {where}")
+            return dict.fromkeys(
+                found["data"].keys | found["stringData"].keys, hidden
+            ) if found else None, where
+        return None, "a field of the pod; write it out"
+
+    for source in container["envFrom"].items:
+        data, where = referenced(source, "Ref")
+        process.document.budget.spend(len(data or ()) + 1)
+        process.variables |= {source["prefix"].text + key: node for key, node in (data or {}).items()}
+        if data is None:
+            process.more_variables = f"may be set in {where}"
+    for variable in container["env"].items:
+        node = _expanded(variable["value"], process.variables, process.document.budget, _POD_VARIABLE)
+        if source := variable["valueFrom"]:
+            data, where = referenced(source, "KeyRef")
+            key = (source["configMapKeyRef"] or source["secretKeyRef"])["key"].text
+            node = (data or {}).get(key, Node(UNKNOWN, source.location, problem=f"comes from {where}"))
+        process.variables[variable["name"].text] = node
+
+
+def _service(process: Process, service: Node, documents: list[Document]) -> Iterator[Process]:
+    def interpolated(node: Node) -> Node:
+        """Compose takes `$NAME` from the caller's environment, and leaves `$$NAME` to the container."""
+        pattern = r"\$(?:(\$)|\{(\w*+)[^{}]*\}|(\w+))"
+        text = re.sub(pattern, lambda match: match[1] or UNKNOWN + (match[2] or match[3] or ""), node.text)
+        problem = "depends on a variable; pass the output of `docker compose config`"
+        return replace(node, text=text, problem=problem if "$" in node.text else "")
+
+    def words(node: Node) -> list[Node]:
+        return list(map(interpolated, node.items)) or _words(
+            interpolated(node.saying(node.text.replace("\\\n", "")))
+        )
+
+    process.image, process.variables = service["image"].text, {}
+    process.replicas = service["deploy"]["replicas"].count
+    volumes = (volume.text or volume["target"].text for volume in service["volumes"].items)
+    process.mounts = tuple(
+        basename(path) for volume in volumes for path in volume.split(":")[:2] if basename(path)
+    )
+    process.variable_template = KEYED if service["environment"].keys else ASSIGNED
+    for file in service["env_file"].each:
+        _include(process, Entry("env_file", file["path"] or file), documents)
+    if service["extends"]:
+        process.more_flags = "may be set in the extended service; pass the output of `docker compose config`"
+    for name, node in _pairs(service["environment"]).items():
+        line = process.document.lines[node.location.line - process.document.location.line :][:1]
+        is_null = not node and not re.search("''|\"\"", "".join(line))  # it is taken from the caller
+        process.variables[name] = node.saying(UNKNOWN) if is_null else interpolated(node)
+    yield from _command(process, words(service["entrypoint"]) + words(service["command"]), documents)
+
+
+def _installer(trail: Trail) -> str:
+    """Return the installer whose control plane this mapping configures, if any."""
+    (key, node), root = trail[-1], trail[0][1]
+    if node["kind"].text == "ClusterConfiguration" or key == "clusterConfiguration":
+        return "kubeadm"
+    if (
+        len(trail) == 2
+        and key == "cluster"
+        and (node["etcd"] or node["controllerManager"] or node["scheduler"]["extraArgs"])
+    ):
+        return "talos"
+    if key == "services" and not node.keys.keys().isdisjoint(("kube-api", "kube-controller", "kubelet")):
+        return "rke"
+    if key == "services" and node["etcd"] and (root["nodes"] or node["etcd"]["extra_args"]):
+        return "rke"
+    is_k3s = any(
+        re.fullmatch(r"(etcd|kube-[a-z-]+|kubelet)-arg\+?|cluster-init|tls-san", name) for name in node.keys
+    )
+    return "k3s" if is_k3s else ""
+
+
+def _control_plane(base: Process, node: Node) -> Iterator[Process]:
+    has_lists = "v1beta4" in node["apiVersion"].text or any(
+        block["extraArgs"].items for block in node.keys.values()
+    )
+    base.flag_style = ("", ASSIGNED if base.installer == "k3s" else LISTED if has_lists else QUOTED)
+    for executable, names in _COMPONENTS.items():
+        block = next(filter(None, (node[name + plus] for name in names for plus in ("", "+"))), Node())
+        process = replace(base, name=executable, executable=executable, location=(block or node).location)
+        block = block["local"] or block
+        process.image = f":{block['imageTag'].text}" if block["imageTag"] else block["image"].text
+        process.variables = _pairs(block["extraEnvs"] or block["extra_env"])
+        process.variable_template = LISTED if block["extraEnvs"] else ASSIGNED
+        if base.installer != "k3s" and not (block["external"] or block["external_urls"]):
+            yield _with_arguments(process, block["extraArgs"] or block["extra_args"])
+        elif base.installer == "k3s" and (
+            block or executable != "etcd" or node["cluster-init"]
+        ):  # else SQLite
+            yield _with_arguments(process, block)
+
+
+def _helm_values(process: Process, trail: Trail) -> Iterator[Process]:
+    """Yield the program whose flags or variables are in this mapping."""
+    node = trail[-1][1]
+    arguments, variables = (
+        node["extraArgs"] or node["args"],
+        node["extraEnvVars"] or node["extraEnv"] or node["env"],
+    )
+    if arguments or variables:
+        process.name, process.replicas, process.image = dotted(trail), replicas(trail), image_of(node)
+        process.variables, process.variable_template = _pairs(variables), QUOTED if variables.keys else LISTED
+        yield _with_arguments(process, arguments)
+
+
+def image_of(values: Node) -> str:
+    """Return the image in Helm values, which is one string or has parts."""
+    image = values["image"]
+    return image.text or (
+        f"{(image['repository'] or image['name']).text}:{image['tag'].text}" if image else ""
+    )
+
+
+def _with_arguments(process: Process, arguments: Node) -> Process:
+    first = (arguments.each or [arguments])[0]
+    if first.text.startswith("-"):
+        return _with_flags(process, arguments.items or _words(arguments))
+    if arguments:
+        process.flag_style = ("", QUOTED if arguments.keys else LISTED if first.keys else ASSIGNED)
+    process.flags = [Entry(name, node, process.flag_style[1]) for name, node in _pairs(arguments).items()]
+    if any(re.search(rf"{UNKNOWN}|[${{]", flag.name) for flag in process.flags):
+        process.more_flags = "may be set by a template; render it first"
+    return process

@@ -1,0 +1,301 @@
+"""Redis Sentinel: `sentinel.conf` with `redis.conf`, the commands that write them, and the values of charts.
+
+Sources: `sentinel.c` and `config.c` of Redis 7.0. The defaults of each chart, image and operator are those of
+the project that `DISTRIBUTIONS` names. Valkey's files are the same.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import replace
+
+from leadersim._checking.election import Setting
+from leadersim._checking.readers.documents import RENDER, UNKNOWN, Document, Node, Trail, dotted, printable
+from leadersim._checking.readers.draft import Draft, is_placeholder, place
+from leadersim._checking.readers.processes import KEYED, Entry, Process
+from protocols.api import SECOND
+
+SPACED = "{name} {value}"
+OF_SENTINEL = {
+    "quorum": Setting("quorum", 2, "count", "default"),
+    "down_after_milliseconds": Setting("down-after-milliseconds", 30 * SECOND, "ms", "default"),
+    "failover_timeout": Setting("failover-timeout", 180 * SECOND, "ms", "default"),
+    "parallel_syncs": Setting("parallel-syncs", 1, "count", "default"),
+}
+OF_SERVER = {
+    "min_replicas_to_write": Setting("min-replicas-to-write", 0, "count", "default", template=SPACED),
+    "min_replicas_max_lag": Setting("min-replicas-max-lag", 10 * SECOND, "s", "default", template=SPACED),
+}
+PERSISTENCE = Setting(
+    "appendonly",
+    0,
+    "count",
+    "default",
+    template=SPACED,
+    words=("no", 'no, save ""', "yes", "yes, appendfsync always"),
+)
+"""Its values are in the order of the protocol's: rdb, none, aof-everysec and aof-always."""
+DISTRIBUTIONS = {
+    "bitnami/charts": {"down_after_milliseconds": 60 * SECOND, "persistence": 2},
+    "bitnami/containers": {"down_after_milliseconds": 60 * SECOND},
+    "DandyDeveloper/charts": {
+        "down_after_milliseconds": 10 * SECOND,
+        "parallel_syncs": 5,
+        "min_replicas_to_write": 1,
+        "min_replicas_max_lag": 5 * SECOND,
+    },
+    "spotahome/redis-operator": {
+        "down_after_milliseconds": SECOND,
+        "failover_timeout": 3 * SECOND,
+        "parallel_syncs": 2,
+    },
+}
+
+Directives = dict[str, Entry]
+"""The last of each directive, by its name in lower case and with `replica` for `slave`."""
+
+_SENTINEL = re.compile(
+    r"""(?:^|["']|--|\\n)\s*(sentinel +(?:monitor|down-after-milliseconds|failover-timeout|parallel-syncs"""
+    r"|known-(?:sentinel|replica|slave)) )",
+    re.IGNORECASE,
+)
+_END_OF_ARGUMENTS = re.compile(r"""["';>&|\n]|\\n| --""")
+_SERVER = re.compile(r"min-replicas-.*|appendonly|replicaof|masterauth|dbfilename|maxmemory.*|repl-\w+-?\w*")
+_NOT_SIMULATED = {"replica-priority": "100", "repl-timeout": "60", "repl-ping-replica-period": "10"}
+
+
+def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
+    """Yield a draft for each master that a sentinel monitors. Its members are the sentinels."""
+    statements = {document: list(_statements(document)) for document in documents}
+    files = {
+        document: found
+        for document in documents
+        if document.syntax == "text"
+        and not statements[document]
+        and any(map(_SERVER.fullmatch, found := _directives(_lines(document))))
+    }
+    flags = [
+        {_normal(flag.name): flag._replace(template=SPACED) for flag in process.flags}
+        for process in processes
+        if process.runs("(redis|valkey)(-server)?") and not process.flag("sentinel")
+    ]
+    drafts: list[Draft] = []
+    for document, lines in statements.items():
+        # In a bundle of several installations, each sentinel has the redis.conf of its own ConfigMap.
+        near = [files[d] for d in files if d.owner == document.owner] or [*files.values()]
+        drafts += _of_statements(document, lines, near + flags)
+        drafts += filter(None, (_of_values(document, trail, files) for trail in document.trails))
+    sentinels = [p for p in processes if p.runs("(redis|valkey)-sentinel") or p.flag("sentinel")]
+    running = sum(p.replicas or 1 for p in sentinels if p.image)
+    for process in sentinels if not drafts else ():
+        drafts.append(_of_container(process, [*files.values(), *flags]))
+    for draft in drafts:
+        draft.members = draft.members or (running if running > 1 else None)  # one service may be scaled
+    for document, directives in files.items():
+        document.used = document.used or bool(drafts)
+        if not drafts and (not document.outer or "min-replicas-to-write" in directives):
+            draft = Draft("sentinel", document.label, document.location, "Redis", cluster="redis.conf")
+            drafts.append(draft.refuse("unresolved", "Redis elects no master itself; pass sentinel.conf too"))
+    return iter(drafts)
+
+
+def _normal(name: str) -> str:
+    return name.lstrip("-").lower().replace("slave", "replica")
+
+
+def _lines(document: Document) -> Iterator[Node]:
+    return (Node(line.strip(), document.at(index)) for index, line in enumerate(document.lines))
+
+
+def _words(line: Node) -> list[Node]:
+    with suppress(ValueError):  # an unbalanced quote
+        return [line.saying(word) for word in shlex.split(line.text[:1000])]
+    return []
+
+
+def _directives(lines: Iterable[Node]) -> Directives:
+    split = (_words(line) for line in lines if re.match(r"[A-Za-z-]+\s", line.text))
+    return {
+        _normal(words[0].text): Entry(words[0].text.lower(), words[1], SPACED) for words in split if words[1:]
+    }
+
+
+def _statements(document: Document) -> Iterator[list[Node]]:
+    """Yield the words after `sentinel` of each directive, in a file or in a command that writes one."""
+    texts = list(_lines(document)) if document.syntax == "text" else []
+    for trail in document.trails:
+        words = [word for key in ("entrypoint", "command", "args") for word in trail[-1][1][key].each]
+        for word in words if any(word.source for word in words) else ():
+            lines = word.source[word.source[0].rstrip()[-1:] in "|>-" :] if word.source else [word.text]
+            first = word.location.line + len(word.source or lines) - len(lines)
+            texts += [
+                Node(text.strip(), replace(word.location, line=first + n)) for n, text in enumerate(lines)
+            ]
+        if words and not any(word.source for word in words):
+            texts.append(words[0].saying(" ".join(word.text for word in words)))
+    for line in texts:
+        for match in () if line.text.startswith("#") else _SENTINEL.finditer(line.text):
+            rest = line.text[match.start(1) :]
+            is_whole_line = match.start(1) == 0 and document.syntax == "text"
+            rest = re.sub(r"\$+\([^()]*\)", UNKNOWN, rest)
+            if (words := _words(line.saying(rest if is_whole_line else _END_OF_ARGUMENTS.split(rest)[0])))[
+                2:
+            ]:
+                yield words[1:]
+
+
+def _of_statements(
+    document: Document, statements: list[list[Node]], servers: list[Directives]
+) -> Iterator[Draft]:
+    masters: dict[str, list[list[Node]]] = {}
+    for words in statements:
+        masters.setdefault(words[1].text, []).append(words)
+    is_monitored = any(words[0].text.lower() == "monitor" for words in statements)
+    for master, lines in masters.items():
+        name = printable(master).strip(".")
+        draft = Draft("sentinel", name, lines[0][0].location, "Sentinel", cluster=(document.owner, master))
+        entries, known = dict[str, Entry](), {"known-sentinel": set[str](), "known-replica": set[str]()}
+        for option, _, *arguments in lines:
+            word, where = _normal(option.text), f"line {option.location.line}"
+            if word in known:
+                known[word].add(" ".join(argument.text for argument in arguments[:2]))
+            elif len(arguments) != (3 if word == "monitor" else 1) and not any(
+                map(is_placeholder, arguments)
+            ):
+                why = "it has the wrong number of arguments, and a comment needs a line of its own"
+                draft.refuse(
+                    "invalid",
+                    f'Sentinel rejects {where} ("Unrecognized sentinel configuration statement"): {why}',
+                )
+            elif arguments:
+                key = "quorum" if word == "monitor" else word.replace("-", "_")
+                entries[key] = Entry(word, arguments[-1])
+        if (
+            "quorum" not in entries
+            and is_monitored
+            and not any(map(is_placeholder, (w[1] for w in statements)))
+        ):
+            why = "No such master with specified name"
+            draft.refuse(
+                "invalid", f'Sentinel rejects line {draft.location.line} ("{why}"); add `sentinel monitor`'
+            )
+        elif "quorum" not in entries:
+            draft.refuse("unresolved", "there is no `sentinel monitor`; pass the file of a running sentinel")
+        elif any(line.strip() == UNKNOWN for line in document.lines) and len(entries) < 3:
+            draft.refuse("unresolved", f"the timers may be set by a template; {RENDER}")
+        draft.members = len(known["known-sentinel"]) + 1 if known["known-sentinel"] else None
+        draft.replicas = len(known["known-replica"]) or None
+        names = {key: f"sentinel {usual.name} {name or 'NAME'}" for key, usual in OF_SENTINEL.items()}
+        yield _read(draft, entries, names | {"quorum": "quorum"}, SPACED, servers)
+
+
+def _of_values(document: Document, trail: Trail, files: Mapping[Document, Directives]) -> Draft | None:
+    """Read the values of a chart, or the resource of an operator, from the mapping that has `sentinel`."""
+    node = trail[-1][1]
+    sentinel, redis = node["sentinel"], node["redis"]
+    draft = Draft(
+        "sentinel",
+        printable(trail[0][1]["metadata"]["name"].text) or dotted(trail),
+        sentinel.location,
+        "Sentinel",
+    )
+    inner = [found for d, found in files.items() if any(each is node for _, each in d.outer)]
+    inner = [{key: entry for found in inner for key, entry in found.items()}] * bool(inner)
+    names = {key: usual.name for key, usual in OF_SENTINEL.items()}
+    if trail[0][1]["kind"].text == "RedisFailover" and trail[-1][0] == "spec":
+        draft.location, draft.members = node.location, sentinel["replicas"].count or 3
+        draft.replicas = (redis["replicas"].count or 3) - 1
+        written = _directives(sentinel["customConfig"].items)
+        entries = {key: written[name] for key, name in names.items() if name in written}
+        defaults = DISTRIBUTIONS["spotahome/redis-operator"] | {"quorum": draft.members // 2 + 1}
+        if not sentinel["customConfig"]:  # the operator then supplies its own
+            defaults |= {"down_after_milliseconds": 5 * SECOND, "failover_timeout": 10 * SECOND}
+        return _read(draft, entries, names, SPACED, [_directives(redis["customConfig"].items)], defaults)
+    if sentinel["enabled"].text == "false" or sentinel["customConfig"].text:
+        return None
+    if sentinel["config"].keys.keys() & set(names.values()) or (sentinel["quorum"] and redis["config"].keys):
+        source, servers, defaults = (
+            sentinel["config"],
+            node["replicas"],
+            DISTRIBUTIONS["DandyDeveloper/charts"],
+        )
+        inner = inner or [
+            {_normal(name): Entry(name, value, KEYED) for name, value in redis["config"].keys.items()}
+        ]
+    elif sentinel.keys.keys() & {"downAfterMilliseconds", "failoverTimeout", "masterSet", "primarySet"} or (
+        sentinel["enabled"].text == "true" and (sentinel["quorum"] or node["architecture"] or node["replica"])
+    ):
+        names = {key: re.sub("-(.)", lambda match: match[1].upper(), name) for key, name in names.items()}
+        source, servers, defaults = sentinel, node["replica"]["replicaCount"], DISTRIBUTIONS["bitnami/charts"]
+        # Values for `commonConfiguration` replace the chart's own, which turn the append-only file on.
+        defaults = defaults | {"persistence": 0} if node["commonConfiguration"] else defaults
+    else:
+        return None
+    draft.members = servers.count if servers else 3  # each pod has a server and a sentinel
+    draft.replicas = draft.members and draft.members - 1
+    written_nodes = {key: (sentinel if key == "quorum" else source)[name] for key, name in names.items()}
+    entries = {key: Entry(names[key], value) for key, value in written_nodes.items() if value}
+    return _read(draft, entries, names, KEYED, inner or [{}], defaults)
+
+
+def _of_container(process: Process, servers: list[Directives]) -> Draft:
+    draft = Draft("sentinel", process.name, process.location, "Sentinel", cluster=process.location.file)
+    if not re.search(r"bitnami\w*/redis-sentinel", process.image) or "sentinel.conf" in process.mounts:
+        return draft.refuse(
+            "unresolved", "the sentinel's settings are not in this file; pass sentinel.conf too"
+        )
+    names = {key: f"REDIS_SENTINEL_{key.upper()}" for key in OF_SENTINEL}
+    entries = {key: entry for key, name in names.items() if (entry := process.variable(name))}
+    if process.more_variables and len(entries) < 3:
+        draft.refuse("unresolved", f"the timers {process.more_variables}")
+    return _read(
+        draft, entries, names, process.variable_template, servers, DISTRIBUTIONS["bitnami/containers"]
+    )
+
+
+def _read(
+    draft: Draft,
+    entries: dict[str, Entry],
+    names: Mapping[str, str],
+    template: str,
+    servers: list[Directives],
+    defaults: Mapping[str, int] = {},
+) -> Draft:
+    for key, usual in OF_SENTINEL.items():
+        usual = replace(usual, name=names[key], value=defaults.get(key, usual.value), template=template)
+        entry = entries.get(key)
+        if entry and (number := re.fullmatch(r"(\d+)[a-z]+", entry.node.text)):
+            draft.notes.append(f"Sentinel ignores the unit of {entry.name} (line {place(entry).line})")
+            entry = entry._replace(node=entry.node.saying(number[1]))
+        draft.take(key, entry, usual)
+        if key in draft.settings:
+            draft.settings[key] = replace(draft.settings[key], name=usual.name, template=template)
+    server = {name: entry for found in reversed(servers) for name, entry in found.items()}
+    origin = {} if servers else {"origin": "guessed"}
+    for key, usual in OF_SERVER.items():
+        usual = replace(usual, value=defaults.get(key, usual.value), **origin)  # type: ignore[arg-type]
+        draft.take(key, server.get(usual.name), usual, may_be_zero=True)
+        if len({found[usual.name].node.text for found in servers if usual.name in found}) > 1:
+            draft.notes.append(f"the servers differ in {usual.name}; the first value is simulated for all")
+    _persistence(draft, server, replace(PERSISTENCE, value=defaults.get("persistence", 0), **origin))  # type: ignore[arg-type]
+    for name, stock in _NOT_SIMULATED.items():
+        if name in server and server[name].node.text != stock:
+            draft.notes.append(f"{name} (line {place(server[name]).line}) is simulated as {stock}")
+    if not servers:
+        draft.notes.append("min-replicas-to-write and appendonly are in redis.conf; pass that file too")
+    return draft
+
+
+def _persistence(draft: Draft, server: Directives, usual: Setting) -> None:
+    texts = {name: entry.node.text.lower() for name, entry in server.items()}
+    if texts.get("appendonly") in ("yes", "true"):
+        value = 3 if texts.get("appendfsync") == "always" else 2
+    else:
+        value = int(texts.get("save") == "")
+    if entry := server.get("appendonly") or (server["save"] if value else None):
+        draft.choose("persistence", entry._replace(name=usual.name, template=SPACED), usual, value)
+    else:
+        draft.settings["persistence"] = usual

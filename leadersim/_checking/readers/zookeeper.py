@@ -1,0 +1,173 @@
+"""ZooKeeper: `zoo.cfg`, its dynamic file, and the variables from which container images write them.
+
+Source: `QuorumPeerConfig.java` of ZooKeeper 3.8.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from leadersim._checking.election import Unit
+from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, dotted, printable, replicas
+from leadersim._checking.readers.draft import Draft, unwritten
+from leadersim._checking.readers.processes import ASSIGNED, KEYED, Entry, Process, basename, in_file
+from protocols.api import MS
+from protocols.zookeeper.parameters import ENSEMBLE_PRESETS, ZooKeeperParameters, check
+
+SETTINGS: dict[str, tuple[str, Unit]] = {
+    "tick_time": ("tickTime", "ms"),
+    "init_limit": ("initLimit", "count"),
+    "sync_limit": ("syncLimit", "count"),
+    "min_session_timeout": ("minSessionTimeout", "ms"),
+    "max_session_timeout": ("maxSessionTimeout", "ms"),
+}
+IMAGES = {
+    r"bitnami\w*/zookeeper": (
+        "ZOO_",
+        {"tick_time": 2000 * MS, "init_limit": 10, "sync_limit": 5, "max_session_timeout": 40_000 * MS},
+    ),
+    r"cp-zookeeper": ("ZOOKEEPER_", {"init_limit": 10, "sync_limit": 5}),
+    r"^(docker.io/)?(library/)?zookeeper($|[:@])": (
+        "ZOO_",
+        {"tick_time": 2000 * MS, "init_limit": 5, "sync_limit": 2},
+    ),
+}
+"""The prefix of each image's variables, and the defaults of its entry point.
+
+Sources: Bitnami's `zookeeper-env.sh`, confluentinc/kafka-images 7.9, and 31z4/zookeeper-docker 3.9.
+"""
+
+_PROPERTIES = {key: name for key, (name, _) in SETTINGS.items()}
+_PROPERTY = re.compile(r"\s*([^#!\s=:][^\s=:]*)\s*[=:]?\s*(.*)")
+
+
+def read(documents: list[Document], processes: list[Process]) -> Iterator[Draft]:
+    """Yield a draft for each server's configuration."""
+    files = {document: _properties(document) for document in documents}
+    static = [
+        d
+        for d, found in files.items()
+        if found.keys() & {"tickTime", "initLimit", "syncLimit"} or {"dataDir", "clientPort"} <= found.keys()
+    ]
+    dynamic = [d for d, found in files.items() if d not in static and _servers(found)]
+    for document in static:
+        found, draft = files[document], Draft("zookeeper", document.label, document.location)
+        servers = _servers(found)
+        if path := found.get("dynamicConfigFile"):
+            named = [d for d in dynamic if d.name == basename(path.text)] or dynamic[: len(dynamic) == 1]
+            for other in named[:1]:
+                other.used, found = True, found | files[other]
+            servers = _servers(found) if named else [UNKNOWN]
+            if not named:
+                draft.notes.append(f"the servers are listed in {printable(path.text)}; pass that file too")
+        if any(re.match(r"(group|weight)\.", key) for key in found):
+            draft.refuse("unsupported", "quorums of groups or weights are not simulated; only majorities are")
+        entries = {key: Entry(name, found[name]) for key, (name, _) in SETTINGS.items() if name in found}
+        inserted = [f"{key}=" for key in found if key.startswith((UNKNOWN, "${"))]  # whole lines
+        elsewhere = "may be set by a template; render it first" if inserted else ""
+        yield _read(draft, entries, servers + inserted, _PROPERTIES, ASSIGNED, {}, elsewhere=elsewhere)
+    for document in dynamic:
+        if not document.used:
+            draft = Draft("zookeeper", document.label, document.location, "ZooKeeper")
+            _count(draft, _servers(files[document]))
+            yield draft.refuse("unresolved", "this file lists only the servers; pass zoo.cfg too")
+    for process in processes:
+        if process.runs(r"(cp-|start-)?zookeeper") and not process.files(static):
+            yield _of_container(process)
+    yield from filter(None, (_of_values(trail) for document in documents for trail in document.trails))
+
+
+def _properties(document: Document) -> dict[str, Node]:
+    """Return Java properties. A comment after a value is part of the value."""
+    matches = enumerate(map(_PROPERTY.match, document.lines if document.syntax == "text" else ()))
+    return {match[1]: Node(match[2].strip(), document.at(index)) for index, match in matches if match}
+
+
+def _servers(properties: dict[str, Node]) -> list[str]:
+    return [f"{key}={node.text}" for key, node in properties.items() if re.match(r"server\.[\d$_{%]", key)]
+
+
+def _of_values(trail: Trail) -> Draft | None:
+    """Read the same keys in YAML, as charts and operators take them. Their defaults are not known."""
+    node = trail[-1][1]
+    entries = {key: Entry(name, node[name], KEYED) for key, (name, _) in SETTINGS.items() if node[name].text}
+    if not entries.keys() & {"tick_time", "init_limit", "sync_limit"}:
+        return None
+    draft = Draft("zookeeper", dotted(trail), node.location, members=replicas(trail))
+    return _read(draft, entries, [UNKNOWN], _PROPERTIES, KEYED, ENSEMBLE_PRESETS[0].values(), is_known=False)
+
+
+def _of_container(process: Process) -> Draft:
+    draft = Draft("zookeeper", process.name, process.location)
+    image = next(
+        (found for pattern, found in IMAGES.items() if re.search(pattern, process.image[:500])), None
+    )
+    prefix, defaults = image or ("ZOO_", ENSEMBLE_PRESETS[0].values())
+    names = {key: prefix + key.upper() for key in SETTINGS}
+    entries = {
+        key: entry for key, name in names.items() if (entry := process.flag(key) or process.variable(name))
+    }
+    extra = process.variables.get("ZOO_CFG_EXTRA", Node())
+    for key, name in _PROPERTIES.items():
+        for value in re.findall(rf"\b{name}=(\S+)", extra.text):
+            entries[key] = Entry(name, extra.saying(value))
+    listed = process.variables.get(f"{prefix}SERVERS", Node()).text
+    servers = [word for word in re.split(r"[\s,;]", listed) if word.count(":") > 1]
+    if len(servers) > 1:  # each container may list itself under another address
+        draft.cluster = (process.location.file, len(servers))
+    elif (listed and not servers) or (process.replicas or 0) > 1 or process.flag("servers"):
+        servers, draft.members = [UNKNOWN], process.replicas
+        if not draft.members and (source := process.flag("servers") or process.variable(f"{prefix}SERVERS")):
+            draft.uncounted(source)
+    if "zoo.cfg" in process.mounts or not (image or entries):
+        return draft.refuse("unresolved", f"tickTime {in_file('zoo.cfg')}")
+    template = process.variable_template
+    return _read(draft, entries, servers, names, template, defaults, bool(image), process.more_variables)
+
+
+def _count(draft: Draft, servers: list[str]) -> None:
+    if any(re.search(rf"{UNKNOWN}|[${{%]", server.partition("=")[0]) for server in servers):
+        if servers != [UNKNOWN]:  # a loop of a template
+            draft.uncounted("the `server.N` lines")
+        return
+    observers = sum(":observer" in server.lower() for server in servers)
+    draft.members = max(1, len(servers) - observers)
+    draft.cluster = draft.cluster or (frozenset(servers) if len(servers) > 1 else None)
+    if observers:
+        draft.notes.append(f"observers do not vote and are not simulated; the file lists {observers}")
+    if len(servers) < 2:
+        draft.notes.append(
+            "the file lists no other servers, so this is one server without an election of its own"
+        )
+
+
+def _read(
+    draft: Draft,
+    entries: dict[str, Entry],
+    servers: list[str],
+    names: dict[str, str],
+    template: str,
+    defaults: dict[str, int],
+    is_known: bool = True,
+    elsewhere: str = "",
+) -> Draft:
+    draft.program = "ZooKeeper"
+    _count(draft, servers)
+    for key, (_, unit) in SETTINGS.items():
+        entry = entries.get(key)
+        stock = ZooKeeperParameters(**draft.values)
+        value = defaults.get(key) or getattr(stock, key) or stock.session_bounds[key.startswith("max")]
+        is_missing = unit == "count" and key not in defaults and not entry  # the limits have no default
+        if is_missing and len(servers) > 1:
+            draft.refuse("invalid", f"an ensemble needs {names[key]}; add it")
+        if entry and entry.node.text == "-1" and "session" in key:
+            entry = None
+        draft.take(
+            key, entry, unwritten(names[key], value, unit, template, is_known and not is_missing), elsewhere
+        )
+    if draft.status == "ok":
+        for problem in check(ZooKeeperParameters(**draft.values)):
+            if "session_timeout" not in problem:  # a limit of the model, and not of ZooKeeper
+                draft.refuse("unsupported", f"{names['tick_time']} is too short to be simulated; raise it")
+    return draft.validate(lambda **values: check(ZooKeeperParameters(**values)))

@@ -1,0 +1,16 @@
+"""The systems that `check` can simulate, by the name that their reader gives them."""
+
+from leadersim._checking.systems.base import System
+from leadersim._checking.systems.etcd import Etcd
+from leadersim._checking.systems.hashicorp import Consul, Nomad, Vault, VaultOnConsul
+from leadersim._checking.systems.kubernetes import IngressNginx, Kubernetes
+from leadersim._checking.systems.patroni import Patroni
+from leadersim._checking.systems.sentinel import Sentinel
+from leadersim._checking.systems.zookeeper import ZooKeeper
+
+SYSTEMS: dict[str, type[System]] = {
+    system.__name__.lower(): system
+    for system in (Kubernetes, Etcd, ZooKeeper, Consul, Nomad, Vault, Patroni, Sentinel)
+}
+PROGRAMS: dict[str, type[System]] = {"ingress-nginx": IngressNginx, "Vault on Consul": VaultOnConsul}
+"""The programs that differ from the rest of their system."""

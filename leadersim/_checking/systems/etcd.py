@@ -1,0 +1,47 @@
+"""The election among the members of etcd."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from leadersim._checking.systems.base import System, Values
+from protocols.api import MS
+
+
+class Etcd(System):
+    """An etcd cluster."""
+
+    title, protocol = "etcd", "etcd-cluster"
+    timers = ("heartbeat_interval", "election_timeout")
+    concerns = ("disk_stall", "peer_latency")
+
+    @property
+    def timeout_ns(self) -> int:
+        """The election timeout."""
+        return self.values["election_timeout"]
+
+    @property
+    def period_ns(self) -> int:
+        """The heartbeat interval."""
+        return self.values["heartbeat_interval"]
+
+    @property
+    def window_ns(self) -> tuple[int, int]:
+        """One election timeout, which is the period of the leader's check of its quorum."""
+        return self.timeout_ns // 2, 3 * self.timeout_ns // 2
+
+    def retimed(self, timeout_ns: int) -> Values | None:
+        """Keep the heartbeat if ten fit, and round the timeout up to whole heartbeats."""
+        heartbeat_ns = min(self.period_ns, timeout_ns // 10 // MS * MS)
+        return {
+            "heartbeat_interval": heartbeat_ns,
+            "election_timeout": timeout_ns + -timeout_ns % heartbeat_ns,
+        }
+
+    def assumptions(self) -> list[str]:
+        """Return the release."""
+        return [f"the behaviour of {self.variant or 'etcd-3.5'}".replace("-", " ")]
+
+    def start(self) -> dict[str, Any]:
+        """Skip the wait for the first election."""
+        return {"faults": [{"at": "0s", "campaign": "n1"}]}

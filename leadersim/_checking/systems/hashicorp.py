@@ -1,0 +1,121 @@
+"""The elections among the servers of Consul, Nomad and Vault, and that of Vault by a lock in Consul."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from leadersim._checking.systems.base import System, Values
+from protocols.api import SECOND
+from protocols.lease.consul import TTL_MIN, TTL_MULTIPLIER
+from protocols.lease.consul_rpc import KEEP_ALIVE_INTERVAL
+
+
+class Consul(System):
+    """The servers of a Consul datacenter."""
+
+    title, protocol, member_noun = "Consul", "consul-cluster", "server"
+    timers = ("raft_multiplier",)
+    concerns = ("pause", "peer_latency")
+    releases = "a release with pre-vote"
+
+    @property
+    def timeout_ns(self) -> int:
+        """The heartbeat timeout."""
+        return int(self.parameters.raft.election_timeout[0])
+
+    @property
+    def period_ns(self) -> int:
+        """The interval at which an idle leader sends its commit index."""
+        return int(self.parameters.raft.heartbeat_interval)
+
+    @property
+    def window_ns(self) -> tuple[int, int]:
+        """Two mean intervals between a follower's checks of its last contact."""
+        return self.timeout_ns // 2, 7 * self.timeout_ns // 2
+
+    def retimed(self, timeout_ns: int) -> Values | None:
+        """Return the multiplier."""
+        return None if timeout_ns % SECOND else {self.timers[0]: timeout_ns // SECOND}
+
+    def assumptions(self) -> list[str]:
+        """Return which releases are simulated, unless the file shows it."""
+        if "raft_prevote_disabled" in self.values:
+            return []
+        return [f"{self.releases} (older ones have no pre-vote, and fail over more slowly)"]
+
+    def start(self) -> dict[str, Any]:
+        """Skip the wait for the first election."""
+        return {"faults": [{"at": "0s", "campaign": "n1"}]}
+
+
+class Nomad(Consul):
+    """The servers of a Nomad region."""
+
+    title, protocol = "Nomad", "nomad-cluster"
+    releases = "release 1.9 or later"
+
+
+class Vault(Consul):
+    """The servers of Vault with integrated storage."""
+
+    title, protocol = "Vault", "vault-cluster"
+    timers = ("performance_multiplier",)
+    releases = "release 1.18 or later"
+
+    def assumptions(self) -> list[str]:
+        """Return the releases, and what the failover time leaves out."""
+        setup = "a new leader serves at once (Vault's own setup as the active node takes longer)"
+        return [*super().assumptions(), setup]
+
+
+class VaultOnConsul(System):
+    """The servers of Vault with Consul storage. The active one holds a lock in three servers of Consul."""
+
+    title, protocol, coordinator, member_noun = "Vault on Consul", "consul-lock", "Consul", "server"
+    timers = ("session_ttl",)
+    concerns = ("pause", "partition")
+    # The holder has no deadline that a clock could stretch, and Consul's own election has its own file.
+    inapplicable = ("clock_drift", "server_dead", "server_killed")
+    slowest_failover = "process_killed"  # a dead machine fails its health check sooner
+    split_brain_advice = "the old active node does not step down until it hears of its loss"
+
+    @property
+    def traits(self) -> set[str]:
+        """A single server has no standby, and is restarted instead."""
+        return {"lease", "ensemble", "standby"} if self.members > 1 else {"lease", "ensemble"}
+
+    @property
+    def timeout_ns(self) -> int:
+        """The time after which a session expires."""
+        return int(self.parameters.session_expires_after)
+
+    @property
+    def horizon_ns(self) -> int:
+        """A session that is no longer renewed gets its full time again from a new leader of Consul."""
+        return self.timeout_ns + 4 * int(self.parameters.raft.election_timeout[0])
+
+    @property
+    def period_ns(self) -> int:
+        """The interval between the heartbeats of Consul's leader."""
+        return int(self.parameters.raft.async_heartbeat_interval)
+
+    @property
+    def window_ns(self) -> tuple[int, int]:
+        """Whole intervals between renewals that cover one between the keep-alives of an agent."""
+        first_ns, renewal_ns = 2 * SECOND, self.values["session_ttl"] // 2
+        return first_ns, first_ns + -(-KEEP_ALIVE_INTERVAL // renewal_ns) * renewal_ns
+
+    def retimed(self, timeout_ns: int) -> Values | None:
+        """Return the TTL, if it is a whole number of seconds that Consul accepts."""
+        ttl_ns = timeout_ns // TTL_MULTIPLIER
+        return None if ttl_ns % SECOND or ttl_ns < TTL_MIN else {"session_ttl": ttl_ns}
+
+    def assumptions(self) -> list[str]:
+        """Return what Vault's file does not say about Consul, and what the failover time leaves out."""
+        multiplier = "" if "raft_multiplier" in self.values else " with raft_multiplier 5 (pass their file)"
+        return [
+            f"3 Consul servers{multiplier}",
+            "a Consul agent on each Vault machine",
+            "Consul's lock-delay of 15 s, for which Vault has no setting",
+            "a new active node serves at once (Vault's own setup takes longer)",
+        ]

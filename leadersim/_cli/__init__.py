@@ -1,0 +1,257 @@
+"""The `leadersim` command. Every outcome maps to an exit code of `leadersim._cli.output.console.Exit`.
+
+To keep --help fast, this module imports only click. The module of a command is imported on first use, and
+the engine, rich and numpy only when the command runs.
+"""
+
+from __future__ import annotations
+
+import errno
+import gc
+import io
+import os
+import signal
+import sys
+from collections.abc import Sequence
+from importlib import import_module
+from typing import NoReturn
+
+import click
+
+from leadersim._cli.output.console import Exit, color_option, discard, guard, say, warn
+from leadersim._cli.output.notices import printing_notices
+from leadersim._cli.suggestions import command_hint, unknown_option_message
+from sim.errors import OUT_OF_MEMORY, BusyLoop, SweepLost, UserError
+
+COMMANDS = {
+    # Help section -> command -> summary. A command is the function of that name in commands/NAME.py.
+    "Measure": {
+        "check": "Check your own configuration: Kubernetes, etcd, ZooKeeper, Consul.",
+        "run": "Run a scenario: failover time, split brain, invariant violations.",
+        "compare": "Compare protocols under the same faults and seeds.",
+        "tune": "Search a grid of settings, such as timeouts, for the best one.",
+        "year": "Estimate downtime and split brain per year from fault rates.",
+    },
+    "Find bugs": {
+        "fuzz": "Inject random faults, and shrink any counterexample.",
+        "explain": "Find the fault that broke a run, and a setting that prevents it.",
+        "play": "Watch a run in the browser and edit its faults.",
+    },
+    "Look up and share": {
+        "show": "Look up examples, protocols, faults, metrics and invariants.",
+        "report": "Export results as HTML, a plot, CSV or a Perfetto trace.",
+        "history": "Check recorded client histories for linearizability.",
+    },
+}
+_NAMES = [name for section in COMMANDS.values() for name in section]
+_DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO)  # when stdout is redirected to a file
+HELP = """\
+Usage: leadersim COMMAND SCENARIO [OPTIONS]
+
+Simulate leader election under faults, deterministically. SCENARIO is a YAML
+file, a directory, or the name of an example.
+
+{commands}
+Common options (all of them: leadersim help COMMAND)
+  --seeds N, --seeds A..B   Run N times (seeds 0 to N-1), or seeds A to B.
+  --seed N                  Replay the run with seed N.
+  --set KEY=VALUE           Override a value of the scenario.
+  --protocol NAME           Use another protocol.
+  -o, --out PATH            Save the results.
+  --json    -v, --verbose    -q, --quiet    --jobs N
+
+Exit codes: 0 passed, 1 failed, 2 invalid input, 3 inconclusive, 4 not finished,
+70 internal error, 130 interrupted. See also --version and --completion SHELL.
+
+Start here:  leadersim check FILE, or leadersim run leader-crash"""
+
+
+class _Commands(click.Group):
+    """A click group that loads the commands in `COMMANDS` lazily."""
+
+    def list_commands(self, ctx: click.Context) -> list[str]:
+        return list(_NAMES)
+
+    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
+        if cmd_name not in _NAMES:
+            return None
+        command: click.Command = getattr(import_module(f"{__name__}.commands.{cmd_name}"), cmd_name)
+        return command
+
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        """Find the command, treat `help [COMMAND]` as --help, and suggest a command for an unknown word."""
+        if args[0] == "help" and not ctx.resilient_parsing:
+            if len(args) == 1 or args[1] == "help" or args[1].startswith("-"):
+                click.echo(ctx.get_help())
+                ctx.exit()
+            args = [args[1], "--help"]
+        word = args[0]
+        if word == "hunt":
+            raise click.UsageError("the command 'hunt' was renamed to 'fuzz', and --worlds to --cases", ctx)
+        if word not in _NAMES and not word.startswith("-"):
+            raise click.UsageError(f"there is no command {word!r}; {command_hint(word, _NAMES)}", ctx)
+        return super().resolve_command(ctx, args)
+
+    def get_help(self, ctx: click.Context) -> str:
+        groups = (
+            "\n".join([title, *(f"  {name:<9} {summary}" for name, summary in group.items()), ""])
+            for title, group in COMMANDS.items()
+        )
+        return HELP.format(commands="\n".join(groups))
+
+
+def _print_completion(context: click.Context, _: click.Parameter, shell: str | None) -> None:
+    if shell is None:
+        return
+    from click.shell_completion import get_completion_class
+
+    completion_class = get_completion_class(shell)
+    assert completion_class is not None  # click has checked the choice
+    click.echo(completion_class(cli, {}, "leadersim", "_LEADERSIM_COMPLETE").source())
+    context.exit()
+
+
+def _print_version(context: click.Context, _: click.Parameter, wanted: bool) -> None:
+    if not wanted:
+        return
+    import platform
+    from importlib.metadata import PackageNotFoundError, version
+
+    def version_of(distribution: str) -> str:
+        try:
+            return f"{distribution} {version(distribution)}"
+        except PackageNotFoundError:
+            return f"{distribution} (not installed)"
+
+    python = f"Python {platform.python_version()}"
+    click.echo(", ".join((version_of("leadersim"), python, version_of("simpy"), version_of("numpy"))))
+    context.exit()
+
+
+@click.group(
+    "leadersim",
+    cls=_Commands,
+    invoke_without_command=True,
+    context_settings={"help_option_names": ["-h", "--help"]},
+)
+@click.option(
+    "--version", is_flag=True, is_eager=True, expose_value=False, callback=_print_version,
+    help="Print the versions of leadersim, Python, simpy and numpy.",
+)  # fmt: skip
+@click.option(
+    "--completion", type=click.Choice(["bash", "zsh", "fish"]), is_eager=True, expose_value=False,
+    callback=_print_completion, help="Print the completion script for this shell.",
+)  # fmt: skip
+@color_option
+@click.pass_context
+def cli(context: click.Context) -> None:
+    """Simulate leader election under faults. The help text is `HELP`, not this docstring."""
+    if context.invoked_subcommand is None:
+        click.echo(context.get_help(), err=True)
+        context.exit(2)
+
+
+# Entry point -----------------------------------------------------------------------------------------
+
+
+def main(arguments: Sequence[str] | None = None) -> NoReturn:
+    """Run the command line and exit the process with its exit code."""
+    gc.set_threshold(200_000, 50, 100)  # imports allocate many objects but leave no garbage
+    for stream in (sys.stdout, sys.stderr):
+        guard(stream)
+    # Start faster: leadersim needs neither BLAS threads nor pydantic plugins.
+    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+    os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "__all__")
+    # CI systems and batch schedulers cancel a job with SIGTERM. Treat it as Ctrl-C, which keeps results.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    code = status(sys.argv[1:] if arguments is None else arguments)
+    gc.freeze()  # skip the final garbage collection
+    sys.exit(code)
+
+
+def status(arguments: Sequence[str]) -> int:
+    """Run the command line and return the exit code."""
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper):
+            stream.reconfigure(errors="replace")  # print "?" for characters that the terminal lacks
+    try:
+        code = _invoke(list(arguments))
+        sys.stdout.flush()
+    except BrokenPipeError:
+        discard(sys.stdout)
+        code = Exit.PASS
+    except KeyboardInterrupt:
+        warn("interrupted")
+        code = Exit.INTERRUPTED
+    except Exception as error:
+        if isinstance(error, OSError) and error.errno in _DISK_ERRORS:
+            discard(sys.stdout)
+            warn(f"cannot write the output: {error.strerror}")
+            code = Exit.BAD_INPUT
+        else:
+            code = report_exception()
+    return int(code)
+
+
+def report_exception(replay: str = "") -> Exit:
+    """Print the current exception on stderr, with the command that reproduces it, and return the exit code.
+
+    An exception that passed through user code, such as a protocol in `mine.py`, fails the run, and its
+    traceback starts at that code. A busy loop also fails the run. Running out of memory counts as invalid
+    input. Anything else is reported as a bug in leadersim.
+    """
+    import traceback
+
+    from leadersim._runner.replay_command import explaining, shortest
+    from leadersim._runner.user_traceback import user_traceback
+
+    error = sys.exception()
+    user_frames = user_traceback(error)
+    code = Exit.FAIL
+    if isinstance(error, BusyLoop):
+        warn(str(error))
+    elif isinstance(error, MemoryError):
+        warn(OUT_OF_MEMORY)
+        return Exit.BAD_INPUT
+    elif user_frames:
+        say(user_frames.text)
+        warn(f"the exception comes from your code, {shortest(user_frames.file)}")
+    else:
+        code = Exit.OUR_BUG
+        traceback.print_exc()
+        warn("this is a bug in leadersim; please report it, with the lines above and the scenario")
+    if replay:
+        say(f"replay: {replay}")
+        if code is Exit.FAIL:
+            say(f"why:    {explaining(replay)}")
+    return code
+
+
+def _invoke(arguments: list[str]) -> int:
+    """Invoke `cli`, bypassing click's `main`, which exits with 1 on an interruption and on a crash."""
+    if "_LEADERSIM_COMPLETE" in os.environ:
+        cli.main(arguments, prog_name="leadersim")  # prints the completions and exits
+    try:
+        with printing_notices(), cli.make_context(cli.name, arguments) as context:
+            return int(cli.invoke(context) or Exit.PASS)
+    except click.exceptions.Exit as exit_request:
+        return exit_request.exit_code
+    except click.Abort:
+        raise KeyboardInterrupt from None
+    except click.ClickException as error:
+        # One line instead of click's usage block.
+        message = (
+            unknown_option_message(error) if isinstance(error, click.NoSuchOption) else error.format_message()
+        )
+        error_context = getattr(error, "ctx", None)
+        hint = "" if error_context is None else f" (see {error_context.command_path} --help)"
+        warn(" ".join(message.split()) + hint)
+    except UserError as error:
+        # Scenario errors get no prefix, because editors and CI expect file:line:column first.
+        (say if hasattr(error, "problems") else warn)(str(error))
+    except SweepLost as lost:
+        warn(str(lost))
+        return Exit.INCOMPLETE
+    return Exit.BAD_INPUT

@@ -1,0 +1,76 @@
+"""The `explain` command: which faults cause a failure, and which settings prevent it."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+
+import click
+
+from analysis.formatting import format_value
+from leadersim._cli.options import Request
+from leadersim._cli.output.console import Exit, color_option, import_matplotlib, json_of, read_seed
+from leadersim._cli.output.progress import Line
+from sim.files import check_writable
+
+
+@click.command()
+@click.argument("scenario")
+@click.option("--seed", type=read_seed, metavar="N", help="Explain the run with seed N.")
+@click.option(
+    "--set", "overrides", metavar="K=V", multiple=True,
+    help="Override a scenario value: --set network.loss=5%. May be repeated.",
+)  # fmt: skip
+@click.option("--protocol", metavar="NAME", help="Use another protocol; mine:SPEC is in mine.py.")
+@click.option("--trust", is_flag=True, help="Allow the scenario to run its own code and to read any file.")
+@click.option(
+    "--out", "-o", metavar="FILE", type=click.Path(path_type=Path),
+    help="Write the explanation as a page (.html), or the shrunk test case as a scenario (.yaml).",
+)  # fmt: skip
+@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@click.option(
+    "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes. Default: one per core."
+)
+@color_option
+def explain(
+    scenario: str,
+    seed: int | None,
+    overrides: tuple[str, ...],
+    protocol: str | None,
+    trust: bool,
+    out: Path | None,
+    as_json: bool,
+    jobs: int | None,
+) -> Exit:
+    """Find the faults that cause a failure, and settings that prevent it.
+
+    \b
+    leadersim explain my.yaml --seed 7
+    leadersim explain my.yaml -o page.html
+
+    The scenario is rerun under several seeds, without each fault and with each candidate setting.
+    """
+    from leadersim._diagnosis import explanation
+
+    protocols = () if protocol is None else (protocol,)
+    request = Request.of(
+        None, None, trust, paths=(scenario,), protocols=protocols, overrides=overrides, vary=()
+    )
+    if out is not None:
+        check_writable(explanation.page_or_scenario(out))
+    with Line(_elapsed, as_json):
+        explained = explanation.explain(
+            scenario, seed=seed, protocol=protocol, overrides=overrides, trusted=request.trusted, jobs=jobs
+        )
+    sys.stdout.write(json_of(explained.as_dict()) if as_json else f"{explained}\n")
+    if explained.failure is None:
+        return Exit.INCONCLUSIVE
+    if out is not None:  # last, so that a full disk does not cost the explanation
+        if out.suffix == ".html":
+            import_matplotlib()
+        explained.write(out)
+    return Exit.PASS
+
+
+def _elapsed(elapsed_s: float) -> str:
+    return f"trying it without each fault, {format_value(round(elapsed_s), 'seconds')}"

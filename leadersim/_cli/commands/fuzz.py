@@ -1,0 +1,136 @@
+"""The `fuzz` command: search for a counterexample, shrink it and save it as a scenario."""
+
+from __future__ import annotations
+
+import re
+import sys
+from pathlib import Path
+
+import click
+
+from analysis.formatting import format_value
+from leadersim._cli.output.console import (
+    Exit,
+    color_option,
+    find_modules_here,
+    json_of,
+    read_duration,
+    read_names,
+    read_seed,
+    warn,
+    worst,
+)
+from leadersim._cli.output.progress import Line
+from sim.errors import UserError, user_places
+
+
+@click.command()
+@click.argument("protocol")
+@click.argument("scenarios", nargs=-1, type=Path, metavar="[SCENARIO]...")
+@click.option(
+    "--corpus", metavar="FOLDER", type=click.Path(path_type=Path),
+    help="Keep counterexamples and useful test cases here, and run them first next time.",
+)  # fmt: skip
+@click.option(
+    "--for", "budget_ns", metavar="TIME", type=read_duration, default="60s", show_default=True,
+    help="CPU time to search for, per process.",
+)  # fmt: skip
+@click.option(
+    "--cases", type=click.IntRange(min=1), metavar="N", help="Run N test cases, with no time limit."
+)
+@click.option("--seed", type=read_seed, metavar="N", default="0", help="Select the sequence of test cases.")
+@click.option("--from", "first", type=read_seed, metavar="CASE", help="Number the test cases from here.")
+@click.option(
+    "--keep",
+    metavar="NAME,NAME",
+    callback=read_names,
+    help="Leave these protocol settings at their defaults.",
+)
+@click.option(
+    "--ignore", metavar="NAME,NAME", callback=read_names, help="Do not report violations of these properties."
+)
+@click.option(
+    "--out",
+    "-o",
+    metavar="FILE",
+    type=click.Path(path_type=Path),
+    help="Write the counterexample here (default: fuzz-PROTOCOL.yaml).",
+)
+@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@click.option("--quiet", "-q", is_flag=True, help="Print only a counterexample.")
+@click.option(
+    "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes (default: one per core)."
+)
+@click.option("--scheduler", metavar="ADDRESS|FILE", help="Run the test cases on this Dask cluster.")
+@color_option
+def fuzz(
+    protocol: str,
+    scenarios: tuple[Path, ...],
+    corpus: Path | None,
+    budget_ns: int,
+    cases: int | None,
+    seed: int,
+    first: int | None,
+    keep: tuple[str, ...],
+    ignore: tuple[str, ...],
+    out: Path | None,
+    as_json: bool,
+    quiet: bool,
+    jobs: int | None,
+    scheduler: str | None,
+) -> Exit:
+    """Search for a bug in a protocol with random faults and settings within its fault model.
+
+    \b
+    leadersim fuzz kubernetes
+    leadersim fuzz mine:SPEC --for 10min --corpus corpus/
+    leadersim fuzz mine:SPEC my-scenarios/
+
+    The SCENARIO files and folders are run first.
+
+    The first counterexample is shrunk and saved as a scenario on which `leadersim run` fails.
+    """
+    from leadersim._fuzzing import FuzzResult, fuzz_target, search_into
+    from leadersim._fuzzing.search import SearchLimits, first_case
+    from leadersim.errors import SweepLost
+    from sim.schema.trust import modules
+
+    find_modules_here(modules([protocol]))
+    target = fuzz_target(protocol, keep, ignore)
+    result = FuzzResult(target, first_case(seed) if first is None else first, corpus, scenarios)
+
+    def progress(elapsed_s: float) -> str:
+        elapsed = format_value(round(elapsed_s), "seconds")
+        return "shrinking a counterexample" if result else f"{result.stats}, {elapsed}"
+
+    stopped, code = "", Exit.PASS
+    try:
+        with Line(progress, quiet):
+            search_into(result, SearchLimits(None if cases else budget_ns / 1e9, cases), jobs, scheduler)
+    except KeyboardInterrupt as interruption:
+        may_hang_elsewhere = ":" in protocol and jobs != 1 and not result
+        stopped, code = _interrupted(interruption, may_hang_elsewhere), Exit.INTERRUPTED
+    except SweepLost as lost:
+        stopped, code = str(lost), Exit.INCOMPLETE
+    if result:
+        if stopped:
+            stopped += " while shrinking: the scenario fails, but is larger than it needs to be"
+        try:
+            result.write(out or f"fuzz-{re.sub('[^a-z0-9]+', '-', protocol.lower())}.yaml")
+        except UserError as error:
+            warn(f"{error}; the scenario is printed instead")
+    if stopped:
+        warn(stopped)
+    if as_json:
+        sys.stdout.write(json_of(result.as_dict() | {"stopped": stopped or None}))
+    elif result or stopped or result.skipped or not quiet:
+        sys.stdout.write(f"{result}\n" + (f"Shrink: {result.command}\n" if result and stopped else ""))
+    return worst((code, Exit.FAIL if result else Exit.PASS))
+
+
+def _interrupted(interruption: KeyboardInterrupt, may_hang_elsewhere: bool) -> str:
+    """Say which of the user's lines were running, because nothing else reveals a loop within one handler."""
+    if places := user_places(interruption):
+        return f"interrupted at {', called from '.join(reversed(places))}"
+    hint = "; if the search hung, interrupt it with --jobs 1 to see which line is running"
+    return "interrupted" + hint * may_hang_elsewhere

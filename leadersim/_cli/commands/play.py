@@ -1,0 +1,93 @@
+"""`leadersim play`: serve a scenario to the browser, where it can be edited and rerun."""
+
+from __future__ import annotations
+
+import secrets
+import webbrowser
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from leadersim._cli.options import Request
+from leadersim._cli.output.console import Exit, color_option, read_names, read_seed, say
+from sim.errors import UserError
+
+if TYPE_CHECKING:
+    from leadersim._play.server import Server
+
+PORT = 8377
+"""The default port. It is fixed so that copied links keep working."""
+
+
+@click.command()
+@click.argument("scenario", required=False, default="#")  # a link that names no example
+@click.option("--seed", type=read_seed, metavar="N", help="Start with this seed.")
+@click.option("--set", "overrides", metavar="K=V", multiple=True, help="Override a value of the scenario.")
+@click.option(
+    "--protocol", "protocols", metavar="NAME", callback=read_names,
+    help="Use another protocol. mine:SPEC loads SPEC from mine.py.",
+)  # fmt: skip
+@click.option("--trust", is_flag=True, help="Allow the scenario to import code and read any file.")
+@click.option(
+    "--port", type=click.IntRange(0, 65535), help=f"Port to listen on. Default: {PORT}, if it is free."
+)
+@click.option("--no-browser", is_flag=True, help="Print the URL without opening a browser.")
+@color_option
+def play(
+    scenario: str,
+    seed: int | None,
+    overrides: tuple[str, ...],
+    protocols: tuple[str, ...],
+    trust: bool,
+    port: int | None,
+    no_browser: bool,
+) -> Exit:
+    """Watch a run in the browser. Move or add faults, or try other protocols.
+
+    \b
+    leadersim play                    start with five nodes and a store
+    leadersim play leader-crash       start with an example or a file
+    leadersim play 'http://...'       open a link that was copied from the page
+
+    The page is served locally, and no data leaves this machine.
+    """
+    from leadersim._play.playground import Playground, example
+    from leadersim._play.server import Server
+
+    file, fragment = example(scenario) if "#" in scenario else (_file(scenario), "")
+    changes = overrides if seed is None else (*overrides, f"seed={seed}")
+    flags: dict[str, Any] = {"paths": (scenario,), "protocols": protocols, "overrides": changes, "vary": ()}
+    trusted = Request.of(None, None, trust, **flags).trusted
+    playground = Playground(file, changes, next(iter(protocols), None), trusted)
+    say(f"{playground.own.name}: {playground.own.description}")  # report scenario errors in the terminal
+    with _listening(partial(Server, playground, secrets.token_urlsafe(16)), port) as server:
+        address = f"{server.address}#{'&'.join(filter(None, (fragment, f'token={server.token}')))}"
+        say(f"{address}\nPress Ctrl-C to stop.")
+        if not no_browser:
+            webbrowser.open(address)
+        with suppress(KeyboardInterrupt):
+            server.serve_forever()
+    return Exit.PASS
+
+
+def _file(scenario: str) -> Path:
+    from sim.scenario import find
+
+    files = find([scenario])
+    if len(files) > 1:
+        raise UserError(f"{scenario}: expected one scenario, found {len(files)}")
+    return files[0]
+
+
+def _listening(serve: Callable[[int], Server], port: int | None) -> Server:
+    """Start a server on `port`. If that is None, use `PORT`, or any free port if `PORT` is taken."""
+    try:
+        return serve(PORT if port is None else port)
+    except OSError as error:
+        if port is not None:
+            raise UserError(f"--port {port}: {error.strerror}") from None
+        return serve(0)

@@ -1,0 +1,164 @@
+"""`leadersim report`: export saved results as an HTML page, a plot, a CSV table or a Perfetto trace."""
+
+from __future__ import annotations
+
+import gc
+import sys
+from collections.abc import Collection, Mapping, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import click
+
+from leadersim._cli.output.console import (
+    Exit,
+    color_option,
+    find_modules_here,
+    import_matplotlib,
+    read_duration,
+    say,
+)
+from sim.errors import LeadersimError, UserError, one_line
+from sim.files import write_atomically, write_text
+
+# Duplicated from `analysis.plots`, so that --help does not import matplotlib. A test keeps them equal.
+KINDS = (
+    "lanes", "cdf", "tail", "phases", "availability", "split-brain", "messages", "heatmap", "forest",
+    "latency",
+)  # fmt: skip
+_FORMULA = r"^(?=[=@]|[+-].*[(|!])"
+PLOT_FORMATS = (".png", ".svg", ".pdf")
+
+
+@click.command()
+@click.argument("results", metavar="RESULT...", nargs=-1, required=True, type=click.Path(path_type=Path))
+@click.option(
+    "--out", "-o", metavar="FILE", default="report.html", show_default=True, type=click.Path(path_type=Path),
+    help="Output file: .html, .png, .svg, .pdf, .csv, or .json for ui.perfetto.dev.",
+)  # fmt: skip
+@click.option(
+    "--kind", metavar="NAME",
+    help=f"The plot: {', '.join(KINDS)}. For .csv, the table: runs, elections, outages ...",
+)  # fmt: skip
+@click.option("--by", metavar="COLUMN", help="Draw a curve or bar per value of this column.")
+@click.option("--metric", metavar="NAME", help="The metric of a heatmap, or the duration for cdf and tail.")
+@click.option("--x", metavar="COLUMN", help="The horizontal axis of a heatmap.")
+@click.option("--y", metavar="COLUMN", help="The vertical axis of a heatmap.")
+@click.option("--from", "from_ns", metavar="TIME", type=read_duration, help="Start time of a .json trace.")
+@click.option("--to", "to_ns", metavar="TIME", type=read_duration, help="End time of a .json trace.")
+@click.option("--trust", is_flag=True, help="Allow a saved scenario to import code, to show its worst run.")
+@color_option
+def report(
+    results: tuple[Path, ...],
+    out: Path,
+    kind: str | None,
+    from_ns: int | None,
+    to_ns: int | None,
+    trust: bool,
+    **draw: Any,
+) -> Exit:
+    """Export saved results as an HTML page, a plot, a CSV table or a Perfetto trace.
+
+    RESULT is a directory written by --out, or a trace file. The extension of -o selects the format.
+
+    \b
+    leadersim run leader-crash --trace full --out out
+    leadersim report out -o report.html   everything, in a self-contained page
+    leadersim report out -o lanes.png     who led when; for many runs, a CDF
+    leadersim report out -o runs.csv      a row per run
+    leadersim report out -o trace.json    for ui.perfetto.dev (messages need
+                                          --trace full)
+    """
+    suffix = out.suffix.lower()
+    given = {"--kind": kind, "--from": from_ns, "--to": to_ns}
+    given |= {f"--{name}": value for name, value in draw.items()}
+    plot_options = {"--kind", *(f"--{name}" for name in draw)}
+    accepted: dict[str, set[str]] = dict.fromkeys(PLOT_FORMATS, plot_options)
+    accepted |= {".csv": {"--kind"}, ".json": {"--from", "--to"}, ".html": set()}
+    if suffix not in accepted:
+        raise UserError(f"-o {out}: expected a name that ends in {', '.join(sorted(accepted))}")
+    for name, value in given.items():
+        if value is not None and name not in accepted[suffix]:
+            raise UserError(f"{name} has no effect on a {suffix} file")
+    try:
+        sources = _read(results, ("noted",) if suffix == ".html" else (), trust)
+        if suffix == ".html":
+            import_matplotlib()
+            from analysis.report import report as page
+
+            write_text(out, page(sources))
+        elif suffix == ".csv":
+            _write_table(sources, out, kind or "runs")
+        elif suffix == ".json":
+            _write_trace(sources, out, from_ns or 0, to_ns)
+        else:
+            _draw(sources, out, kind, draw)
+    except LeadersimError:
+        raise
+    except Exception as error:
+        if sys.flags.dev_mode:  # python -X dev -m leadersim report ...
+            raise
+        raise UserError(
+            f"{results[0]}: its records contradict each other ({type(error).__name__}: {one_line(error)}). "
+            "Unless the files were edited, this is a bug in leadersim; please report it"
+        ) from error
+    say(f"wrote {out}")
+    return Exit.PASS
+
+
+def _write_table(sources: Sequence[Any], out: Path, name: str) -> None:
+    from analysis.measures.columns import TABLES
+    from analysis.tables import distributions, failovers
+    from analysis.tables.per_run import table
+
+    tables = {each: partial(table, name=each) for each in TABLES} | {
+        "failovers": failovers,
+        "distributions": distributions,
+    }
+    if name not in tables:
+        raise UserError(f"--kind {name}: expected one of {', '.join(tables)}")
+    frame = tables[name](sources)
+    column: str
+    for column in frame.select_dtypes("string"):  # escape cells that a spreadsheet would run as formulas
+        frame[column] = frame[column].str.replace(_FORMULA, "'", regex=True)
+    write_text(out, frame.to_csv(index=False, lineterminator="\n"))
+
+
+def _write_trace(sources: Sequence[Any], out: Path, from_ns: int, to_ns: int | None) -> None:
+    from analysis.result import Result
+
+    if to_ns is not None and to_ns < from_ns:
+        raise UserError("--to comes before --from")
+    if len(sources) != 1 or not isinstance(sources[0], Result):
+        raise UserError(f"-o {out}: expected the directory of one run; run one seed with --out")
+    from analysis.report.perfetto import perfetto
+
+    write_text(out, perfetto(sources[0], from_ns, to_ns))
+
+
+def _draw(sources: Sequence[Any], out: Path, kind: str | None, options: Mapping[str, Any]) -> None:
+    from analysis.result import Result
+
+    if kind is not None and kind not in KINDS:
+        raise UserError(f"--kind {kind}: expected one of {', '.join(KINDS)}")
+    is_single_run = len(sources) == 1 and isinstance(sources[0], Result)
+    import_matplotlib()
+    from analysis.plots import draw, save
+
+    plot = draw(
+        kind or ("lanes" if is_single_run else "cdf"), sources[0] if len(sources) == 1 else sources, **options
+    )
+    write_atomically(out, partial(save, plot, kind=out.suffix.lower().removeprefix(".")))
+
+
+def _read(paths: Sequence[Path], leave_out: Collection[str], trusted: bool) -> list[Any]:
+    from leadersim._reporting import read
+    from sim.trace.files import without_collector
+
+    if trusted:
+        find_modules_here()
+    with without_collector():
+        sources = [read(path, leave_out, trusted=trusted) for path in paths]
+    gc.freeze()  # the records live until exit, and scanning them for garbage takes a second
+    return sources

@@ -1,0 +1,142 @@
+"""The options that `run`, `compare` and `tune` share, and the `Request` that holds their values."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import click
+
+from leadersim._cli.output.console import (
+    color_option,
+    find_modules_here,
+    read_names,
+    read_seed,
+    read_seeds_or_count,
+    warn,
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    """The scenarios and options of one command. `seeds` is None if no seed option was given."""
+
+    paths: tuple[str, ...]
+    seeds: range | None = None
+    vary: tuple[str, ...] = ()
+    protocols: tuple[str, ...] = ()
+    overrides: tuple[str, ...] = ()
+    out: Path | None = None
+    jobs: int | None = None
+    scheduler: str | None = None
+    resume: bool = False
+    trusted: bool | Collection[str] = False  # as in `leadersim.load`
+    as_json: bool = False
+    verbose: bool = False
+    quiet: bool = False
+
+    @classmethod
+    def of(
+        cls,
+        seed: int | None,
+        seeds: range | None,
+        trust: bool,
+        safety: bool = False,
+        allow_code: bool = True,
+        **flags: Any,
+    ) -> Request:
+        """Build a request from parsed options. Modules and files that the options name become trusted.
+
+        Args:
+            seed: The value of --seed, which becomes a range of one seed.
+            seeds: The value of --seeds.
+            trust: The value of --trust.
+            safety: Check only the protocol's guarantees, not the scenario's expectations and preconditions.
+            allow_code: False for --dry-run, which refuses --trust and modules before anything is importable.
+            **flags: The other fields.
+        """
+        from sim.schema.trust import modules, words
+
+        if seed is not None and seeds is not None:
+            raise click.UsageError("--seed and --seeds exclude each other", click.get_current_context())
+        if safety:
+            flags["overrides"] = ("preconditions=[]", "expect=safety", *flags["overrides"])
+        named = words([*flags["protocols"], *flags["overrides"], *flags["vary"]])
+        if not allow_code and (trust or modules(named)):
+            raise click.UsageError("--dry-run runs no code, so it takes neither --trust nor a module")
+        find_modules_here(None if trust else modules(named))
+        seeds = seeds if seed is None else range(seed, seed + 1)
+        return cls(seeds=seeds, trusted=trust or named, **flags)
+
+    @property
+    def is_many(self) -> bool:
+        """Whether this is a sweep rather than one run per scenario."""
+        several = max(len(self.seeds or ()), len(self.protocols)) > 1
+        return several or bool(self.vary or self.scheduler or self.resume)
+
+
+def request_options(command: Any) -> Any:
+    """Add the SCENARIO argument and the options of `Request` to a command."""
+    for option in reversed(_OPTIONS):
+        command = option(command)
+    return command
+
+
+_OPTIONS = (
+    click.argument("paths", metavar="SCENARIO...", nargs=-1),
+    click.option(
+        "--seeds", type=read_seeds_or_count, metavar="N|A..B",
+        help="Run N times (seeds 0 to N-1), or once per seed from A to B.",
+    ),
+    click.option("--seed", type=read_seed, metavar="N", help="Run with this seed only."),
+    click.option(
+        "--set", "overrides", metavar="K=V", multiple=True,
+        help="Override a value of the scenario: --set network.loss=5%. May be repeated.",
+    ),
+    click.option(
+        "--vary", metavar="K=V,V", multiple=True,
+        help="Sweep over these values: --vary network.loss=0%,5%. May be repeated.",
+    ),
+    click.option(
+        "--protocol", "protocols", metavar="NAME,NAME", callback=read_names,
+        help="Use another protocol, or several. mine:SPEC loads SPEC from mine.py.",
+    ),
+    click.option(
+        "--out", "-o", metavar="DIR", type=click.Path(path_type=Path), help="Directory for the results."
+    ),
+    click.option("--json", "as_json", is_flag=True, help="Print JSON."),
+    click.option("--verbose", "-v", is_flag=True, help="Print every metric; in a sweep, a line per run."),
+    click.option("--quiet", "-q", is_flag=True, help="Print only the runs that did not pass."),
+    click.option(
+        "--jobs", type=click.IntRange(1, 1000), metavar="N",
+        help="Number of processes. Default: one per core."
+    ),
+    click.option("--scheduler", metavar="ADDRESS|FILE", help="Run the sweep on this Dask cluster."),
+    click.option("--resume", is_flag=True, help="Continue the interrupted sweep in --out."),
+    click.option(
+        "--trust", is_flag=True, help="Allow scenarios to import code and read any file."
+    ),
+    color_option,
+)  # fmt: skip
+
+
+def is_several(paths: tuple[str, ...]) -> bool:
+    """Return whether the paths contain more than one scenario."""
+    from sim.scenario import find
+
+    return len(find(paths)) > 1
+
+
+def say_skipped(skipped: list[str]) -> None:
+    """Print on stderr the first scenario that a protocol could not run, why, and how many more there are."""
+    if skipped:
+        more = f", and {len(skipped) - 1} more" if len(skipped) > 1 else ""
+        warn(f"skipped {skipped[0]}{more}")
+
+
+def need_paths(request: Request) -> None:
+    """Raise a usage error if no scenario was given."""
+    if not request.paths:
+        raise click.UsageError("Missing argument 'SCENARIO...'", click.get_current_context())

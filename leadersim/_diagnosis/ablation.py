@@ -1,0 +1,346 @@
+"""Explains a failure by ablation: which faults are necessary for it, and which settings prevent it.
+
+Every answer comes from simulation. The scenario is rerun, under the same seeds, without each fault, without
+groups of faults, without each fault class, and with each candidate mitigation. No number of runs
+proves that a failure is gone, so each such result comes with the number of runs that did not have it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, replace
+from functools import cache, cached_property, partial
+from itertools import chain, count, islice
+from math import comb, inf
+
+from analysis.confidence import is_rarer
+from leadersim._diagnosis.failure import FailureSignature
+from leadersim._diagnosis.fault_classes import FAULT_CLASSES, FaultClass
+from leadersim._diagnosis.injected import injected_faults, without_injected
+from leadersim._diagnosis.mitigations import Mitigation, mitigations
+from leadersim._diagnosis.occurrences import with_fewer_occurrences
+from leadersim._fuzzing.oracle import EXCEPTION
+from leadersim._fuzzing.shrink import Case, put, shrink
+from leadersim._loading import from_dict
+from leadersim._runner.single import run
+from leadersim._sweeps.pools import Pool
+from sim.engine.run_limits import work_s
+from sim.errors import UserError
+
+FAILURES_WANTED = 12
+"""The search for failing seeds stops when it has found this many."""
+SEEDS_MIN, SEEDS_MAX = 4, 240
+"""The range of the number of seeds. Fewer are tried only if the runs far exceed the budget."""
+RESIDUAL_RATIO = 5
+"""A fault still counts as necessary if, without it, up to one in this many failures remains."""
+CHANCE = 0.02
+"""A variant is run so often that one without effect has no failure with at most this probability."""
+CONFIRMING_FAILURES = 60
+"""If there is time, it is then run until the unchanged scenario would have failed this often.
+
+That rules out, with 95 % confidence, that more than one in 20 of the failures remain.
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class Ablation:
+    """The result of removing one fault, or several together, from the scenario.
+
+    Attributes:
+        faults: Their indexes in `injected_faults`, from 0.
+        failures_without: How many runs still fail.
+        necessary: Whether the failures are gone, or nearly so. Of several faults, at least one is necessary.
+        irrelevant: Whether more than half of the failures remain, and the decrease is not significant. The
+            failure must also persist without all irrelevant faults together.
+        any_is_enough: Whether these are several, and each caused the failure as the scenario's only fault.
+    """
+
+    faults: tuple[int, ...]
+    failures_without: int
+    necessary: bool
+    irrelevant: bool
+    any_is_enough: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Diagnosis:
+    """What causes a failure, and what prevents it.
+
+    Attributes:
+        signature: The failure that is explained.
+        runs: How many seeds were used.
+        failures: How many of them fail with the unchanged scenario.
+        significant: Whether they are so many that a variant without failures is unlikely to be chance.
+        ablations: The result for each single fault, followed by those for groups of faults.
+        fault_classes: Up to two fault classes without which no run failed, with the number of those runs.
+        other_classes: The names of the fault classes whose removal did not prevent the failure.
+        untested_classes: Those left untested, for lack of time or of failures, or after two were found.
+        mitigations: Up to two settings with which no run failed, the cheapest first, with the number of runs.
+        tried: How many candidate mitigations were tried.
+        untried: How many were not.
+        minimal: The shrunk test case.
+    """
+
+    signature: FailureSignature
+    runs: int
+    failures: int
+    significant: bool
+    ablations: tuple[Ablation, ...]
+    fault_classes: dict[FaultClass, int]
+    other_classes: tuple[str, ...]
+    untested_classes: tuple[str, ...]
+    mitigations: dict[Mitigation, int]
+    tried: int
+    untried: int
+    minimal: Case
+
+    @property
+    def necessary(self) -> tuple[Ablation, ...]:
+        """The necessary faults, followed by the groups of which at least one fault is necessary."""
+        return tuple(ablation for ablation in self.ablations if ablation.necessary)
+
+
+def diagnose(
+    case: Case, signature: FailureSignature, budget_s: float = 12.0, pool: Pool | None = None
+) -> Diagnosis:
+    """Explain why a test case fails with the given signature.
+
+    `budget_s` is the approximate effort, in the seconds of `sim.engine.run_limits.work_s`. The seeds of each
+    variant run in `pool`, which does not affect the result.
+
+    Raises:
+        UserError: The scenario cannot be run.
+    """
+    end_s = work_s() + budget_s
+    trials = _Trials(case, signature, budget_s * 2 / 3, budget_s / 12, pool or Pool())
+    faults = _faults(trials, case, end_s)
+    # If a necessary fault broke an assumption of the protocol, that fault is explanation enough.
+    unexplained = signature.is_bug or not any(ablation.necessary for ablation in faults)
+    fault_classes, others, untested = _fault_classes(trials, case, end_s) if unexplained else ({}, (), ())
+    # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
+    effective, tried, untried = _mitigations(trials, case, max(budget_s / 3, end_s - work_s()))
+    minimal = shrink(case, signature.occurs_at, budget_s / 3)
+    minimal = with_fewer_occurrences(minimal, signature, budget_s / 6)
+    return Diagnosis(
+        signature,
+        len(trials.seeds),
+        len(trials.failing),
+        trials.significant,
+        faults,
+        fault_classes,
+        others,
+        untested,
+        effective,
+        tried,
+        untried,
+        minimal,
+    )
+
+
+class _Trials:
+    """A set of seeds, and the subset that fails. Every variant is run with all of them.
+
+    The failing seeds alone are not enough: any change shifts later random draws, which moves a rare failure
+    to other seeds.
+    """
+
+    def __init__(
+        self, case: Case, signature: FailureSignature, budget_s: float, confirming_s: float, pool: Pool
+    ) -> None:
+        self.signature, self._case, self._confirming_s, self._pool = signature, case, confirming_s, pool
+        start_s, variants = work_s(), 3 + len(injected_faults(case))  # baseline and two fault classes
+        self.failing: list[int] = []
+        self.seeds: list[int] = []
+        candidates = [*dict.fromkeys((case["seed"], *range(1, SEEDS_MAX)))]
+        failures = self._fails(case, candidates)
+        for seed in candidates:
+            spent = variants * (work_s() - start_s)
+            # Too few seeds, or too few failures for any conclusion, justify exceeding the budget.
+            allowance = SEEDS_MIN if len(self.seeds) < SEEDS_MIN else 2 if len(self.failing) < 5 else 1
+            if len(self.failing) == FAILURES_WANTED or spent > budget_s * allowance:
+                break
+            self.seeds.append(seed)
+            if next(failures):
+                self.failing.append(seed)
+        self.seeds.sort(key=lambda seed: seed not in self.failing)  # failing seeds first, to stop early
+        self.significant = self.are_fewer(0)
+
+    def _fails(self, case: Case, seeds: Iterable[int]) -> Iterator[bool]:
+        times = self._pool.map(self.signature.occurs_at, ({**case, "seed": seed} for seed in seeds))
+        return (at_ns is not None for at_ns in times)
+
+    def count_failures(self, case: Case, limit: int | None = None) -> int:
+        """Return how many seeds fail with a variant. Counting stops at `limit`."""
+        return sum(islice(filter(None, self._fails(case, self.seeds)), limit))
+
+    def are_fewer(self, left: int) -> bool:
+        """Return whether `left` failures are significantly fewer than those of the unchanged scenario."""
+        return is_rarer(left, len(self.failing), len(self.seeds))
+
+    def are_gone(self, left: int) -> bool:
+        """Return whether no failures remain, or only a small and significantly lower number."""
+        return not left or (left * RESIDUAL_RATIO <= len(self.failing) and self.are_fewer(left))
+
+    @property
+    def too_many(self) -> int:
+        """The smallest number of failures for which `are_gone` is certainly false."""
+        return len(self.failing) // RESIDUAL_RATIO + 1
+
+    def runs_without_failure(self, case: Case, passes: Callable[[Case], bool], end_s: float) -> int | None:
+        """Return how often a variant was run without the failure, or 0 as soon as a run has it.
+
+        The first runs, which are enough to rule out chance, are judged by `passes`. The result is None if
+        these do not finish by `end_s`. There are never fewer runs than of the unchanged scenario.
+        """
+        runs, failures = len(self.seeds), max(1, len(self.failing))
+        # Fisher's exact test: how likely it is that all failures fall among the unchanged runs.
+        needed = next(n for n in count(failures) if comb(runs, failures) <= CHANCE * comb(runs + n, failures))
+        seeds = chain(self.failing, (seed for seed in count(1) if seed not in self.failing))
+        wanted = max(needed, CONFIRMING_FAILURES * runs // failures)
+        cases = [{**case, "seed": seed} for seed in islice(seeds, wanted)]
+        results = self._pool.map(passes, cases[:needed])
+        for _ in range(needed):
+            if work_s() > end_s:
+                return None
+            if not next(results):
+                return 0
+        results, end_s = (
+            self._pool.map(self.signature.is_absent, cases[needed:]),
+            work_s() + self._confirming_s,
+        )
+        for done in range(needed, wanted):
+            if done >= runs and work_s() > end_s:
+                return done
+            if not next(results):
+                return 0
+        return wanted
+
+    @cached_property
+    def tolerated(self) -> list[tuple[str, ...]]:
+        """The topics of the test case's other findings that a mitigation may leave.
+
+        It need not bring back a cluster that the faults end for good. Synchronous replication saves the
+        writes of a replaced primary, but that remains a primary.
+        """
+        if self.signature.name == EXCEPTION:
+            return []
+        metrics = run(self._case).metrics
+        topics: list[tuple[str, ...]] = [("did not recover",)] if metrics["not_recovered"] else []
+        is_database = self.signature.name == "lost_writes" and from_dict(self._case).protocol.spec.replication
+        return topics + [("split brain",)] * bool(is_database and metrics["split_brain_incidents"])
+
+
+def _is_healthy(signature: FailureSignature, tolerated: list[tuple[str, ...]], case: Case) -> bool:
+    if not signature.is_absent(case):
+        return False
+    return not any(
+        finding.disqualifies and finding.topics not in tolerated
+        for finding in run(case, seed=case["seed"]).summary.findings
+    )
+
+
+def _faults(trials: _Trials, case: Case, end_s: float) -> tuple[Ablation, ...]:
+    """Ablate each fault, and then groups of those that are not necessary by themselves.
+
+    Faults can substitute for each other, so removing one at a time cannot show that they are irrelevant.
+    """
+
+    @cache
+    def ablate(faults: frozenset[int]) -> Ablation:
+        left = trials.count_failures(without_injected(case, faults))
+        unchanged = 2 * left > len(trials.failing) and not trials.are_fewer(left)
+        return Ablation(tuple(sorted(faults)), left, trials.are_gone(left), unchanged)
+
+    @cache
+    def prevents(faults: frozenset[int]) -> bool | None:
+        """Return whether removing the faults prevents the failure; None if there is no time to find out."""
+        if len(faults) == 1:
+            return ablate(faults).necessary
+        if work_s() > end_s:
+            return None
+        return trials.are_gone(trials.count_failures(without_injected(case, faults), trials.too_many))
+
+    singles = [ablate(frozenset({index})) for index in range(len(injected_faults(case)))]
+    rest = frozenset(single.faults[0] for single in singles if not single.necessary)
+    groups: list[frozenset[int]] = []
+
+    def substitutions() -> Iterator[frozenset[int]]:
+        """Yield what to remove so that one fault of a group has to do without the others and the rest."""
+        return (rest | group - {fault} for group in groups for fault in sorted(group))
+
+    while rest:
+        needed = [rest] if ablate(rest).necessary else filter(prevents, substitutions())
+        group: frozenset[int] = next(iter(needed), frozenset())
+        for fault in sorted(group):
+            group -= {fault} if prevents(group - {fault}) else set()
+        if not group & rest:
+            break
+        groups.append(group)
+        rest -= group
+    is_settled = all(prevents(faults) is False for faults in substitutions())
+    idle = rest
+    if rest and not ablate(rest).irrelevant:
+        idle = frozenset(fault for fault in rest if singles[fault].irrelevant)
+    cleared = idle if is_settled and idle and ablate(idle).irrelevant else frozenset()
+    is_only_cause = is_settled and len(groups) == 1 and not any(single.necessary for single in singles)
+    return (
+        *(replace(each, irrelevant=each.irrelevant and each.faults[0] in cleared) for each in singles),
+        *(replace(ablate(group), any_is_enough=is_only_cause) for group in groups),
+        *(
+            replace(ablate(faults), irrelevant=faults == cleared)
+            for faults in dict.fromkeys((rest, cleared))
+            if len(faults) > 1
+        ),
+    )
+
+
+def _fault_classes(
+    trials: _Trials, case: Case, end_s: float
+) -> tuple[dict[FaultClass, int], tuple[str, ...], tuple[str, ...]]:
+    """Return up to two fault classes without which no run fails, the others tested, and those untested."""
+    needed: dict[FaultClass, int] = {}
+    others, untested = [], []
+    for fault_class in FAULT_CLASSES:
+        if (variant := fault_class.remove(case)) == case:
+            continue
+        if len(needed) == 2 or not trials.significant or work_s() >= end_s:
+            untested.append(fault_class.name)
+            continue
+        try:
+            runs = trials.runs_without_failure(variant, trials.signature.is_absent, inf)
+        except UserError:  # the variant is not a valid scenario
+            continue
+        if runs:
+            needed[fault_class] = runs
+        else:
+            others.append(fault_class.name)
+    return needed, tuple(others), tuple(untested)
+
+
+def _mitigations(trials: _Trials, case: Case, budget_s: float) -> tuple[dict[Mitigation, int], int, int]:
+    """Return up to two of the cheapest settings with which no run fails, and the counts tried and untried."""
+    end_s, candidates, tried = work_s() + budget_s, mitigations(from_dict(case)), 0
+    effective: dict[Mitigation, int] = {}
+    for mitigation in candidates:
+        try:
+            is_healthy = partial(_is_healthy, trials.signature, trials.tolerated)
+            runs = trials.runs_without_failure(changed(case, mitigation.setting), is_healthy, end_s)
+        except Exception:  # the setting is refused, or the protocol raises with it
+            runs = 0
+        if runs is None:
+            break
+        tried += 1
+        effective |= {mitigation: runs} if runs else {}
+        if len(effective) == 2:
+            break
+    return effective, tried, len(candidates) - tried
+
+
+def changed(case: Case, setting: str) -> Case:
+    """Return the test case with one setting applied, given as `--set` takes it."""
+    from sim.schema.yaml_document import Document, parse_value
+
+    dotted, _, written = setting.partition("=")
+    value = parse_value(written, Document(setting, {}))
+    updated: Case = put(case, tuple(dotted.split(".")), value)
+    return updated

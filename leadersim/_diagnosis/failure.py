@@ -1,0 +1,168 @@
+"""Failure signatures: what went wrong in a run, in a form that can be looked for in other runs."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any
+
+from analysis.measures.metrics import Metrics
+from analysis.measures.verdict import outcome_of
+from analysis.result import Result
+from analysis.summary.findings import ANOMALY_NOUNS
+from leadersim._fuzzing.oracle import EXCEPTION, Finding, first_finding, run_case
+from leadersim._loading import from_dict
+from leadersim._runner.single import simulate
+from sim.errors import BusyLoop
+from sim.faults import NAME
+from sim.invariants import PROPERTIES
+from sim.run import Attempt
+from sim.scenario import Scenario
+from sim.trace.expectation import VIOLATION_PREFIX, Condition
+from sim.trace.records import Violated
+from sim.trace.run_data import Run
+
+PHRASES = {
+    "stale_write": "stale writes",
+    "election_safety": "two leaders in one term",
+    "exclusive_leadership": "two leaders at once",
+    "token_order": "a new leader with an old token",
+    "convergence": "no leader after everything was healed",
+    "lasting_split": "two leaders long after everything was healed",
+    "left_behind": "a member that does not catch up",
+    "unfinished_change": "a membership change that never completes",
+    "step_down": "an isolated leader that does not step down",
+    "stability": "a leader change without a fault",
+    "linearizability": "a history that is not linearizable",
+    EXCEPTION: "an exception",
+}
+"""A phrase for the violation of each property. Other properties are reported by name."""
+
+
+_METRIC_PHRASES = {
+    **{metric: plural for metric, (_, plural) in ANOMALY_NOUNS.items()},
+    "detail.anomalies": "anomalies",
+    "detail.operations.unexplained": "failed requests",
+    "split_brain_incidents": "split brain",
+    "not_recovered": "a permanent outage",
+    "recovery_timeouts": "a recovery beyond its bound",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class FailureSignature:
+    """A violated property, or a metric that fails a condition.
+
+    Attributes:
+        name: The name of the property or metric.
+        condition: The condition that the metric fails; None for a property.
+        excused: Whether violations count even after an assumption of the protocol was broken.
+        loops: Whether the failure is the exception that ends a busy loop.
+        extended: Whether the scenario has a fault or workload of the user's, which may be what raises.
+    """
+
+    name: str
+    condition: Condition | None = None
+    excused: bool = False
+    loops: bool = False
+    extended: bool = False
+
+    @property
+    def is_bug(self) -> bool:
+        """Whether a guarantee was violated although all assumptions of the protocol held.
+
+        No protocol guarantees that an external store gets no stale writes: only fencing prevents those.
+        """
+        return not (self.excused or self.extended) and self.condition is None and self.name != "stale_write"
+
+    @property
+    def phrase(self) -> str:
+        """The failure as a noun phrase, such as "stale writes"."""
+        if self.loops:
+            return "a busy loop"
+        if self.condition is not None and self.condition.text == "0" and self.name in _METRIC_PHRASES:
+            return _METRIC_PHRASES[self.name]
+        if self.condition is not None:
+            return f"{self.name} that is not {self.condition.text}"
+        return PHRASES.get(self.name, f"a violation of {self.name}")
+
+    def _attempt(self, case: Mapping[str, Any]) -> Attempt:
+        """Run a test case until this property is violated, even if another one is violated first."""
+        return run_case(
+            case, loops=self.loops, ignore=tuple(name for name in PROPERTIES if name != self.name)
+        )
+
+    def finding(self, case: Mapping[str, Any]) -> Finding | None:
+        """Run a test case, and return the first violation of this property within the fault model."""
+        finding = first_finding(self._attempt(case))
+        return finding if finding is not None and finding.property == self.name else None
+
+    def is_absent(self, case: Mapping[str, Any]) -> bool:
+        """Run a test case, and return whether it is evidence against this failure.
+
+        It is not if it raises an exception, or if the failure is only excused or no longer checked.
+        """
+        if self.condition is not None or self.excused:
+            with suppress(Exception):
+                return self.occurs_at(case) is None
+            return False
+        outcome = self._attempt(case)
+        violated = {record.property for record in outcome.run.records if type(record) is Violated}
+        return self.name not in violated | outcome.lapsed and first_finding(outcome) is None
+
+    def occurs_at(self, case: Mapping[str, Any]) -> int | None:
+        """Run a test case, and return when this failure occurs, in nanoseconds; None if it does not."""
+        if self.condition is None and not self.excused:
+            return finding.at_ns if (finding := self.finding(case)) else None
+        scenario = from_dict(case)
+        run = simulate(scenario, case["seed"], digest=False)
+        if self.condition is not None:
+            metrics = Metrics(run)
+            outcome = outcome_of(self.condition, metrics[self.name], metrics.at_least(self.name))
+            return run.records[-1].at_ns if outcome.ok is False else None
+        times = (r.at_ns for r in run.records if type(r) is Violated and r.property == self.name)
+        return next(times, None)
+
+
+def full_trace(case: Mapping[str, Any], signature: FailureSignature) -> Run:
+    """Run a test case and record every message. An exception that ends it is added as a violation."""
+    if signature.name != EXCEPTION:
+        with suppress(Exception):  # an exception may follow the violation
+            return simulate(from_dict(case), case["seed"], "full", digest=False, echo=False)
+    outcome = run_case(case, trace="full", loops=signature.loops, ignore=tuple(PROPERTIES))
+    if outcome.error:
+        records = outcome.run.records
+        records.insert(-1, Violated(records[-1].at_ns, EXCEPTION, (), outcome.error, ""))
+    return outcome.run
+
+
+def signature_of_exception(scenario: Scenario, error: Exception) -> FailureSignature:
+    """Return the signature of a run that ended with an exception."""
+    extended = any(NAME in entry for entry in scenario.written.get("faults", ()))
+    extended |= scenario.workload is not None and ":" in scenario.workload.name
+    return FailureSignature(EXCEPTION, loops=isinstance(error, BusyLoop), extended=extended)
+
+
+def signature_of(result: Result) -> FailureSignature | None:
+    """Return the worst finding of a run as a signature, or None if it has no serious one.
+
+    A failed expectation comes first if the run failed for no other reason. Otherwise it comes last.
+    """
+    verdict = result.verdict
+    unmet = [outcome for outcome in verdict.expectations if outcome.ok is False]
+    allowed = {
+        c.metric for c in result.expect or () if c.allows_any and c.metric.startswith(VIOLATION_PREFIX)
+    }
+    findings = [finding for finding in result.summary.findings if finding.metric]
+    findings.sort(key=lambda finding: (not finding.disqualifies, finding.metric in allowed))
+    if unmet and (not findings or verdict.reasons[0] == str(unmet[0])):
+        return FailureSignature(unmet[0].condition.metric, unmet[0].condition)
+    if not findings:
+        return None
+    metric = findings[0].metric
+    # The violation of `stale_write` has evidence and a time, which the count of stale writes lacks.
+    name = "stale_write" if metric == "stale_writes" else metric.removeprefix(VIOLATION_PREFIX)
+    if violations := [violation for violation in verdict.violations if violation.property == name]:
+        return FailureSignature(name, excused=all(violation.broken_assumption for violation in violations))
+    return FailureSignature(metric, Condition(metric, "==", 0, "0"))

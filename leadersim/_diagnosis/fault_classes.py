@@ -1,0 +1,146 @@
+"""Fault classes for ablation. `explain` disables one at a time and checks whether the failure remains.
+
+A class covers both the faults of a category and the scenario blocks with the same effect, such as `clocks:`.
+Disabling it must leave all other effects in place, or the class is blamed for them. A partition that no
+longer loses messages still delays them, for example, and a disk that takes no time may still lie.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+from leadersim._fuzzing.shrink import Case, Path, put, walk, without, without_faults
+from sim.faults import Fault, fault_type
+from sim.schema.quantities import duration, written_duration
+
+SPEEDUP = 20
+
+
+@dataclass(frozen=True, slots=True)
+class FaultClass:
+    """A kind of adverse condition that a failure may depend on.
+
+    Attributes:
+        name: Its name in the JSON output of `explain`.
+        instead: What holds without it, as a clause that follows "if".
+        remove: A function that returns a test case without it.
+    """
+
+    name: str
+    instead: str
+    remove: Callable[[Case], Case]
+
+
+def _isolate_instead(category: str, mode: str, case: Case) -> Case:
+    """Replace each fault of a category that has a duration by an isolation of the same nodes."""
+    common = {field.alias or name for name, field in Fault.model_fields.items()}
+    for index, fault in enumerate(case.get("faults", ())):
+        kind = fault_type(fault)
+        lasts = fault.get("for", fault.get("restart_after"))
+        if kind.category == category and kind.main_key() in fault and lasts and "process" not in fault:
+            timing = {key: value for key, value in fault.items() if key in common} | {"mode": mode}
+            case = put(case, ("faults", index), {**timing, "isolate": fault[kind.main_key()], "for": lasts})
+    return case
+
+
+def _without_faults(is_meant: Callable[[Case], bool], case: Case) -> Case:
+    indexes = [index for index, fault in enumerate(case.get("faults", ())) if is_meant(fault)]
+    return without_faults(case, *indexes) if indexes else case
+
+
+def _accurate_clocks(case: Case) -> Case:
+    case = without(case, ("clocks",)) if case.get("clocks") else case
+    return _without_faults(lambda fault: fault_type(fault).category == "clock", case)
+
+
+def _instant_disks(case: Case) -> Case:
+    for key in {"write", "fsync", "stalls"}.intersection(case.get("disk", ())):
+        case = without(case, ("disk", key))
+    return _without_faults(
+        lambda fault: bool({"stall", "fsync", "next_fsync"} & {*fault.get("disk", ())}), case
+    )
+
+
+def _link_settings(key: str, case: Case) -> list[tuple[Path, Any]]:
+    """Return the paths and values at and below a property of links, such as `loss`, wherever it is set."""
+    return [(path, value) for path, value in walk(case) if key in path and path[0] in ("network", "faults")]
+
+
+def _everywhere(key: str, value: Any, case: Case) -> Case:
+    for path, _ in _link_settings(key, case):
+        case = put(case, path, value) if path[-1] == key else case
+    return case
+
+
+def _in_order(case: Case) -> Case:
+    """Return the test case with FIFO links. Varying latency reorders messages, as `reorder` does."""
+    if not (_link_settings("latency", case) or _link_settings("reorder", case)):
+        return case
+    return _everywhere("fifo", True, {**case, "network": {**case.get("network", {}), "fifo": True}})
+
+
+def _lossless(case: Case) -> Case:
+    for index, fault in enumerate(case.get("faults", ())):
+        kind = fault_type(fault)
+        if kind.category == "partition" and "mode" in kind.model_fields:
+            case = put(case, ("faults", index, "mode"), "hold")
+    return _everywhere("loss", "0%", case)
+
+
+def _faster(case: Case) -> Case:
+    if case.get("network", {}).get("regions"):  # their latencies would stay as they are
+        return case
+    for path, value in _link_settings("latency", case):
+        with suppress(ValueError):  # it is not a duration
+            if isinstance(value, str):
+                case = put(case, path, written_duration(duration(value) // SPEEDUP))
+    return case
+
+
+FAULT_CLASSES = (
+    # The most specific classes come first. Latency is last, because nearly every race needs some.
+    FaultClass(
+        "restarts",
+        "nodes that restart are isolated for the same time instead",
+        partial(_isolate_instead, "crash", "drop"),
+    ),
+    FaultClass(
+        "clocks",
+        "all clocks are accurate",
+        _accurate_clocks,
+    ),
+    FaultClass(
+        "disks",
+        "disk writes take no time",
+        _instant_disks,
+    ),
+    FaultClass(
+        "pauses",
+        "nodes that are paused are isolated for the same time instead",
+        partial(_isolate_instead, "pause", "hold"),  # a paused node gets its messages late, too
+    ),
+    FaultClass(
+        "duplicates",
+        "no message is duplicated",
+        partial(_everywhere, "duplicate", "0%"),
+    ),
+    FaultClass(
+        "reordering",
+        "each link delivers its messages in order",
+        _in_order,
+    ),
+    FaultClass(
+        "loss",
+        "the network loses no message",
+        _lossless,
+    ),
+    FaultClass(
+        "latency",
+        f"the network is {SPEEDUP} times as fast",
+        _faster,
+    ),
+)

@@ -1,0 +1,237 @@
+"""The corpus: a few test cases that take all branches reached, and the files that a search starts from.
+
+For each branch of the protocol, the corpus keeps the test case that takes it most often for its cost.
+
+Between runs the corpus is a folder of ordinary scenario files, which are untrusted input.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Container, Iterable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from hashlib import blake2b
+from pathlib import Path
+from typing import Any
+
+from leadersim._fuzzing.branches import Hits
+from leadersim._fuzzing.oracle import DEADLINE_FACTOR, STEPS, Case, Trial, step_budget
+from leadersim._loading import from_dict
+from protocols import registry
+from sim.errors import ScenarioError, UserError
+from sim.files import write_text
+from sim.rng.streams import Stream
+from sim.scenario import Scenario
+from sim.scenario.loading import find, library, read_document
+from sim.scenario.upgrade import upgrade
+from sim.schema.trust import Trust
+from sim.schema.yaml_document import to_yaml
+from sim.workloads.registry import keeps_log
+
+HITS_MAX = 8
+"""A test case that takes a branch more often than this offers no further use for that branch."""
+COUNTEREXAMPLE, CASE = "counterexample", "case"
+"""The prefixes of the files that the fuzzer writes."""
+_NOT_FOR_TEST_CASES = ("expect", "preconditions", "must_tolerate", "stop_when", "stop_after_faults")
+
+
+class Corpus:
+    """The best test case for each branch, and how many test cases have taken it."""
+
+    def __init__(self) -> None:
+        self._best: dict[int, tuple[float, Trial]] = {}
+        self._taken: Counter[int] = Counter()
+
+    def add(self, trial: Trial, hits: Hits, events: int) -> None:
+        """Consider a test case that took these branches in so many simulated events."""
+        self._taken.update(hits.keys())
+        for branch, count in hits.items():
+            score = min(count, HITS_MAX) / events
+            if branch not in self._best or score > self._best[branch][0]:
+                self._best[branch] = score, trial
+
+    def cases(self) -> list[dict[str, Any]]:
+        """Return a few test cases that together take all branches, chosen from the rarest branch on."""
+        rarest_first = sorted(self._best, key=self._taken.__getitem__)
+        chosen: list[Trial] = []
+        covered: set[int] = set()
+        for branch in rarest_first:
+            if branch not in covered:
+                chosen.append(self._best[branch][1])
+                covered |= chosen[-1].branches
+        return [trial.case for trial in chosen]
+
+
+@dataclass(slots=True)
+class Seeds:
+    """The scenario files with which a search starts, and the folder in which its corpus is kept.
+
+    Attributes:
+        protocol: The protocol that is fuzzed.
+        keep: The settings that must have their defaults.
+        folder: The folder of the corpus, or None.
+        scenarios: Further files.
+        skipped: One line for each file that could not be used, with the reason.
+    """
+
+    protocol: str
+    keep: tuple[str, ...] = ()
+    folder: Path | None = None
+    scenarios: tuple[Path, ...] = ()
+    skipped: list[str] = field(default_factory=list)
+
+    def add(self, paths: Iterable[Path]) -> None:
+        """Add the user's files and folders. Raise UserError if a file that is itself named cannot be used."""
+        for path in paths:
+            files = find(path)
+            self.scenarios += tuple(files)
+            if not path.is_dir() and [file.stem for file in files] == [path.stem]:  # not a shipped folder
+                try:
+                    self._read(files[0], is_users=False)
+                except UserError as error:
+                    raise UserError(_printable(files[0], error)) from None
+
+    def counterexamples(self) -> list[Path]:
+        """Return the files of past counterexamples."""
+        return self._stored(f"{COUNTEREXAMPLE}-*.yaml")
+
+    def _stored(self, pattern: str) -> list[Path]:
+        return sorted(self.folder.glob(pattern)) if self.folder else []
+
+    def _paths(self) -> list[Path]:
+        return list(dict.fromkeys([*self.counterexamples(), *self.scenarios, *self._stored("*.y*ml")]))
+
+    def skip_rest(self, run: Container[Path]) -> None:
+        """Note the files that were neither `run` nor skipped when the search reached its limit."""
+        skipped = {line.partition(": ")[0] for line in self.skipped}
+        if left := [path for path in self._paths() if path not in run and str(path) not in skipped]:
+            more = f" and {len(left) - 1:,} more" * (len(left) > 1)
+            self.skip(f"{left[0]}{more}", "the search reached its limit first; raise --cases or --for")
+
+    def own(self) -> Iterator[Trial]:
+        """Yield past counterexamples, then the user's scenarios, then the rest of the folder."""
+        for path in self._paths():
+            try:
+                case = self._read(path)
+            except UserError as error:
+                self.skip(path, error)
+                continue
+            steps = step_budget(case) if _is_ours(path) else DEADLINE_FACTOR * max(STEPS)
+            yield Trial(case, steps, source=path)
+
+    def skip(self, path: Path | str, error: UserError | str) -> None:
+        """Note that a file cannot be used."""
+        self.skipped.append(_printable(path, error))
+
+    def shipped(self, rng: Stream) -> Iterator[Trial]:
+        """Yield the shipped scenarios that suit the protocol, in random order."""
+        wanted = re.compile(rf"\b({'|'.join(map(re.escape, self._relatives()))})(?![\w-])")
+        for path in sorted(library(), key=lambda path: rng.word()):
+            if wanted.search(path.read_text("utf-8")):  # much faster than parsing
+                try:
+                    case = self._read(path, is_users=False)
+                except UserError:
+                    continue
+                case.pop("liveness", None)  # its deadline was chosen for the shipped protocol
+                yield Trial(case, STEPS[1])
+
+    def _relatives(self) -> list[str]:
+        """Return the names of the protocols whose scenarios can be used: those with the same settings."""
+        if self.protocol in registry.BUILT_IN:
+            return [self.protocol]
+        parameters = registry.get(self.protocol).parameters
+        same = (name for name in registry.BUILT_IN if issubclass(parameters, registry.get(name).parameters))
+        return [self.protocol, registry.get(self.protocol).name, *same]
+
+    def _read(self, path: Path, is_users: bool = True) -> dict[str, Any]:
+        """Return a file as a test case of the protocol. Raise UserError if it is invalid or unsuitable."""
+        document = read_document(path, Trust(path.parent, False))
+        upgrade(document)
+        if document.problems:
+            raise ScenarioError(document.problems)
+        block = document.values.get("protocol")
+        settings = dict(block) if isinstance(block, Mapping) else {"name": block}
+        name = settings.get("name")
+        # The module of another protocol is not imported, so only the names of the settings have to match.
+        is_custom = path in self.scenarios and isinstance(name, str) and ":" in name
+        if name != self.protocol and not is_custom and name not in self._relatives():
+            raise UserError(f"it is not a scenario of {self.protocol}; to use it, change `protocol` in it")
+        values = {key: value for key, value in document.values.items() if key not in _NOT_FOR_TEST_CASES}
+        values["protocol"] = settings | {"name": self.protocol}
+        scenario = from_dict(values, trusted=[self.protocol])
+        if not _blames_the_protocol(scenario):
+            del values["workload"]
+            scenario = from_dict(values, trusted=[self.protocol])
+            if is_users:
+                self.skip(path, "only its workload, whose anomalies need not be the fault of the protocol")
+        is_steady = scenario.liveness is not None and scenario.liveness.steady_ns is not None
+        if is_steady and not (name == self.protocol and _is_quiescent(values)):
+            values["liveness"] = {key: value for key, value in values["liveness"].items() if key != "steady"}
+            scenario = from_dict(values, trusted=[self.protocol])
+            if is_users:
+                self.skip(path, "only `liveness.steady`, as a correct protocol may change its leader here")
+        if broken := scenario.protocol.broken_rules:
+            raise UserError(f"its settings break a rule: {broken[0]}")
+        parameters, defaults = scenario.protocol.parameters, scenario.protocol.spec.parameters()
+        if changed := [name for name in self.keep if getattr(parameters, name) != getattr(defaults, name)]:
+            raise UserError(f"it changes {changed[0]}, which is to be kept")
+        case = {"schema": 2, "name": scenario.name, "seed": scenario.seed, **scenario.as_dict()}
+        return case | {"faults": case.get("faults", [])}
+
+    def save(self, counterexample: Case | None, cases: Iterable[Case], replayed: Iterable[Path]) -> None:
+        """Write to the folder, if there is one. `cases` replace the `replayed` files of earlier searches."""
+        if self.folder is None:
+            return
+        if counterexample:
+            _write(self.folder, COUNTEREXAMPLE, counterexample)
+        written = {_write(self.folder, CASE, case) for case in cases}
+        for path in replayed:
+            if _is_ours(path) and path.parent == self.folder and path not in written:
+                with suppress(OSError):
+                    path.unlink()
+
+
+def _printable(path: Path | str, error: UserError | str) -> str:
+    """Return one line that says why a file cannot be used."""
+    if isinstance(error, ScenarioError):
+        error = ": ".join(filter(None, (error.problems[0].path, error.problems[0].message)))
+    return "".join(c if c.isprintable() else "?" for c in f"{path}: {error}")
+
+
+def _blames_the_protocol(scenario: Scenario) -> bool:
+    """Return whether a correct protocol excludes all violations with this workload, as with generated ones.
+
+    A store without fencing, for example, accepts the late write of any deposed leader.
+    """
+    workload, spec = scenario.workload, scenario.protocol.spec
+    if workload is None:
+        return True
+    if workload.name == "database-primary":
+        return (keeps_log(spec) or spec.replication) and not workload.parameters.external
+    is_generated = workload.name in ("external-store", "distributed-lock")
+    return is_generated and (workload.parameters.fenced or spec.runner is not None)
+
+
+def _is_quiescent(case: Case) -> bool:
+    """Return whether a correct protocol keeps its leader after the recovery deadline of a scenario.
+
+    That is known only if the generator chose the timeouts, hardware, clients and deadline for this purpose,
+    and no loss or disk latency has been added since.
+    """
+    is_generated = re.match(r"Test case \d+ of leadersim fuzz |\w+ is violated", case.get("description", ""))
+    return bool(is_generated) and set(case.get("network") or ()) <= {"latency"} and not case.get("disk")
+
+
+def _write(folder: Path, prefix: str, case: Case) -> Path:
+    """Write a scenario under a name that its content determines."""
+    text = to_yaml(case)
+    path = folder / f"{prefix}-{blake2b(text.encode(), digest_size=8).hexdigest()}.yaml"
+    write_text(path, text)
+    return path
+
+
+def _is_ours(path: Path) -> bool:
+    """Return whether the fuzzer wrote this file as a test case that did not fail."""
+    return re.fullmatch(rf"{CASE}-[0-9a-f]{{16}}\.yaml", path.name) is not None

@@ -1,0 +1,403 @@
+"""Generation of new test cases: a protocol and a number determine a scenario.
+
+Every test case stays within the protocol's fault model, so any violation is a bug. All durations scale with
+the protocol's own timeouts and its measured failover time (see `probe`). There are three kinds of case:
+
+- Opening cases, the first three of a seed, use default settings. No node dies, the leader dies, or a minority
+  with the leader dies. They expose a protocol that never elects, or that needs every node; with random
+  settings, the oracle would blame the settings for that.
+- Random cases, a quarter of all, have faults at random times (`random_faults`).
+- Targeted cases have churn and event-triggered faults (`targeted_faults`).
+
+Lost disks and nodes with different settings are not generated, because no shipped protocol claims to tolerate
+them. Both were tried in 200 cases on each of six correct protocols. One emptied disk raised 124 false alarms.
+Halving or doubling one timer on every other node reached no new kind of event, and found none of the seven
+harmful mutants that the fuzzer misses, in a minute each.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection
+from dataclasses import dataclass, fields, replace
+from functools import lru_cache
+from typing import Any
+
+from leadersim._fuzzing.oracle import STEPS
+from leadersim._fuzzing.probe import EventProfile, ProbeResult, probe, profile_events
+from leadersim._fuzzing.random_faults import Entry, FaultContext, log_uniform, random_faults, us
+from leadersim._fuzzing.random_parameters import ParameterSampler, timeouts_of
+from leadersim._fuzzing.targeted_faults import bad_network, churn, lost_replies, targeted_faults
+from protocols import registry
+from protocols.api import Assumptions, ProtocolSpec, fields_of_kind
+from sim.rng.streams import Seed, Stream
+from sim.schema.quantities import duration
+from sim.workloads.registry import keeps_log
+
+CASES_PER_SEED = 1_000_000
+"""The distance between the first case numbers of consecutive seeds."""
+OPENING_CASES = ("", "leader", "minority with the leader")
+"""The nodes that die permanently in each opening case. These cases have no other faults."""
+GROUP_SIZE = 5
+"""The number of consecutive cases of one kind. A targeted group shares its settings and event profile."""
+RANDOM_GROUP_PERIOD = 4
+"""One group in this many consists of random cases; the others are targeted."""
+QUIESCENT_FRACTION = 0.3
+"""The fraction of random cases that have at most one fault and check that the leader then stays."""
+FAILOVERS_PER_CASE = 40
+"""The duration of a targeted case without a liveness check, in failover times."""
+ATTEMPTS = 4
+"""How often settings are sampled in search of some with which a failover succeeds."""
+DEFAULT_DRIFT_PPM = 9000
+"""The largest clock drift for a protocol that assumes no bound on it."""
+
+
+@dataclass(frozen=True, slots=True)
+class SampledConfig:
+    """The protocol settings, fault model and latency of a test case, with the result of their probe run."""
+
+    parameters: Any
+    timeouts: list[int]
+    tolerates: Assumptions
+    latency_ns: float
+    probed: ProbeResult
+
+    def phase_durations(
+        self, rng: Stream, steps: int, quiescent: bool, recovers: bool
+    ) -> tuple[float, float, float, float]:
+        """Return the failover time and the durations of the fault, recovery and steady phases, in ns.
+
+        The phases are sized to fit into half of `steps` engine steps, which leaves the other half for clients
+        and faults. Without `recovers` there is no recovery phase, and without `quiescent` no steady phase.
+        """
+        measured, timeouts = self.probed.failover_ns, self.timeouts
+        failover = measured or rng.choice(sorted(timeouts)[-3:])
+        affordable = 0.5 * steps / self.probed.steps_per_ns if self.probed.steps_per_ns else 1e18
+        within = (8 * failover if measured else 2 * sum(timeouts)) + 20 * self.latency_ns
+        if quiescent:  # every timer must have expired before the steady phase begins
+            within = max(within, 2 * sum(timeouts))
+        within = min(within, 1e18 if quiescent else 0.5 * affordable) if recovers else 0
+        hold_times = fields_of_kind(self.parameters, "hold_time")
+        resigns = any(getattr(self.parameters, field.name) for field in hold_times)
+        steady = min(10 * max(timeouts), affordable) if quiescent and not resigns else 0
+        span = min(failover * log_uniform(rng, 5, 30), max(3 * failover, affordable - within - steady))
+        return failover, max(span, 20 * self.latency_ns + 100_000), within, steady
+
+
+@dataclass(frozen=True, slots=True)
+class CaseGroup:
+    """What `GROUP_SIZE` consecutive targeted cases share."""
+
+    cluster: Entry  # the scenario keys for protocol, hardware, workload and background faults
+    context: FaultContext
+    within_ns: float  # the recovery deadline; 0 if liveness is not checked
+    endings: list[Entry]  # options of the liveness check: which nodes stay unavailable after healing
+    profile: EventProfile
+
+
+class CaseGenerator:
+    """Generates the test cases of one protocol."""
+
+    def __init__(self, name: str, keep: Collection[str] = ()) -> None:
+        """Prepare to generate cases for protocol `name`. Settings in `keep` stay at their defaults."""
+        self.name = name
+        self.stream_name = f"hunt {name}"
+        self.spec = registry.get(name)
+        self.sampler = ParameterSampler(self.spec, keep)
+        self._log = keeps_log(self.spec)
+        self._group = lru_cache(maxsize=1)(self._draw_group)
+
+    def case(self, number: int) -> dict[str, Any]:
+        """Return test case `number` as a scenario mapping. The number is also its seed."""
+        rng = Seed(number).stream(self.stream_name)
+        if number % CASES_PER_SEED // GROUP_SIZE % RANDOM_GROUP_PERIOD:
+            return self._targeted(rng, number, self._group(number // GROUP_SIZE))
+        is_opening = number % CASES_PER_SEED < len(OPENING_CASES)
+        return self._random_case(rng, number, is_opening, is_opening or rng.chance(QUIESCENT_FRACTION))
+
+    def _random_case(
+        self, rng: Stream, number: int, is_opening: bool = False, quiescent: bool = False
+    ) -> Entry:
+        """Return a test case with faults at random times, or one of the `OPENING_CASES`."""
+        recovers = quiescent or rng.chance(0.35)
+        config = self._sample_config(rng, quiescent, recovers, self.sampler.default if is_opening else None)
+        steps = max(STEPS) if recovers else STEPS[number % len(STEPS)]
+        failover, span, within, steady = config.phase_durations(rng, steps, quiescent, recovers)
+        context = self._context(config, failover, span)
+        count = 0 if is_opening else rng.randrange(0, 2) if quiescent else round(log_uniform(rng, 1, 10))
+        ending = (
+            rng.choice(self._endings(config.tolerates, config.parameters))
+            if steady and not is_opening
+            else {}
+        )
+        case = self._header(
+            number, within if is_opening else span, within * (3 if ending else 1), steady=steady
+        )
+        case |= self._cluster(rng, config, context, min(config.timeouts), within, quiescent)
+        self._end(case, ending)
+        if is_opening:
+            case["clocks"] = {}
+            if OPENING_CASES[number % CASES_PER_SEED] and config.tolerates.down_at_once is None:
+                case["liveness"]["without"] = OPENING_CASES[number % CASES_PER_SEED]
+        return case | {"faults": random_faults(rng, context, count)}
+
+    def _targeted(self, rng: Stream, number: int, group: CaseGroup) -> Entry:
+        """Return the scenario of a group, plus faults triggered by events in its profile."""
+        failover, within = group.context.failover_ns, group.within_ns
+        span = failover * (log_uniform(rng, 3, 15) if within else FAILOVERS_PER_CASE)
+        # Keep running after recovery: state that the faults left behind may break the cluster only later.
+        settle = failover * log_uniform(rng, 1, 3) if within and rng.chance(0.6) else 0
+        if within:  # the step budget must cover the liveness check
+            affordable = 0.6 * max(STEPS) * group.profile.step_ns
+            span = max(2 * failover, min(span, affordable - within - settle))
+        case = self._header(number, span, within, settle=settle) | group.cluster
+        if within:
+            self._end(case, rng.choice(group.endings))
+        context = replace(group.context, span_ns=span)
+        case["faults"] = [*group.cluster["faults"], *targeted_faults(rng, context, group.profile)]
+        if within and self._log and "workload" in case and rng.chance(0.25):
+            case["liveness"].pop("cut_off", None)
+            case["liveness"].pop("settle", None)
+            case["liveness"]["without"] = "clients"  # new entries can repair a replica that is stuck
+        return case
+
+    def _draw_group(self, number: int) -> CaseGroup:
+        rng = Seed(number).stream(f"{self.stream_name} family")
+        recovers = rng.chance(0.55)
+        normal = self._sample_config(rng, False, recovers, None)
+        slow = self._slowed(rng, normal)
+        failover = max(slow.probed.failover_ns or rng.choice(sorted(slow.timeouts)[-3:]), 4 * slow.latency_ns)
+        within = 5 * failover + 20 * normal.latency_ns if recovers else 0
+        context = self._context(slow, failover, FAILOVERS_PER_CASE * failover)
+        # If liveness is checked, the slow network must be a fault, so that healing ends it.
+        config = normal if recovers else slow
+        time_scale = failover * (log_uniform(rng, 0.2, 1) if self._log else 1)
+        cluster = self._cluster(rng, config, self._context(config, failover, 0), time_scale, within, False)
+        cluster["faults"] = churn(rng, context) + ([bad_network(rng, context)] if recovers else [])
+        if rng.chance(0.3):  # without clients all logs stay equal, so any server can be elected
+            del cluster["workload"]
+        elif self._log and rng.chance(0.3):
+            cluster["faults"].append(lost_replies(rng, context))
+            workload = cluster["workload"]
+            workload["deadline"] = us(max(duration(workload["deadline"]), 6 * failover))
+        profile = profile_events(self._header(rng.word(), 12 * failover) | cluster)
+        return CaseGroup(
+            cluster, context, within, self._endings(config.tolerates, config.parameters), profile
+        )
+
+    def _slowed(self, rng: Stream, config: SampledConfig) -> SampledConfig:
+        """Return the configuration with a higher latency, if failover still succeeds with it.
+
+        A message then takes up to a seventh of the failover time, so more events can happen while it is in
+        flight.
+        """
+        latency = config.probed.failover_ns * log_uniform(rng, 0.005, 0.15)
+        latency = min(latency, (config.tolerates.delay_ns or 1e18) / 4)
+        while latency > 1.5 * config.latency_ns:
+            probed = self._probe(rng, config.parameters, latency)
+            if probed.failover_ns:
+                return replace(config, latency_ns=latency, probed=probed)
+            latency /= 4
+        return config
+
+    def _probe(self, rng: Stream, parameters: Any, latency: float) -> ProbeResult:
+        if self.spec.runner is not None:
+            return ProbeResult()
+        protocol = {"name": self.name, **self.sampler.to_settings(parameters)}
+        return probe(protocol, latency, 50 * sum(timeouts_of(self.spec, parameters)), rng.chance(0.6))
+
+    def _endings(self, tolerates: Assumptions, parameters: Any) -> list[Entry]:
+        """Return the possible options of the liveness check: which nodes stay dead or isolated."""
+        endings: list[Entry] = [{}, {}]
+        if tolerates.down_at_once is None:
+            endings += [{"without": "minority"}, {"without": "leader"}]
+        if "step_down" in self.spec.guarantees_for(parameters):
+            endings.append({"cut_off": "leader"})
+        return endings
+
+    def _end(self, case: Entry, ending: Entry) -> None:
+        """Add one of the `_endings` to a test case, in place."""
+        if ending:
+            case["liveness"] |= ending
+            if not self._log:  # a fenced store may insist on a term that only the dead nodes know
+                case.pop("workload", None)
+
+    def _header(self, number: int, span: float, within: float = 0, **phases: float) -> Entry:
+        """Return the scenario's name, seed, duration and liveness phases. All durations are in ns."""
+        phases = {"heal_at": span, "within": within, **phases}
+        liveness = {key: us(phase_ns) for key, phase_ns in phases.items() if phase_ns}
+        return {
+            "schema": 2,
+            "name": case_name(self.spec),
+            "description": f"Test case {number} of leadersim fuzz {self.name}.",
+            "seed": number,
+            "duration": us(sum(phases.values()) + 10_000),
+            **({"liveness": liveness} if within else {}),
+        }
+
+    def _context(self, config: SampledConfig, failover: float, span: float) -> FaultContext:
+        victims, has_service = self._victims(config.tolerates), len(self.spec.roles) > 1
+        return FaultContext(
+            config.timeouts,
+            config.latency_ns,
+            span,
+            failover,
+            config.tolerates,
+            config.probed.admin_commands,
+            victims,
+            has_service,
+            config.probed.uses_tcp,
+        )
+
+    def _cluster(
+        self,
+        rng: Stream,
+        config: SampledConfig,
+        context: FaultContext,
+        time_scale: float,
+        within: float,
+        quiescent: bool,
+    ) -> Entry:
+        """Return the protocol, hardware and workload. Client rates and timeouts follow `time_scale`."""
+        fsync = 0 if quiescent or rng.chance(0.3) else config.latency_ns * log_uniform(rng, 0.1, 10)
+        if within:  # no election succeeds if saving a vote takes longer than the election timeout
+            fsync = min(fsync, 0.1 * min(config.timeouts))
+        # The kubelet's back-off of up to five minutes would outlast any recovery deadline.
+        supervisor = (
+            {"nodes": {"restart": us(min(config.timeouts))}} if self.spec.restart == "kubelet" else {}
+        )
+        return {
+            "protocol": {"name": self.name, **self.sampler.to_settings(config.parameters)},
+            **supervisor,
+            "network": self._network(rng, context, quiescent, bool(within)),
+            "clocks": self._clocks(rng, context, config.parameters),
+            "disk": _disk(rng, fsync) if fsync else {},
+            "tie_break": rng.choice(("fifo", "seeded")),
+            "workload": self._workload(rng, time_scale, config.latency_ns, fsync, within, quiescent),
+        }
+
+    def _sample_config(self, rng: Stream, quiescent: bool, recovers: bool, given: Any) -> SampledConfig:
+        """Sample a latency and, unless `given`, settings. Prefer those with which a failover succeeds."""
+        for _ in range(ATTEMPTS):
+            parameters = self.sampler.draw(rng, quiescent) if given is None else given
+            timeouts, tolerates = timeouts_of(self.spec, parameters), self._fault_model(rng, parameters)
+            latency_fraction = 0.002 if quiescent else log_uniform(rng, 0.003, 0.2 if recovers else 0.7)
+            latency = min(latency_fraction * min(timeouts), (tolerates.delay_ns or 1e18) / 4)
+            probed = self._probe(rng, parameters, latency)
+            config = SampledConfig(parameters, timeouts, tolerates, latency, probed)
+            if probed.failover_ns or rng.chance(0.2):
+                break
+        return config
+
+    def _fault_model(self, rng: Stream, parameters: Any) -> Assumptions:
+        """Return the protocol's assumptions, usually tightened by those of its conditional guarantees."""
+        tolerates, conditions = self.spec.assumed(parameters), self.spec.conditions(parameters)
+        strict = rng.chance(0.7)
+        for condition in conditions.values():
+            if condition is not None and strict:
+                tolerates = _stricter(tolerates, condition)
+        return tolerates
+
+    def _victims(self, tolerates: Assumptions) -> tuple[str, ...]:
+        """Return the only nodes that may crash, or () if any number may be down at once."""
+        if tolerates.down_at_once is None:
+            return ()
+        role = self.spec.roles[-1]
+        return tuple(f"{role.prefix}{number + 1}" for number in range(tolerates.down_at_once))
+
+    def _network(self, rng: Stream, context: FaultContext, quiescent: bool, recovers: bool) -> Entry:
+        latency = context.latency_ns
+        spread = {"uniform": [us(latency * 0.2), us(latency * 1.8)]}
+        if quiescent:
+            return {"latency": rng.choice((spread, us(latency)))}
+        # Permanent heavy loss would keep a cluster with short timeouts from ever recovering.
+        loss = rng.choice(("0%", "1%") if recovers else ("0%", "0%", "1%", "5%", "10%"))
+        if context.tolerates.delay_ns is not None:
+            return {"latency": spread, "loss": loss}
+        network: Entry = {
+            "latency": rng.choice((spread, us(latency), {"exponential": {"mean": us(latency)}}))
+        }
+        network["loss"] = loss
+        # On FIFO links one delayed message delays all later ones, and client retries sustain the backlog.
+        network["fifo"] = rng.chance(0.15) and not recovers
+        if rng.chance(0.5):  # late duplicates and reordered messages
+            long_delay = rng.choice(context.timeouts) * log_uniform(rng, 0.1, 2)
+            by = us(4 * latency if recovers or rng.chance(0.4) else long_delay)
+            network["duplicate"] = rng.choice(("0%", "5%", "30%"))
+            network["reorder"] = {"share": rng.choice(("2%", "20%", "50%")), "by": {"uniform": ["0s", by]}}
+        return network
+
+    def _clocks(self, rng: Stream, context: FaultContext, parameters: Any) -> Entry:
+        """Return clock drift and offsets within the fault model, often at its limits."""
+        tolerates = context.tolerates
+        ppm = (
+            DEFAULT_DRIFT_PPM if tolerates.clock_rate_ppm is None else min(300_000, tolerates.clock_rate_ppm)
+        )
+        error = max(context.timeouts) if tolerates.clock_error_ns is None else tolerates.clock_error_ns
+        between: Any = {"uniform": [f"-{ppm}ppm", f"{ppm}ppm"]}
+        signs = rng.choice((("", "-"), ("-", "")))
+        contender = self.spec.roles[0]
+        half = range(1, 1 + max(1, contender.count(parameters) // 2))
+        extreme = {"all": f"{signs[0]}{ppm}ppm"}
+        extreme |= {f"{contender.prefix}{number}": f"{signs[1]}{ppm}ppm" for number in half}
+        if rng.chance(0.15):  # with perfect clocks, equal timeouts fire simultaneously
+            return {}
+        offset = {"uniform": [f"-{us(error * 0.4)}", us(error * 0.4)]} if error >= 10_000 else "0s"
+        return {"drift": extreme if rng.chance(0.4) else between, "offset": offset}
+
+    def _workload(
+        self, rng: Stream, time_scale: float, latency: float, fsync: float, within: float, quiescent: bool
+    ) -> Entry:
+        """Return clients of the replicated log or, if there is no log, of a lock or an external store."""
+        # A low rate leaves steps for more elections. A high rate makes the logs of two leaders diverge.
+        gap_ns = time_scale * (log_uniform(rng, 0.05, 1) if rng.chance(0.6) else log_uniform(rng, 1, 40))
+        if within:  # recovery requires a served request, so several must fit before the deadline
+            busy = 5 * (latency + fsync) if self._log else 0
+            gap_ns = min(max(gap_ns, within / 300, busy), within / 10)
+        rate = f"{max(1, round(60e9 / gap_ns))}/min"
+        timeout = max(latency * 4, time_scale * log_uniform(rng, 0.2, 2))
+        loyal = rng.chance(0.6) and not within  # clients must find the new leader if liveness is checked
+        if self.spec.replication:
+            return {"name": "database-primary", "rate": rate, "loyal": loyal}
+        if not self._log:
+            has_tokens = self.spec.runner is None
+            # Releasing the lock after each job gives about seven times as many leaderships.
+            if has_tokens and not quiescent and rng.chance(0.3):
+                held, long = us(gap_ns), us(2 * gap_ns)
+                lock = {"hold": [held, held], "gap": held, "told_within": long, "fenced": True}
+                return {"name": "distributed-lock", **lock}
+            return {"name": "external-store", "rate": rate, "fenced": has_tokens}
+        return {
+            "name": "database-primary",
+            "rate": rate,
+            "clients": rng.choice((2, 3, 5)),
+            "loyal": loyal,
+            "reads": rng.choice(("30%", "50%", "70%", "100%" if within else "95%")),
+            "keys": rng.choice((1, 1, 2, 3)),
+            # A short timeout makes one client switch servers while another still uses a deposed leader.
+            "attempt_timeout": us(timeout),
+            "deadline": us(timeout if loyal else 4 * timeout),
+            "retry_interval": us(timeout * 0.6),
+        }
+
+
+def case_name(spec: ProtocolSpec) -> str:
+    """Return the scenario name of a protocol's test cases."""
+    return f"fuzz-{re.sub('[^a-z0-9]+', '-', spec.name.lower()).strip('-')}"
+
+
+def _disk(rng: Stream, fsync_ns: float) -> Entry:
+    fsync = duration(us(fsync_ns))
+    # The ratio of p99 to median is fixed, because the distribution's table is cached for each ratio.
+    slow = {"lognormal": {"median": us(fsync), "p99": us(4 * fsync)}}
+    return {"fsync": rng.choice((us(fsync), slow)), "torn_writes": rng.choice(("0%", "50%", "100%"))}
+
+
+def _stricter(first: Assumptions, second: Assumptions) -> Assumptions:
+    """Return the assumptions that satisfy both arguments."""
+    stricter: dict[str, Any] = {}
+    for limit in fields(Assumptions):
+        values = [getattr(first, limit.name), getattr(second, limit.name)]
+        known = [value for value in values if value is not None]
+        stricter[limit.name] = min(known, default=None)
+    return Assumptions(**stricter)

@@ -1,0 +1,244 @@
+"""The test oracle: runs a test case and decides whether it violates a guarantee.
+
+Safety is judged by invariants that fail as soon as a violation becomes possible, before a client observes it.
+For example, a read lease is checked when another leader is elected, and a forgotten vote when its node
+restarts. Such invariants have found more mutants than any change to the generator. The client history is also
+checked for linearizability.
+
+A missed recovery deadline counts only if the same case recovers without its faults, and still does not
+recover with them under a much longer deadline. The generator's deadlines therefore need not be accurate.
+
+Runs are limited by engine steps, which a busy loop would use up unnoticed. For that reason a run always
+finishes its last instant, and a healed cluster without a leader gets extra steps.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+from analysis.linearizability import Budget
+from analysis.linearizability.of_run import PROPERTY, find_violation
+from leadersim._loading import from_dict
+from protocols.tcp import Connection, Connections
+from sim.cluster.cluster import Cluster
+from sim.cluster.end_of_run import longest_timer
+from sim.engine.kernel import Livelock
+from sim.engine.run_limits import EVENTS_MAX
+from sim.run import EXCEPTION as EXCEPTION
+from sim.run import Attempt, attempt, attempt_twice, not_deterministic
+from sim.schema.quantities import duration, written_duration
+from sim.trace.records import Violated
+
+STEPS = (2_500, 7_500, 20_000)
+"""The step budgets that test cases cycle through. Short cases are cheap; long ones reach deeper states."""
+
+NEVER_EXCUSED = ("unfinished_change", "step_down")
+"""Liveness properties whose violation counts even if the case also fails without its faults."""
+
+LIVENESS_PROPERTIES = ("convergence", "lasting_split", "left_behind", *NEVER_EXCUSED)
+"""Properties that may be violated only because the recovery deadline was too short."""
+
+DEADLINE_FACTOR = 16
+"""How much the deadline is extended to confirm a liveness violation. Correct Raft has needed 11 times."""
+
+LINEARIZABILITY_BUDGET = Budget(configurations=1_000)
+"""The search budget of the linearizability check.
+
+Violations have appeared within 200 configurations. A larger budget would cost half as much as the runs do.
+"""
+
+Case = Mapping[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class Trial:
+    """A test case with the limits of its run.
+
+    Attributes:
+        case: The test case, as a scenario mapping.
+        steps: The number of engine steps after which the run ends.
+        source: The user's file from which it was read, or None.
+        branches: The branches of the protocol that it takes, once it has run.
+        ignore: The properties whose violations neither end the run nor count.
+    """
+
+    case: dict[str, Any]
+    steps: int
+    source: Path | None = None
+    branches: frozenset[int] = frozenset()
+    ignore: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """The first violation in a test case.
+
+    Attributes:
+        property: The name of the violated property, or "exception".
+        evidence: A sentence that describes the violation.
+        at_ns: The simulated time of the violation, in nanoseconds.
+    """
+
+    property: str
+    evidence: str
+    at_ns: int
+
+    def is_loop(self) -> bool:
+        """Return whether the finding is a busy loop: endless events at one simulated instant."""
+        return self.evidence.startswith(Livelock.__name__)
+
+
+def run_case(case: Case, steps: int = EVENTS_MAX, listen: Iterable[str] = (), **options: Any) -> Attempt:
+    """Run a test case until its first violation or for `steps` steps. `sim.run.attempt` has the options."""
+    return attempt(from_dict(case), case["seed"], steps, tuple(listen), **options)
+
+
+def first_finding(outcome: Attempt) -> Finding | None:
+    """Return the exception or first violation of a run, except those ignored or outside the fault model."""
+    if outcome.error and EXCEPTION not in outcome.ignored:
+        return Finding(EXCEPTION, outcome.error, outcome.run.records[-1].at_ns)
+    for record in outcome.run.records:
+        if (
+            type(record) is Violated
+            and not record.broken_assumption
+            and record.property not in outcome.ignored
+        ):
+            return Finding(record.property, record.evidence, record.at_ns)
+    # After an exception, the history lacks the operations that were still pending.
+    if outcome.error or PROPERTY in (*outcome.lapsed, *outcome.ignored):
+        return None
+    violation = find_violation(outcome.run, LINEARIZABILITY_BUDGET)
+    return None if violation is None else Finding(PROPERTY, violation.evidence, violation.at_ns)
+
+
+def step_budget(case: Case) -> int:
+    """Return the number of engine steps for which a generated test case runs."""
+    return max(STEPS) if "liveness" in case else STEPS[case["seed"] % len(STEPS)]
+
+
+def check_case(case: Case, steps: int = EVENTS_MAX, **options: Any) -> Finding | None:
+    """Run a test case and return its first violation, without confirming it as `judge` does."""
+    return first_finding(run_case(case, steps, **options))
+
+
+def run_trial(trial: Trial, prepare: Callable[[Cluster], None] | None = None) -> Attempt:
+    """Run a test case within its limits. Nothing is left to check after its liveness phases."""
+    until_ns = liveness_end_ns(trial.case)
+    return run_case(trial.case, trial.steps, until_ns=until_ns, ignore=trial.ignore, prepare=prepare)
+
+
+def check_replay(trial: Trial, finding: Finding) -> None:
+    """Raise UserError unless the test case has the same finding whenever it is run."""
+    scenario, seed, loops = from_dict(trial.case), trial.case["seed"], finding.is_loop()
+    until_ns = liveness_end_ns(trial.case)
+    again = first_finding(
+        attempt_twice(scenario, seed, trial.steps, until_ns=until_ns, ignore=trial.ignore, loops=loops)
+    )
+    # With `loops`, a burst of events before the real loop may end the run.
+    if again is None or not (loops or (again.property, again.at_ns) == (finding.property, finding.at_ns)):
+        raise not_deterministic(scenario, seed)
+
+
+def liveness_end_ns(case: Case) -> int | None:
+    """Return the instant after the liveness phases of a test case, or None if it has none."""
+    if not (liveness := case.get("liveness")):
+        return None
+    phases = ("heal_at", "settle", "within", "steady")
+    return sum(duration(liveness[phase]) for phase in phases if phase in liveness) + 1
+
+
+def judge(
+    case: Case, confirm: bool = True, steps: int | None = None, ignore: tuple[str, ...] = ()
+) -> Finding | None:
+    """Run a test case for `steps` steps, or for its `step_budget`, and return its `confirmed` finding."""
+    trial = Trial(dict(case), steps or step_budget(case), ignore=ignore)
+    return confirmed(trial, run_trial(trial), confirm)[0]
+
+
+def confirmed(trial: Trial, outcome: Attempt, confirm: bool = True) -> tuple[Finding | None, str]:
+    """Return the finding in the run of a test case, or None and why a missed deadline is a false alarm.
+
+    Nothing counts once the run has left the fault model. Nor does a cluster that only needs more time to
+    recover. Ruling that out takes a much longer run, which `confirm=False` skips.
+    """
+    case, steps = trial.case, trial.steps
+    finding = None if outcome.broken_assumption else first_finding(outcome)
+    if finding is None or not may_need_more_time(case, finding.property):
+        return finding, ""
+    # Settings that elect no leader even without faults excuse a finding, also if `convergence` is ignored.
+    ignore = tuple(name for name in trial.ignore if name != "convergence")
+    if finding.property not in NEVER_EXCUSED and any(
+        first_finding(run_trial(Trial(variant, steps, ignore=ignore)))
+        for variant in _fault_free_variants(case)
+    ):
+        return None, f"fails even without faults with these settings and hardware ({finding.evidence})"
+    if not confirm:
+        return finding, ""
+    clusters: list[Cluster] = []
+    longer = replace(trial, case=with_extended_deadline(case), steps=DEADLINE_FACTOR * steps)
+    later = first_finding(run_trial(longer, clusters.append))
+    if later is None or later.property != finding.property or any(map(_has_half_open_connection, clusters)):
+        return None, f"fails, but may only need a longer deadline ({finding.evidence})"
+    return finding, ""
+
+
+def _has_half_open_connection(cluster: Cluster) -> bool:
+    """Return whether a contender still has a connection that its server has lost without saying so.
+
+    A client that only waits, as etcd's does without pings, learns of that from the kernel's TCP keepalive.
+    This can take two hours and is not simulated, so the client only needs more time.
+    """
+
+    def connections(node: str) -> list[Connection]:
+        return [
+            each
+            for table in cluster.nodes[node].transports
+            if isinstance(table, Connections)
+            for each in table
+        ]
+
+    return any(
+        own.opened
+        and own.peer in cluster.servers
+        and not any((other.peer, other.id) == (node, own.id) for other in connections(own.peer))
+        for node in cluster.contenders
+        if node not in cluster.servers
+        for own in connections(node)
+    )
+
+
+def _fault_free_variants(case: Case) -> Iterator[dict[str, Any]]:
+    """Yield the case without faults and, if a minority stays dead, also with the leader in it."""
+    yield {**case, "faults": []}
+    if case["liveness"].get("without") == "minority":
+        yield {
+            **case,
+            "faults": [],
+            "liveness": {**case["liveness"], "without": "minority with the leader"},
+        }
+
+
+def may_need_more_time(case: Case, broken_property: str) -> bool:
+    """Return whether a longer deadline could remove the violation. A quiescent case had a long one."""
+    return broken_property in LIVENESS_PROPERTIES and "steady" not in case["liveness"]
+
+
+def with_extended_deadline(case: Case) -> dict[str, Any]:
+    """Return the case with a much longer recovery deadline: at least three times the longest timer."""
+    within = duration(case["liveness"]["within"])
+    longer = max(DEADLINE_FACTOR * within, 3 * longest_timer(from_dict(case).protocol.parameters))
+    liveness = {**case["liveness"], "within": written_duration(longer)}
+    # The draws of a recurring fault depend on how often it recurs, so a longer run would be a different one.
+    faults = [
+        {"until": case["duration"], **fault} if {"every", "rate"} & fault.keys() else fault
+        for fault in case.get("faults", ())
+    ]
+    return {
+        **case,
+        "faults": faults,
+        "liveness": liveness,
+        "duration": written_duration(duration(case["duration"]) - within + longer),
+    }

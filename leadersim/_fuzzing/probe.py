@@ -1,0 +1,126 @@
+"""Probe runs: short runs that measure a configuration before faults are generated for it.
+
+`probe` kills the leader and measures the failover time and the engine's cost. These set the durations of
+faults and of the run, because faults much shorter or longer than a failover exercise few elections.
+`profile_events` counts the events that can trigger a fault.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from leadersim._fuzzing.oracle import run_case
+from leadersim._fuzzing.random_faults import us
+from leadersim._loading import from_dict
+from protocols.api import ChangeMembers, TransferLeadership
+from sim.cluster.cluster import Cluster
+from sim.cluster.topology import Topology
+from sim.faults.triggers import EVENTS
+from sim.run import build, quiet_collector
+from sim.trace.records import Led
+
+STEPS = 3000
+"""The step budget of a probe run. If no failover fits into it, a short test case will hardly see one."""
+
+
+@dataclass(frozen=True, slots=True)
+class ProbeResult:
+    """The measurements of a probe run. All are zero or empty if the protocol raised an exception.
+
+    Attributes:
+        failover_ns: The time from the leader's crash to the next election, or 0 if no node took over.
+        steps_per_ns: Engine steps per simulated nanosecond.
+        admin_commands: The admin commands that the processes handle, such as "transfer leader".
+        uses_tcp: Whether all contenders and servers use TCP connections.
+    """
+
+    failover_ns: int = 0
+    steps_per_ns: float = 0
+    admin_commands: tuple[str, ...] = ()
+    uses_tcp: bool = False
+
+
+@quiet_collector()
+def probe(
+    protocol: Mapping[str, Any], latency_ns: float, duration_ns: int, silent: bool = False
+) -> ProbeResult:
+    """Let a protocol elect a leader, crash it, and wait for the next one.
+
+    With `silent`, the leader's host goes down too, so its peers see no connection reset.
+    """
+    header = {"schema": 2, "name": "probe", "description": "The leader dies.", "duration": us(duration_ns)}
+    case = {**header, "protocol": protocol, "network": {"latency": us(latency_ns)}}
+    cluster = build(Topology(from_dict(case)), 0, "off")
+    try:
+        cluster.start()
+        admin_commands = _admin_commands(cluster)
+        uses_tcp = all(cluster.nodes[name].transports for name in cluster.roles)
+        failover_ns, steps = _measure_failover(cluster, silent)
+    except Exception:  # a bug in the protocol, which the test case itself will report
+        return ProbeResult()
+    return ProbeResult(failover_ns, steps / max(1, cluster.now), admin_commands, uses_tcp)
+
+
+def _measure_failover(cluster: Cluster, silent: bool) -> tuple[int, int]:
+    """Crash the first leader. Return the time until the next one (0 if none) and the steps taken."""
+    kernel, records, seen, died_ns = cluster.kernel, cluster.trace.events, 0, 0
+    for steps in range(STEPS):
+        if not kernel.queue:
+            break
+        kernel.step()
+        if len(records) == seen:
+            continue
+        leaders = [record for record in records[seen:] if type(record) is Led]
+        seen = len(records)
+        if leaders and died_ns:
+            return cluster.now - died_ns, steps
+        if leaders:
+            died_ns = cluster.now
+            cluster.nodes[leaders[0].node].crash(host_up=not silent)
+    return 0, steps
+
+
+def _admin_commands(cluster: Cluster) -> tuple[str, ...]:
+    commands = []
+    for role, nodes in (("leader", cluster.group.contenders), ("service leader", cluster.group.servers)):
+        processes = [cluster.nodes[node].process for node in nodes]
+        if all(process and TransferLeadership in process.handlers for process in processes):
+            commands.append(f"transfer {role}")
+    contending = [cluster.nodes[node].process for node in cluster.group.contenders]
+    if all(process and ChangeMembers in process.handlers for process in contending):
+        commands.append("members")
+    if all(hasattr(process, "campaign") for process in contending):
+        commands.append("campaign")
+    return tuple(commands)
+
+
+# Event profiles -------------------------------------------------------------------------------------
+
+Event = tuple[str, str]
+"""A `when:` event and the name of its record or message class, or "" if it has none."""
+TRIGGERS = {kind: event for event, kind in EVENTS.items() if event != "saved"}
+"""The `when:` event for each kind of event of a run. "saving" also stands for "saved"."""
+
+
+@dataclass(frozen=True, slots=True)
+class EventProfile:
+    """How often each event occurred in the first `STEPS` steps of a case, and the simulated time taken."""
+
+    events: Mapping[Event, int]
+    duration_ns: int
+
+    @property
+    def step_ns(self) -> float:
+        """A lower bound on the mean simulated time per engine step."""
+        return self.duration_ns / STEPS
+
+
+def profile_events(case: Mapping[str, Any]) -> EventProfile:
+    """Run the beginning of a test case and count the events that could trigger a fault."""
+    outcome = run_case(case, STEPS, TRIGGERS)
+    events = {
+        (TRIGGERS[kind], subject): count for (kind, subject), count in sorted(outcome.event_counts.items())
+    }
+    return EventProfile(events, max(1, outcome.run.records[-1].at_ns))

@@ -1,0 +1,279 @@
+"""Random protocol settings, sampled from the declared parameters and filtered by the protocol's rules."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator
+from dataclasses import Field, fields, replace
+from typing import Any
+
+from leadersim._fuzzing.random_faults import US, log_uniform, us
+from protocols.api import MS, SECOND, Assumptions, ProtocolSpec, effective_fields
+from sim.cluster.end_of_run import longest_timer
+from sim.rng.streams import Stream
+
+COUNTS = (1, 2, 3, 5, 10)
+"""Values for count settings. Tiny logs, snapshots and batches make a short run reach their limits."""
+NODES = (2, 3, 3, 3, 4, 5)
+NEVER_SAMPLED = ("unsafe",)
+
+
+def timeouts_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
+    """Return the protocol's distinct configured durations of at least a millisecond, in nanoseconds."""
+    values = [
+        getattr(parameters, field.name)
+        for field in effective_fields(parameters)
+        if field.metadata["unit"].startswith("duration")
+    ]
+    durations = [ns for value in values for ns in (value if isinstance(value, tuple) else (value,))]
+    durations.append(longest_timer(parameters))  # a timeout counted in ticks is not a duration setting
+    return [ns for ns in dict.fromkeys(durations) if ns >= MS] or [*spec.times_ns]
+
+
+class ParameterSampler:
+    """Samples the settings of one protocol. Those in `keep` stay at their defaults."""
+
+    def __init__(self, spec: ProtocolSpec, keep: Collection[str] = ()) -> None:
+        self.spec = spec
+        self.default = spec.parameters()
+        self._fields = [field for field in fields(self.default) if field.name not in (*keep, *NEVER_SAMPLED)]
+        if spec.runner is not None:  # a service declares no rules for valid combinations of arguments
+            self._fields = [field for field in self._fields if self._is_node_count(field)]
+        self.sizes = [field.name for field in self._fields if self._is_node_count(field)]
+        """Settings that change the number of nodes."""
+        self._most_guarantees: dict[Any, Any] = {}
+        self._conditional: dict[Any, list[Any]] = {}
+
+    def _is_node_count(self, field: Field[Any]) -> bool:
+        def counts(number: int) -> list[int]:
+            return [role.count(replace(self.default, **{field.name: number})) for role in self.spec.roles]
+
+        return field.metadata["unit"] == "count" and counts(4) != counts(5)
+
+    def draw(self, rng: Stream, quiescent: bool = False) -> Any:
+        """Return valid random settings. With `quiescent`, only flags and choices are sampled.
+
+        A rejected value is sampled again after other settings have changed, in up to three rounds.
+        """
+        current = self.default
+        if self.spec.presets and rng.chance(0.3):
+            current = replace(current, **self._allowed(rng.choice(self.spec.presets).values()))
+        current = self.with_most_guarantees(current)
+        base, conditional = current, self.with_more_conditions(current)
+        if conditional and rng.chance(0.3):
+            current = rng.choice(conditional)
+        chosen = {
+            field.name for field in self._fields if getattr(current, field.name) != getattr(base, field.name)
+        }
+        values = _ValueSampler(rng, current, timeouts_of(self.spec, current), self.sizes, quiescent)
+        drawn = [field for field in self._shuffled(rng) if rng.chance(values.chance(field))]
+        waiting = [field for field in drawn if field.name not in chosen]
+        for _ in range(3):
+            refused = []
+            for field in waiting:
+                new = self._changed(current, field, values)
+                if new is None:
+                    refused.append(field)
+                    continue
+                # Avoid settings that give up a guarantee: they leave less to check.
+                lost = self._lost_guarantees(current)
+                if self._lost_guarantees(new) > lost and rng.chance(0.4):
+                    new = self.with_most_guarantees(new)
+                if self._lost_guarantees(new) <= lost or rng.chance(0.15):
+                    current = new
+            waiting = refused
+        return current
+
+    def _shuffled(self, rng: Stream) -> list[Field[Any]]:
+        return sorted(self._fields, key=lambda field: rng.word())
+
+    def _allowed(self, values: dict[str, Any]) -> dict[str, Any]:
+        names = {field.name for field in self._fields}
+        return {name: value for name, value in values.items() if name in names}
+
+    def _lost_guarantees(self, parameters: Any) -> int:
+        """Return the number of guarantees that the protocol gives up with these settings."""
+        return sum(condition is None for condition in self.spec.conditions(parameters).values())
+
+    def with_most_guarantees(self, current: Any) -> Any:
+        """Return the settings, with one changed if the protocol then guarantees more."""
+        if current not in self._most_guarantees:
+            changes = [*self._switched(current), *self._stretched(current)]
+            valid = [current, *(new for new in changes if self.is_valid(new))]
+            self._most_guarantees[current] = min(valid, key=self._lost_guarantees)
+        return self._most_guarantees[current]
+
+    def with_more_conditions(self, current: Any) -> list[Any]:
+        """Return variants with one choice changed that have more conditional guarantees.
+
+        An example is lease reads. A flag that the choice requires is set too. These variants are favoured
+        because guarantees that depend on timing are the easiest to get wrong.
+        """
+        if current not in self._conditional:
+            choice_fields = [field for field in self._fields if field.metadata["unit"] == "text"]
+            candidates = [
+                replace(current, **{field.name: choice})
+                for field in choice_fields
+                for choice in field.metadata.get("choices", ())
+            ]
+            valid = [
+                new
+                for variant in candidates
+                for new in (variant, *self._switched(variant))
+                if self.is_valid(new)
+            ]
+            baseline = self._conditions(current)
+            self._conditional[current] = [
+                new for new in dict.fromkeys(valid) if self._conditions(new) > baseline
+            ]
+        return self._conditional[current]
+
+    def _conditions(self, parameters: Any) -> int:
+        return sum(
+            condition not in (None, Assumptions()) for condition in self.spec.conditions(parameters).values()
+        )
+
+    def _switched(self, current: Any) -> Iterator[Any]:
+        """Yield the settings with one flag or choice changed."""
+        for field in self._fields:
+            old = getattr(current, field.name)
+            others = (not old,) if field.metadata["unit"] == "flag" else field.metadata.get("choices", ())
+            yield from (replace(current, **{field.name: other}) for other in others if other != old)
+
+    def _stretched(self, current: Any) -> Iterator[Any]:
+        """Yield the settings with one duration increased, least first to keep runs busy."""
+        timeouts = [field.name for field in self._fields if field.metadata["unit"] == "duration"]
+        for factor in (2, 4, 8):
+            yield from (replace(current, **{name: factor * getattr(current, name)}) for name in timeouts)
+
+    def _changed(self, current: Any, field: Field[Any], sampler: _ValueSampler) -> Any:
+        """Return the settings with a new value for `field`, or None if the protocol rejects it."""
+        old, unit = getattr(current, field.name), field.metadata["unit"]
+        value = sampler.value(field, old)
+        values = [value]
+        if unit == "duration":  # some settings accept only whole milliseconds or seconds
+            values += [-(-value // whole) * whole for whole in (MS, SECOND)]
+        elif field.name in self.sizes and not old:  # an optional role may allow at most one node
+            values.append(1)
+        for candidate in values:
+            new = replace(current, **{field.name: candidate})
+            if self.is_valid(new) and field in effective_fields(new):
+                return new
+        if unit.startswith("duration"):
+            return None
+        # The value may be valid only together with another flag or choice.
+        valid = [
+            both for both in self._switched(new) if self.is_valid(both) and field in effective_fields(both)
+        ]
+        return sampler.one_of(valid) if valid else None
+
+    def is_valid(self, parameters: Any) -> bool:
+        """Return whether the settings satisfy all rules. A rule that raises counts as violated."""
+        for field in fields(parameters):
+            minimum, value = field.metadata["minimum"], getattr(parameters, field.name)
+            if minimum is not None and not isinstance(value, tuple) and value < minimum:
+                return False
+        try:
+            return not list(self.spec.check(parameters))
+        except (ArithmeticError, ValueError, LookupError):
+            return False
+
+    def to_settings(self, parameters: Any) -> dict[str, Any]:
+        """Return the values that have an effect and differ from the defaults, in scenario syntax."""
+        values = {
+            field.name: (getattr(parameters, field.name), field.metadata["unit"])
+            for field in effective_fields(parameters)
+        }
+        return {
+            name: _FORMATTERS.get(unit, lambda value: value)(value)
+            for name, (value, unit) in values.items()
+            if value != getattr(self.default, name)
+        }
+
+
+def _duration(value: int) -> str:
+    return us(value) if value else "0s"
+
+
+_FORMATTERS: dict[str, Callable[[Any], Any]] = {
+    "duration": _duration,
+    "duration_range": lambda value: [_duration(end) for end in value],
+    "rate": lambda value: f"{max(1, round(SECOND / value))}/s",
+}
+
+
+class _ValueSampler:
+    """Samples values for one case. It pulls long durations towards the shortest, to avoid idle runs."""
+
+    def __init__(
+        self, rng: Stream, current: Any, timeouts: list[int], sizes: Collection[str], quiescent: bool
+    ) -> None:
+        self._rng = rng
+        self._sizes = sizes
+        self._current = current
+        self._timeouts = timeouts
+        self._shortest = min(timeouts)
+        self._power = 0.1 + 0.7 * rng.random()
+        # One case in five stays close to the defaults.
+        self._intensity = 0.1 if rng.chance(0.2) else 1.0
+        self._flag_chance = rng.choice((0.1, 0.3, 0.6))
+        self._quiescent = quiescent
+
+    def chance(self, field: Field[Any]) -> float:
+        """Return the probability that a setting is changed."""
+        if field.metadata["unit"] in ("flag", "text"):
+            return self._flag_chance if field.metadata["unit"] == "flag" else 0.35
+        is_time = field.metadata["unit"].startswith("duration") and getattr(self._current, field.name)
+        if field.metadata["unit"] == "ratio":  # usually an error bound, and faults are as large as it allows
+            return 0 if self._quiescent else self._intensity * 0.7
+        return (
+            0 if self._quiescent else self._intensity * (0.9 if field.name in self._sizes or is_time else 0.4)
+        )
+
+    def one_of(self, settings: list[Any]) -> Any:
+        """Choose one of several valid settings."""
+        return self._rng.choice(settings)
+
+    def value(self, field: Field[Any], old: Any) -> Any:
+        """Return a new value for a setting."""
+        rng, unit = self._rng, field.metadata["unit"]
+        if unit == "duration_range":
+            return self._range(*old)
+        if unit == "duration":
+            return self._near(old) if old else self._switched_on()
+        if unit == "flag":
+            return not old
+        if field.name == "servers" and rng.chance(0.3):  # a single server leaves more steps for the clients
+            return 1
+        if unit == "count":
+            return rng.choice(NODES if field.name in self._sizes else (*COUNTS, old))
+        if unit == "ratio":
+            return self._ratio(old)
+        return rng.choice([word for word in field.metadata.get("choices", ()) if word != old] or [old])
+
+    def _switched_on(self) -> int:
+        """Return a duration whose default is zero. It may belong to the time scale of any other timeout."""
+        if self._rng.chance(0.5):
+            return self._near(self._rng.choice(self._timeouts))
+        return _whole_us(log_uniform(self._rng, self._shortest, 10 * self._shortest))
+
+    def _near(self, time_ns: int) -> int:
+        drawn = self._shortest * (time_ns / self._shortest) ** self._power
+        return _whole_us(drawn * log_uniform(self._rng, 0.4, 2.5))
+
+    def _range(self, first: int, last: int) -> tuple[int, int]:
+        """Return a new range of the same relative width, which elections rely on (Raft §5.2)."""
+        if not first:
+            return 0, self._near(last) if last else 0
+        begin = self._near(first)
+        return begin, _whole_us(begin * last / first)
+
+    def _ratio(self, old: float) -> float:
+        """Return a new ratio. Error bounds become large, to expose code that ignores them."""
+        if 0.1 <= old < 1:  # a fraction, for example of a lease
+            return float(f"{log_uniform(self._rng, 0.05, 0.9):.4g}")
+        factor = log_uniform(self._rng, 5, 90)
+        return float(f"{1 + (old - 1) * factor if old >= 1 else min(0.5, old * factor):.4g}")
+
+
+def _whole_us(time_ns: float) -> int:
+    return max(1, round(time_ns / US)) * US

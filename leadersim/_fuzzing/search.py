@@ -1,0 +1,286 @@
+"""The search loop: runs test cases, on several cores, until one violates a guarantee.
+
+A worker runs a *family* of test cases at a time: one scenario file, or a few generated cases. Results are
+taken in the order in which the families were planned. Timing and the number of workers therefore cannot
+change the result; a time limit only truncates the sequence.
+
+Coverage is reported, but does not guide the search. Mutating the test cases that take rare branches, with
+faults aimed at those branches, found no more held-out mutants in the same CPU time.
+"""
+
+from __future__ import annotations
+
+import time  # noqa: TID251  CPU time ends the search, but never influences a test case
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import closing
+from dataclasses import dataclass, field, replace
+from functools import lru_cache
+from itertools import count, islice
+from math import inf
+from pathlib import Path
+from typing import Any
+
+from analysis.formatting import format_duration
+from leadersim._fuzzing.branches import Branches, Hits, branches_of
+from leadersim._fuzzing.corpus import Corpus, Seeds
+from leadersim._fuzzing.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
+from leadersim._fuzzing.oracle import (
+    STEPS,
+    Finding,
+    Trial,
+    confirmed,
+    liveness_end_ns,
+    run_trial,
+    step_budget,
+)
+from leadersim._sweeps.pools import Pool
+from sim.engine.run_limits import RunLimits, events
+from sim.errors import UserError
+from sim.rng.streams import Seed
+from sim.run import Attempt
+from sim.trace.records import Led, ServiceLed
+
+BATCH = 8
+"""The smallest number of families in a batch. Batches grow with the search, to occupy more workers."""
+SHIPPED = 0.15
+"""The fraction of families after the first batch that are shipped scenarios, while any are left."""
+
+
+def first_case(seed: int) -> int:
+    """Return the number of the first test case for a seed."""
+    return seed * CASES_PER_SEED % (1 << 63)
+
+
+@dataclass(frozen=True, slots=True)
+class Counterexample:
+    """A test case that violates a guarantee, before shrinking.
+
+    Attributes:
+        number: The number of the test case. A search numbers its cases consecutively.
+        case: The test case, as a scenario mapping.
+        finding: The violation: its `property`, its `evidence` and its time `at_ns`.
+        steps: The number of engine steps that the test case was allowed.
+        source: The file from which the test case was read, or None.
+        ignore: The properties whose violations may precede the finding.
+    """
+
+    number: int
+    case: dict[str, Any]
+    finding: Finding
+    steps: int = max(STEPS)
+    source: Path | None = None
+    ignore: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class FuzzTarget:
+    """The protocol to fuzz, the settings to keep at their defaults, and the properties to ignore."""
+
+    protocol: str
+    keep: tuple[str, ...] = ()
+    ignore: tuple[str, ...] = ()
+
+
+@dataclass(slots=True)
+class FuzzStats:
+    """What a search has covered.
+
+    Attributes:
+        cases: The number of test cases run.
+        elections: The number of leaders elected in them.
+        branches: The number of test cases that took each branch of the protocol's code, by its index.
+        cpu_s: The CPU time of all workers, in seconds.
+    """
+
+    cases: int = 0
+    elections: int = 0
+    branches: Counter[int] = field(default_factory=Counter)
+    cpu_s: float = 0.0
+
+    def __str__(self) -> str:
+        elections = f"{self.elections:,} election{'s' * (self.elections != 1)}"
+        return f"{self.cases:,} test case{'s' * (self.cases != 1)} with {elections}"
+
+
+@dataclass(slots=True)
+class SearchLimits:
+    """When to give up: after `seconds` of CPU time per worker or after `cases`. None means no limit."""
+
+    seconds: float | None = None
+    cases: int | None = None
+
+
+def cpu_s() -> float:
+    """Return the CPU seconds used by this process and by those that host services for it."""
+    return time.process_time() + RunLimits.elsewhere_s
+
+
+# One family, in a worker ----------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, slots=True)
+class Family:
+    """One job for a worker.
+
+    Attributes:
+        target: What is fuzzed.
+        number: The number of the first case to generate.
+        given: The test case to run instead, or None.
+        cases: The number of test cases after which the worker may stop.
+        budget_s: The CPU seconds after which it may stop.
+    """
+
+    target: FuzzTarget
+    number: int
+    given: Trial | None = None
+    cases: int = GROUP_SIZE
+    budget_s: float = float("inf")
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """The result of one test case.
+
+    `excuse` names the assumption that it broke, or why it could not run. `false_alarm` says why a missed
+    recovery deadline does not count.
+    """
+
+    trial: Trial
+    finding: Finding | None = None
+    hits: Hits = field(default_factory=dict)
+    events: int = 1
+    elections: int = 0
+    excuse: str = ""
+    false_alarm: str = ""
+
+
+@lru_cache(maxsize=4)
+def _generator(target: FuzzTarget, _: Branches) -> CaseGenerator:
+    """Return the target's generator. Its branches are part of the key, because they change with its code."""
+    return CaseGenerator(target.protocol, target.keep)
+
+
+def run_family(family: Family) -> tuple[list[Outcome], float]:
+    """Run the test cases of a family in order. Return their outcomes and the CPU seconds used."""
+    started_s, outcomes = cpu_s(), []
+    with branches_of(family.target.protocol).measured():
+        for outcome in islice(_outcomes(family), family.cases):
+            outcomes.append(outcome)
+            if outcome.finding is not None or cpu_s() - started_s > family.budget_s:
+                break
+    return outcomes, cpu_s() - started_s
+
+
+def _outcomes(family: Family) -> Iterator[Outcome]:
+    if family.given is None:
+        generator = _generator(family.target, branches_of(family.target.protocol))
+        for number in range(family.number, family.number + GROUP_SIZE):
+            case = generator.case(number)
+            yield _run(family, Trial(case, step_budget(case)))
+        return
+    try:
+        yield _run(family, family.given)
+    except UserError as error:  # the file asks for too much memory, for example
+        yield Outcome(family.given, excuse=str(error))
+
+
+def _run(family: Family, trial: Trial) -> Outcome:
+    branches, before = branches_of(family.target.protocol), events()
+    trial = replace(trial, ignore=family.target.ignore)
+    attempt = run_trial(trial, (lambda _: branches.reset()) if branches.all else None)
+    hits, cost = branches.hits(), events() - before
+    finding, false_alarm = confirmed(trial, attempt)
+    elections = sum(type(record) in (Led, ServiceLed) for record in attempt.run.records)
+    excuse = attempt.broken_assumption or _unchecked(trial, attempt)
+    return Outcome(trial, finding, hits, cost, elections, excuse, false_alarm)
+
+
+def _unchecked(trial: Trial, attempt: Attempt) -> str:
+    """Say which part of a user's scenario did not run. Generated test cases are meant to be cut short."""
+    if trial.steps <= max(STEPS):
+        return ""
+    ended_ns = attempt.run.records[-1].at_ns
+    if ended_ns + 1 >= min(attempt.run.records[0].duration_ns, liveness_end_ns(trial.case) or inf):
+        return ""
+    if attempt.error:
+        return f"all that follows {format_duration(ended_ns)}, where it raised {attempt.error}"
+    return (
+        f"all that follows {format_duration(ended_ns)}, where it reached the limit of a test case; "
+        "`leadersim run` runs all of it"
+    )
+
+
+# Planning -------------------------------------------------------------------------------------------
+
+
+class Search:
+    """One search. Its `stats` and `corpus` are valid at all times, and so also after an interruption."""
+
+    def __init__(self, target: FuzzTarget, first: int, stats: FuzzStats, seeds: Seeds | None = None) -> None:
+        self.target = target
+        self.first = first
+        self.stats = stats
+        self.seeds = seeds or Seeds(target.protocol, target.keep)
+        self.corpus = Corpus()
+        self.replayed: list[Path] = []
+
+    def run(self, limits: SearchLimits, pool: Pool) -> Counterexample | None:
+        """Return the first counterexample, or None at the limits."""
+        stats, families, planned = self.stats, self._families(), 0
+        budget_s = float("inf") if limits.seconds is None else limits.seconds * pool.workers
+        last = (1 << 63) if limits.cases is None else limits.cases
+
+        def limited(family: Family) -> Family:
+            return replace(family, cases=min(GROUP_SIZE, last - stats.cases), budget_s=budget_s - stats.cpu_s)
+
+        while True:
+            started_s = time.process_time()
+            batch = list(islice(families, max(BATCH, planned // 8)))
+            planned += len(batch)
+            stats.cpu_s += time.process_time() - started_s
+            with closing(pool.map(run_family, map(limited, batch))) as results:
+                for outcomes, used_s in results:
+                    stats.cpu_s += used_s
+                    for outcome in outcomes[: last - stats.cases]:
+                        if found := self._take(outcome):
+                            return found
+                    if stats.cases >= last or stats.cpu_s >= budget_s:
+                        self.seeds.skip_rest(self.replayed)
+                        return None
+
+    def _families(self) -> Iterator[Family]:
+        """Yield families without end. The files of the user come first."""
+        target, rng = self.target, Seed(self.first).stream("families")
+        for trial in self.seeds.own():
+            yield Family(target, self.first, trial)
+        shipped, generated = self.seeds.shipped(rng.copy()), count(self.first, GROUP_SIZE)
+        for index in count():
+            if index >= BATCH and rng.chance(SHIPPED) and (scenario := next(shipped, None)):
+                yield Family(target, self.first, scenario)
+            else:
+                yield Family(target, next(generated))
+
+    def _take(self, outcome: Outcome) -> Counterexample | None:
+        """Count a test case and offer it to the corpus. Return it if it is a counterexample."""
+        stats, trial = self.stats, outcome.trial
+        stats.cases += 1
+        stats.elections += outcome.elections
+        if outcome.finding is not None:
+            number = self.first + stats.cases - 1
+            return Counterexample(
+                number, trial.case, outcome.finding, trial.steps, trial.source, trial.ignore
+            )
+        if outcome.excuse:
+            if trial.source:
+                self.seeds.skip(trial.source, outcome.excuse)
+            return None
+        if outcome.false_alarm and trial.source and trial.steps > max(STEPS):  # not a generated test case
+            self.seeds.skip(trial.source, f"only its liveness check, which {outcome.false_alarm}")
+        stats.branches.update(outcome.hits.keys())
+        self.replayed += [trial.source] if trial.source else []
+        kept = replace(
+            trial, steps=min(trial.steps, max(STEPS)), source=None, branches=frozenset(outcome.hits)
+        )
+        self.corpus.add(kept, outcome.hits, outcome.events)
+        return None

@@ -1,0 +1,158 @@
+"""Load scenarios, validating `expect:` and `preconditions:` against the metric catalogue.
+
+The scenario format belongs to a lower layer than the metrics, so this module is where the two meet.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from analysis.measures.metrics import METRICS
+from leadersim._arguments import Overrides, Source, checked, settings
+from leadersim._runner.replay_command import shortest
+from leadersim.config import Scenario
+from sim.errors import Problem, ScenarioError
+from sim.scenario import model
+from sim.scenario.loading import build, find, read_document
+from sim.schema import yaml_document
+from sim.schema.trust import Trust, Trusted
+
+_log = logging.getLogger("leadersim.notices")
+
+
+@checked
+def load(
+    scenario: Source, overrides: Overrides = (), protocol: str | None = None, *, trusted: Trusted = True
+) -> Scenario:
+    """Read and validate a scenario, or make a changed copy of one.
+
+    The `notices` of a file are logged at level INFO, which is how the command line prints them.
+
+    Args:
+        scenario: A `Scenario`, the path of a YAML file, the name of a shipped scenario such as
+            "leader-crash", or a mapping with the keys of a file. Paths in a file are relative to its
+            directory.
+        overrides: Values to change, by their path: `{"protocol.nodes": 7}`. Text is read as YAML, like the
+            value of `--set`. A list of the arguments of `--set`, `["protocol.nodes=7"]`, is accepted too.
+        protocol: A protocol to use instead of the file's. Parameters that it does not have are left out and
+            listed in `Scenario.dropped`.
+        trusted: Pass False for a file from an untrusted source. The scenario may then not import modules or
+            read files outside its directory. A list such as `["mine:SPEC"]` allows only those exceptions.
+
+    Returns:
+        The validated scenario.
+
+    Raises:
+        ScenarioError: The file is unreadable or invalid. The error has one `Problem` for each mistake, in
+            the order of the file.
+        UserError: An argument is invalid.
+
+    Example:
+        >>> import leadersim
+        >>> leadersim.load("leader-crash", overrides={"seed": 7}).seed
+        7
+    """
+    changes = settings(overrides)
+    if isinstance(scenario, Mapping):
+        return from_dict(scenario, overrides=changes, protocol=protocol, trusted=trusted)
+    if isinstance(scenario, model.Scenario):
+        if isinstance(scenario, Scenario) and not changes and protocol is None and trusted is True:
+            return scenario
+        changed = from_dict(scenario.as_dict(), scenario.source, changes, protocol, trusted=trusted)
+        if scenario._file is not None and protocol is None:  # `--protocol` would apply before the overrides
+            changed._file = scenario._file._replace(overrides=(*scenario._file.overrides, *changes))
+        return changed
+    path = scenario if os.path.isfile(scenario) else _only_file(scenario)
+    trust = Trust(Path(path).parent, trusted)
+    loaded = build(Scenario, read_document(path, trust), trust, changes, protocol, METRICS)
+    loaded._file = model.File(str(scenario), protocol, tuple(changes))
+    for notice in loaded.notices:
+        _log.info("%s: %s", loaded.name, notice)
+    return loaded
+
+
+def _only_file(name: str | Path) -> Path:
+    first, *others = find([name])
+    if others:
+        text = (
+            f"has {len(others) + 1} scenarios; choose one, such as {shortest(first)}, or use leadersim.sweep"
+        )
+        raise ScenarioError([Problem(str(name), 1, 1, "", text)])
+    return first
+
+
+@checked
+def loads(
+    text: str,
+    name: str = "<string>",
+    overrides: Overrides = (),
+    protocol: str | None = None,
+    *,
+    trusted: Trusted = True,
+) -> Scenario:
+    """Validate a scenario that is given as YAML text.
+
+    Args:
+        text: The contents of a scenario file. Paths in it are relative to the working directory.
+        name: The file name in error messages.
+        overrides: Values to change, as for `load`.
+        protocol: A protocol to use instead of the scenario's, as for `load`.
+        trusted: As for `load`. If it is False, the scenario may read no file.
+
+    Returns:
+        The validated scenario.
+
+    Raises:
+        ScenarioError: The scenario is invalid.
+        UserError: An argument is invalid.
+
+    Example:
+        >>> import leadersim
+        >>> leadersim.loads("{duration: 2s, protocol: raft}").duration_ns
+        2000000000
+    """
+    document = yaml_document.parse(text, name)
+    return build(Scenario, document, Trust(None, trusted), settings(overrides), protocol, METRICS)
+
+
+@checked
+def from_dict(
+    values: Mapping[str, Any],
+    name: str = "<mapping>",
+    overrides: Overrides = (),
+    protocol: str | None = None,
+    *,
+    trusted: Trusted = True,
+) -> Scenario:
+    """Validate a scenario that is given as a mapping.
+
+    Args:
+        values: The keys and values of a scenario file. Paths are relative to the working directory.
+        name: The file name in error messages.
+        overrides: Values to change, as for `load`.
+        protocol: A protocol to use instead of the scenario's, as for `load`.
+        trusted: As for `load`. If it is False, the scenario may read no file.
+
+    Returns:
+        The validated scenario.
+
+    Raises:
+        ScenarioError: The scenario is invalid.
+        UserError: An argument is invalid.
+
+    Example:
+        >>> import leadersim
+        >>> leadersim.from_dict({"duration": "2s", "protocol": "raft"}).protocol.name
+        'raft'
+    """
+    document = yaml_document.of_mapping(values, name)
+    return build(Scenario, document, Trust(None, trusted), settings(overrides), protocol, METRICS)
+
+
+def json_schema() -> dict[str, Any]:
+    """Return the JSON Schema of a scenario file, for editors."""
+    return model.json_schema(METRICS)

@@ -1,0 +1,342 @@
+"""The calls that the page can make: run a scenario file with the page's faults, protocol and settings.
+
+The page never sends a scenario. It sends a *setup*: a key of `protocols`, a seed, whether the store is
+fenced, numbers for the protocol's main timeouts, and a list of faults that are `EDITABLE` or come from the
+file, each with a time, a duration and nodes. Neither a page nor a link can therefore name code or files on
+this machine.
+"""
+
+from __future__ import annotations
+
+import json
+import traceback
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import Any
+from urllib.parse import parse_qs, urldefrag
+
+import yaml
+
+from analysis.formatting import format_duration, format_value
+from analysis.result import Result
+from analysis.summary.lanes import drawing
+from analysis.summary.summary import Summary
+from leadersim._loading import load
+from leadersim._play.close_up import close_up
+from leadersim._runner.single import run
+from protocols.api import MS, SECOND
+from sim.cluster.topology import Topology
+from sim.errors import BusyLoop, ScenarioError, UserError
+from sim.faults import FAULTS
+from sim.run import simulate
+from sim.scenario import Fault, Scenario
+from sim.scenario.loading import names
+from sim.schema.quantities import written_duration
+from sim.schema.trust import Trusted
+
+Setup = Mapping[str, Any]
+"""{protocol: key, seed: 7, fenced: true or null, faults: [{kind, of, at, for, who}], timeouts}.
+
+Times are in seconds. `timeouts` has the changed ones of each protocol: {key: {name: [one or two numbers]}}.
+`of` is the index of a fault in the file, or null for a new one. Any other null keeps the file's value.
+"""
+
+DEFAULT = "five-nodes-and-a-store"
+"""The example that the page opens by default."""
+CALLS = ("start", "draw", "glance", "look", "copy")
+"""The methods of `Playground` that the page calls."""
+EDITABLE = ("partition", "pause", "crash", "clock")
+"""The faults that the user can add, and move to other nodes."""
+MAX_FAULTS = 50
+TIMEOUT_FACTOR = 20
+"""A timeout can be made this many times shorter or longer. Shorter ones would keep a run busy for minutes."""
+SLOW = "-25%"
+"""The rate error of a clock fault that is added on the page."""
+
+ALTERNATIVES: dict[str, tuple[str, dict[str, Any]]] = {
+    # The key in the URL -> the title on the page, and the `protocol:` block.
+    "raft": ("Raft", {"name": "raft"}),
+    "check-quorum": ("Raft + CheckQuorum", {"name": "raft", "pre_vote": True, "check_quorum": True}),
+    "lease": ("Lease", {"name": "lock-server", "ttl": "10s", "rate_bound": "1%"}),
+    "kubernetes": ("Kubernetes", {"name": "kubernetes"}),
+    "zookeeper": ("ZooKeeper", {"name": "zookeeper-election", "session_timeout": "10s"}),
+}
+"""The protocols that the page offers in addition to the file's own."""
+
+
+@dataclass(frozen=True)
+class Playground:
+    """A scenario file with its `--set` and `--protocol` options. The page calls the methods in `CALLS`."""
+
+    path: Path
+    overrides: tuple[str, ...] = ()
+    protocol: str | None = None
+    trusted: Trusted = False
+
+    @cached_property
+    def own(self) -> Scenario:
+        """The scenario without the page's changes. Raises UserError if it cannot be played."""
+        scenario = load(self.path, self.overrides, self.protocol, trusted=self.trusted)
+        _check_playable(scenario.protocol.name)
+        return scenario
+
+    @cached_property
+    def protocols(self) -> dict[str, tuple[str, dict[str, Any]]]:
+        """The title and scenario block of each protocol that can run this scenario, the file's own first."""
+        name = self.own.protocol.name
+        own_key = next((key for key, (_, block) in ALTERNATIVES.items() if block["name"] == name), "own")
+        offered: dict[str, tuple[str, dict[str, Any]]] = {}
+        offered[own_key] = (ALTERNATIVES[own_key][0] if own_key in ALTERNATIVES else name, {})
+        nodes = len(Topology(self.own).group.contenders)
+        for key, (title, block) in ALTERNATIVES.items():
+            # Two contenders suit a lock, but two Raft servers cannot replace their leader.
+            sized = {**block, "nodes": max(nodes, 3) if block["name"] == "raft" else nodes}
+            if key != own_key and self._can_run(sized):
+                offered[key] = title, sized
+        return offered
+
+    def _topology(self, key: str) -> Topology:
+        _, block = self.protocols[key]
+        return Topology(self._load({"protocol": block}) if block else self.own)
+
+    def _can_run(self, protocol: dict[str, Any]) -> bool:
+        try:
+            self._load({"protocol": protocol})
+        except UserError:
+            return False
+        return True
+
+    def _load(self, changes: Mapping[str, Any]) -> Scenario:
+        written = (f"{key}={json.dumps(value)}" for key, value in changes.items())
+        return load(self.path, (*self.overrides, *written), self.protocol, trusted=self.trusted)
+
+    # From a setup to a scenario -----------------------------------------------------------------
+
+    def scenario(self, setup: Setup) -> Scenario:
+        """Return the scenario that a setup describes.
+
+        Raises:
+            UserError: The setup is malformed or gives an invalid scenario.
+        """
+        try:
+            _, protocol = self.protocols[setup["protocol"]]
+            faults = [self._fault(fault) for fault in setup["faults"][:MAX_FAULTS]]
+            changes: dict[str, Any] = {"faults": faults, **({"protocol": protocol} if protocol else {})}
+            for name, numbers in setup.get("timeouts", {}).get(setup["protocol"], {}).items():
+                offered = {each["name"]: each for each in _timeouts(self._topology(setup["protocol"]))}
+                changes[f"protocol.{name}"] = _written_timeout(offered[name], numbers)
+            if setup["fenced"] is not None:
+                changes["workload.fenced"] = bool(setup["fenced"])
+            if {**setup, "seed": self.own.seed} != self._untouched():  # the file's conditions no longer apply
+                changes |= {"preconditions": [], "expect": {}}
+        except (KeyError, IndexError, TypeError, ValueError, AttributeError) as error:
+            raise UserError(f"not a setup of this page: {error!r}") from None
+        try:
+            return self._load(changes)
+        except ScenarioError as error:  # file positions and keys mean nothing on the page
+            raise UserError("; ".join(problem.message for problem in error.problems)) from None
+
+    def _fault(self, edit: Mapping[str, Any]) -> dict[str, Any]:
+        """Return an entry of `faults:`, new or from the file, with the time, duration and nodes of `edit`."""
+        if edit["of"] is None:
+            kind, entry = str(edit["kind"]), {}
+            if kind not in EDITABLE:
+                raise ValueError(f"{kind} cannot be added by hand")
+        else:
+            kind, entry = self.own.faults[edit["of"]].name, dict(self.own.written["faults"][edit["of"]])
+        if edit["at"] is not None:
+            entry["at"] = written_duration(float(edit["at"]) * SECOND, "s", MS)
+        if edit["who"] is not None and kind in EDITABLE:
+            entry[kind] = _targeting(kind, entry.get(kind), [str(name) for name in edit["who"]])
+        if edit["for"] is not None:
+            restarts = "restart_after" in FAULTS.get(kind, Fault).model_fields
+            entry["restart_after" if restarts else "for"] = written_duration(
+                float(edit["for"]) * SECOND, "s", MS
+            )
+        return entry
+
+    # The calls of the page ----------------------------------------------------------------------
+
+    def start(self) -> dict[str, Any]:
+        """Return what the page needs to know about the file before the first run."""
+        topologies = {key: self._topology(key) for key in self.protocols}
+        return {
+            "name": self.own.name,
+            "description": self.own.description,
+            "duration": self.own.duration_ns / 1e9,
+            "protocols": {key: title for key, (title, _) in self.protocols.items()},
+            "timeouts": {key: _timeouts(topology) for key, topology in topologies.items()},
+            "notes": {key: _store_note(self.protocols[key][0], each) for key, each in topologies.items()},
+            "setup": self._untouched(),
+        }
+
+    def _untouched(self) -> dict[str, Any]:
+        """Return the setup of the file itself."""
+        workload = self.own.workload
+        faults = zip(self.own.faults, self.own.written.get("faults", ()), strict=True)
+        return {
+            "protocol": next(iter(self.protocols)),
+            "seed": self.own.seed,
+            "fenced": getattr(workload.parameters, "fenced", None) if workload else None,
+            "faults": [_for_page(index, fault, entry) for index, (fault, entry) in enumerate(faults)],
+            "timeouts": {},
+        }
+
+    def draw(self, setup: Setup) -> dict[str, Any]:
+        """Run a setup, and return the data of the lanes and a description in sentences."""
+        result = run(self.scenario(setup), seed=int(setup["seed"]))
+        return {
+            **drawing(result.metrics),
+            "answer": result.summary.lines,
+            "outcome": _outcome(result.summary),
+        }
+
+    def glance(self, setup: Setup) -> dict[str, Any]:
+        """Run a setup, and return only the `outcome` of `draw`."""
+        return _outcome(
+            Result(**vars(simulate(self.scenario(setup), int(setup["seed"]), digest=False))).summary
+        )
+
+    def look(self, setup: Setup, from_us: int, to_us: int) -> dict[str, Any]:
+        """Return the messages, terms and timers between two times."""
+        return close_up(self.scenario(setup), int(setup["seed"]), int(from_us), int(to_us))
+
+    def copy(self, setup: Setup) -> str:
+        """Return the scenario as YAML text, with one line for each key and each fault."""
+        written = {**self.scenario(setup).written, "seed": int(setup["seed"])}
+        lines = []
+        for key, value in written.items():
+            if key == "faults" and value:
+                lines += ["faults:", *(f"  - {_flow(fault)}" for fault in value)]
+            elif value or key not in ("preconditions", "expect"):
+                lines.append(f"{key}: {_flow(value)}")
+        return "\n".join(lines) + "\n"
+
+
+def _timeouts(topology: Topology) -> list[dict[str, Any]]:
+    """Return the timeouts that the page can change. `values` has a number, or the ends of a range."""
+    offered = []
+    for declared in topology.main_timers():
+        value, is_time = getattr(topology.parameters, declared.name), "duration" in declared.metadata["unit"]
+        if not isinstance(value, str | bool):
+            values = [
+                end / SECOND if is_time else end for end in (value if isinstance(value, tuple) else (value,))
+            ]
+            offered.append(
+                {"name": declared.name, "doc": declared.metadata["doc"], "seconds": is_time, "values": values}
+            )
+    return offered
+
+
+def _written_timeout(offered: Mapping[str, Any], numbers: list[float]) -> Any:
+    """Return the page's numbers for one of `_timeouts` as a scenario has them."""
+    written: list[str | float] = []
+    limits = min(offered["values"]) / TIMEOUT_FACTOR, max(offered["values"]) * TIMEOUT_FACTOR
+    for number in map(float, numbers):
+        if not limits[0] <= number <= limits[1]:
+            low, high = (
+                written_duration(round(end * SECOND)) if offered["seconds"] else f"{end:g}" for end in limits
+            )
+            raise UserError(f"on this page, {offered['name']} must be between {low} and {high}")
+        plain = int(number) if number.is_integer() else number
+        written.append(written_duration(round(number * SECOND)) if offered["seconds"] else plain)
+    return written if len(written) > 1 else written[0]
+
+
+def _store_note(title: str, topology: Topology) -> str:
+    """Return why the store's stale writes are no fault of the protocol, or "" if there is no store."""
+    if not topology.group.resources:
+        return ""
+    direct = "any node that believes that it leads writes to it directly."
+    store, name = topology.group.resources[0], title.partition(" + ")[0]
+    if topology.start_record.quorum != "to_serve":
+        return f"The store {store} takes no part in the election: {direct}"
+    return (
+        f"The store {store} is outside {name}: {direct} A write to the log of {name} would need a majority."
+    )
+
+
+def _outcome(summary: Summary) -> dict[str, Any]:
+    """Return a run's serious findings in a few words, and its stale writes, split brain and downtime."""
+    stale, *times = (
+        sum(summary.values(name).values()) for name in ("stale_writes", "split_brain_time", "downtime")
+    )
+    return {
+        "topics": list(dict.fromkeys(topic for finding in summary.findings for topic in finding.topics)),
+        "values": [stale, *times],
+        "texts": [format_value(stale, "count"), *(format_duration(time * SECOND) for time in times)],
+    }
+
+
+def example(link: str) -> tuple[Path, str]:
+    """Return the shipped scenario that a shared link refers to, and the link's fragment.
+
+    Links are untrusted, so they can name only shipped scenarios and never a file.
+    """
+    fragment = urldefrag(link).fragment
+    name = parse_qs(fragment).get("scenario", [DEFAULT])[0]
+    files = [path for shipped, path in names().items() if shipped.rpartition("/")[2] == name]
+    if not files:
+        raise UserError(f"this link is about {name}, which is no example: ask its sender for the YAML")
+    _check_playable(files[0].parent.name)  # by its folder, because a browser cannot even load the protocol
+    return files[0], fragment
+
+
+def _check_playable(protocol: str) -> None:
+    if protocol == "patroni":
+        raise UserError(
+            "patroni runs the real Patroni, which is too slow for play; use `leadersim run --out`"
+        )
+
+
+def reply(answer: Callable[..., Any], arguments: str | bytes) -> str:
+    """Call `answer` with a JSON list of arguments. Return its result, or {"error": message}, as JSON."""
+    try:
+        response = answer(*json.loads(arguments))
+    except (UserError, BusyLoop, TypeError, ValueError, OverflowError) as error:
+        message = str(error)
+        response = {"error": f"{message[:1].upper()}{message[1:]}."}
+    except Exception as error:  # for example, from the user's own protocol
+        traceback.print_exc()
+        response = {"error": f"{type(error).__name__}: {error} (more in the terminal)"}
+    return json.dumps(response, separators=(",", ":"), default=str)
+
+
+def _targeting(kind: str, before: Any, who: list[str]) -> Any:
+    """Return the value of a fault's action key that makes it act on the nodes `who`."""
+    if kind == "partition":
+        return [who, ["others"]]
+    target = who if len(who) != 1 else who[0]
+    return {"rate": SLOW, **(before or {}), "of": target} if kind == "clock" else target
+
+
+def _for_page(index: int, fault: Fault, entry: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a fault of the file in the page's format. Values that the page cannot express are null."""
+    moves, length = fault.at is not None, fault.duration_ns
+    return {
+        "of": index,
+        "kind": fault.name,
+        "moves": moves,
+        "at": None if fault.fixed_at is None else fault.fixed_at / 1e9,
+        "for": length / 1e9 if moves and isinstance(length, int) else None,
+        "who": _who(fault.name, entry[fault.name]) if fault.name in EDITABLE else None,
+    }
+
+
+def _who(kind: str, value: Any) -> list[str] | None:
+    """Return the nodes of a fault, or None if the page cannot express its selector."""
+    if kind == "partition":
+        value = value[0] if len(value) == 2 and value[1] in ("others", ("others",)) else None
+    elif kind == "clock":
+        value = value.get("of")
+    who = [value] if isinstance(value, str) else value
+    return list(who) if isinstance(who, tuple | list) and all(isinstance(n, str) for n in who) else None
+
+
+def _flow(value: Any) -> str:
+    text: str = yaml.safe_dump(
+        value, default_flow_style=True, sort_keys=False, width=10_000, allow_unicode=True
+    )
+    return text.removesuffix("\n").removesuffix("\n...")

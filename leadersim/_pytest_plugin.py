@@ -1,0 +1,340 @@
+"""Scenario files as tests (`pytest scenarios/ --leadersim-seeds 20`), and the fixture `simulate`.
+
+Each scenario file becomes one test per seed (`seed0`, `seed1` ...), which passes if the run's verdict does.
+
+pytest loads this module wherever leadersim is installed, so it must not affect an unrelated test suite. It
+collects only files that are recognisably scenarios, claims no option name that another plugin might use, and
+imports the engine only when there is a scenario or a test requests `simulate`.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Callable, Iterator
+from difflib import get_close_matches
+from glob import glob
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim._runner import replay_command
+
+SNIFFED = 1 << 20
+"""The number of characters that are searched for scenario keys. No valid scenario is longer."""
+SCENARIO_KEYS = frozenset((
+    "schema", "name", "description", "duration", "seed", "protocol", "workload", "network", "clocks", "disk",
+    "initial", "nodes", "liveness", "faults", "stop_when", "stop_after_faults", "client_timeout", "tie_break",
+    "must_tolerate",
+    "preconditions", "expect",
+))  # fmt: skip
+"""The top-level keys of a scenario. They are repeated here so that collection need not import pydantic."""
+_SUFFIXES = (".yaml", ".yml")
+_REQUIRED_KEYS = {"protocol", "duration"}
+_TYPICAL_KEYS = {"schema", "faults", *_REQUIRED_KEYS}
+_KEY = re.compile(r"^([^\s#-][^:\n]*):", re.MULTILINE)
+# `faults:` with an empty list, or with a list whose first item is a mapping, in flow or block style.
+_FAULT_LIST = re.compile(r"""^faults:\s*(\[\s*\]|[\[-]\s*(\{|["']?\w+["']?:\s))""", re.MULTILINE)
+_VERSION = re.compile(r"^schema: +[0-9]+ *(#.*)?$", re.MULTILINE)
+_PROTOCOL_BLOCK = re.compile(r"^protocol:(.*(?:\n(?:[ \t#}].*)?$)*)", re.MULTILINE)
+_NAME = re.compile(r"""\bname["']?:\s+["']?([\w.:/-]+)|\A\s*["']?([\w.:/-]+)["']?\s*\Z""")
+_OPTION: dict[str, Any] = {"metavar": "N|A..B", "dest": "leadersim_seeds", "default": None}
+_GROUP = ("leadersim", "leader election scenarios")
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add `--leadersim-seeds` and the ini values `leadersim_seeds` and `leadersim_scenarios`."""
+    text = "seeds for scenario files and for tests with the seeds marker: a count, or a range A..B"
+    parser.getgroup(*_GROUP).addoption("--leadersim-seeds", help=text, **_OPTION)
+    parser.addini("leadersim_seeds", "seeds of every scenario, like --seeds (default: the scenario's own)")
+    text = "scenario files, folders or glob patterns, from the rootdir (default: recognise them by content)"
+    parser.addini("leadersim_scenarios", text, type="args")
+
+
+@pytest.hookimpl(hookwrapper=True)  # not `wrapper=True`, which would stop a suite that has an older pluggy
+def pytest_load_initial_conftests(parser: pytest.Parser, args: list[str]) -> Iterator[None]:
+    """Add `--seeds` if the command line has it, and no plugin or initial conftest.py has claimed it.
+
+    Adding it in any other case could collide with a conftest.py that is loaded during collection.
+    """
+    yield
+    is_given = any(argument.partition("=")[0] == "--seeds" for argument in args)
+    if is_given and parser.parse_known_and_unknown_args(["--seeds=1"])[1]:
+        parser.getgroup(*_GROUP).addoption("--seeds", help="short for --leadersim-seeds", **_OPTION)
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Register the marker, and reject invalid seeds before collection starts."""
+    text = "run a test that uses `simulate` once for each seed of a range such as '0..9'"
+    config.addinivalue_line("markers", f"seeds(spec): {text}")
+    seeds, listed = _requested_seeds(config), _listed_files(config)
+    if hasattr(pytest, "version_tuple"):  # since pytest 7; an older one would refuse the collector's hooks
+        config.pluginmanager.register(_Collector(listed), "leadersim-scenarios")
+    elif seeds or listed:
+        raise pytest.UsageError("leadersim: scenario files need pytest 7 or newer")
+
+
+def _listed_files(config: pytest.Config) -> set[Path]:
+    """Return the files that `leadersim_scenarios` names. An entry that matches none is a usage error."""
+    listed: set[Path] = set()
+    for pattern in config.getini("leadersim_scenarios"):
+        matches = [config.rootpath / name for name in glob(pattern, root_dir=config.rootpath, recursive=True)]
+        files = (file for match in matches for file in (match.rglob("*") if match.is_dir() else [match]))
+        scenarios = {file.resolve() for file in files if file.suffix in _SUFFIXES}
+        if not scenarios:
+            message = f"leadersim_scenarios: {pattern!r} matches no YAML file in {config.rootpath}"
+            raise pytest.UsageError(message)
+        listed |= scenarios
+    return listed
+
+
+def _requested_seeds(config: pytest.Config) -> range | None:
+    spec = config.getoption("leadersim_seeds") or config.getini("leadersim_seeds")
+    return _seeds(str(spec)) if spec else None
+
+
+def _seeds(spec: str) -> range:
+    from click import BadParameter
+
+    from leadersim._cli.output.console import read_seeds_or_count
+
+    try:
+        return read_seeds_or_count(spec.strip())
+    except BadParameter as error:
+        raise pytest.UsageError(f"leadersim: seeds: {error.message}") from None
+
+
+# Files --------------------------------------------------------------------------------------------
+
+
+class _Collector:
+    """Decides which YAML files are scenarios."""
+
+    def __init__(self, listed: set[Path]) -> None:
+        self._listed = listed
+        self._found_any = False
+        self._doubtful: list[Path] = []  # not collected, although they have keys of a scenario
+
+    def pytest_collect_file(self, file_path: Path, parent: pytest.Collector) -> ScenarioFile | None:
+        """Collect the files that `leadersim_scenarios` names, or without it those that are recognised."""
+        if file_path.suffix not in _SUFFIXES:
+            return None
+        is_scenario = file_path.resolve() in self._listed if self._listed else self._recognises(file_path)
+        self._found_any |= is_scenario
+        return ScenarioFile.from_parent(parent, path=file_path) if is_scenario else None
+
+    def _recognises(self, path: Path) -> bool:
+        """Return whether a file is a scenario, by the rules in docs/ci.md ("Which files pytest collects").
+
+        The text is searched and not parsed, so that a scenario with a syntax error is reported too.
+        """
+        try:
+            with path.open(encoding="utf-8-sig", errors="replace") as file:
+                text = file.read(SNIFFED)
+        except OSError:
+            return False
+        keys = set(_KEY.findall(text))
+        if not keys & _TYPICAL_KEYS:
+            return False
+        # A misspelt key must not make a safety test disappear.
+        keys = {next(iter(get_close_matches(key, SCENARIO_KEYS, 1, 0.8)), key) for key in keys}
+        if "schema" in keys:
+            is_scenario = keys >= _REQUIRED_KEYS and bool(_VERSION.search(text))
+            is_scenario = is_scenario and ("faults" in keys or _names_protocol(text))
+        else:
+            is_scenario = (
+                _REQUIRED_KEYS < keys <= SCENARIO_KEYS  # the two required keys alone could be any tool's
+                and ("faults" not in keys or bool(_FAULT_LIST.search(re.sub("#.*", "", text))))
+                and _names_protocol(text)
+            )
+        if not is_scenario and len(keys & _TYPICAL_KEYS) >= 2:
+            self._doubtful.append(path)
+        return is_scenario
+
+    def pytest_report_collectionfinish(self, config: pytest.Config) -> list[str]:
+        """Name the files that may be misspelt scenarios, but only in a suite that uses leadersim."""
+        if not (self._found_any or _requested_seeds(config)):
+            return []
+        hint = "not recognised as a scenario; if it is one, `leadersim run --dry-run` says what is wrong"
+        return [
+            f"leadersim: {replay_command.shortest(path)}: {hint}" for path in dict.fromkeys(self._doubtful)
+        ]
+
+
+def _names_protocol(text: str) -> bool:
+    """Return whether the text's `protocol:` is `module:Attribute` or a known name, allowing for a typo."""
+    block = _PROTOCOL_BLOCK.search(text)
+    match = block and _NAME.search(re.sub("#.*", "", block[1]))
+    if not match:
+        return False
+    name = match[1] or match[2]
+    if ":" in name:
+        return all(part.isidentifier() for part in re.split("[.:]", name))
+    try:
+        from protocols.registry import AMBIGUOUS, names
+    except ImportError:  # with an editable installation, the suite's own package `protocols` hides ours
+        return False
+    return bool(get_close_matches(name, [*names(), *AMBIGUOUS], 1, 0.8))
+
+
+class ScenarioFile(pytest.File):
+    """One scenario file. A mistake in it is a collection error that gives the file, line and column."""
+
+    def collect(self) -> Iterator[ScenarioItem | SweepItem]:
+        """Yield an item for each seed, or one for all of them if `expect:` names a percentile."""
+        from sim.errors import UserError
+        from sim.trace.expectation import PERCENTILES
+
+        try:
+            scenario = leadersim.load(replay_command.shortest(self.path))
+        except UserError as error:
+            raise self.CollectError(str(error)) from None
+        seeds = _requested_seeds(self.config)
+        if needed := [PERCENTILES[c.percentile][1] for c in scenario.expect if c.percentile]:
+            # A fault need not cause a failover in every run, so the default has some to spare.
+            seeds = seeds or range(max(100, 2 * max(needed)))
+            yield SweepItem.from_parent(self, name=f"seeds{seeds[0]}..{seeds[-1]}", seeds=seeds)
+            return
+        for seed in seeds or (scenario.seed,):
+            yield ScenarioItem.from_parent(self, name=f"seed{seed}", scenario=scenario, seed=seed)
+
+
+def _failure(item: pytest.Item, excinfo: pytest.ExceptionInfo[BaseException]) -> Any:
+    """Return the message of a mistake such as a missing extra, or else the traceback."""
+    from leadersim._cli.output.console import harmless
+    from sim.errors import UserError
+
+    if isinstance(excinfo.value, UserError):
+        return harmless(str(excinfo.value))
+    return pytest.Item.repr_failure(item, excinfo)
+
+
+class ScenarioItem(pytest.Item):
+    """A test that runs one scenario with one seed."""
+
+    def __init__(self, *, scenario: leadersim.Scenario, seed: int, **rest: Any) -> None:
+        super().__init__(**rest)
+        self._scenario = scenario
+        self._seed = seed
+        self._replay = replay_command.command(
+            self.path, seed, replay_command.flags(None, (), scenario.needs_trust)
+        )
+
+    def runtest(self) -> None:
+        """Run the scenario. Any verdict but `pass` fails the test, with the output of `leadersim run`."""
+        result = leadersim.run(self._scenario, seed=self._seed)
+        properties = {
+            "verdict": result.verdict.status,
+            "protocol": result.protocol,
+            "seed": result.seed,
+            "digest": result.digest,
+            **{name: value for name, value in result.metrics.items() if value is not None},
+        }
+        self.user_properties += properties.items()
+        if result.verdict.status != "pass":
+            pytest.fail(_report(result, self._replay), pytrace=False)
+
+    def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
+        """Return the report of a failed run, or the traceback of an unexpected exception."""
+        if isinstance(excinfo.value, pytest.fail.Exception):
+            return str(excinfo.value)
+        return f"{_failure(self, excinfo)}\nreplay: {self._replay}"
+
+    def reportinfo(self) -> tuple[Path, int, str]:
+        """Return the location and the name of the test."""
+        return self.path, 0, f"{self._scenario.name} seed {self._seed}"
+
+
+class SweepItem(pytest.Item):
+    """A test that runs one scenario with many seeds, and checks the percentiles that it expects."""
+
+    def __init__(self, *, seeds: range, **rest: Any) -> None:
+        super().__init__(**rest)
+        self._seeds = seeds
+
+    def runtest(self) -> None:
+        """Run the sweep. Any verdict but `pass` fails the test, with its summary."""
+        from leadersim._cli.output.console import harmless
+
+        summary = leadersim.sweep(replay_command.shortest(self.path), seeds=self._seeds, jobs=1).summary
+        if summary.status != "pass":
+            replays = "".join(f"\nreplay: {run['replay']}" for run in summary.not_passed[:1])
+            pytest.fail(harmless(f"{summary}{replays}"), pytrace=False)
+
+    def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
+        """Return the summary or the mistake, or the traceback of an unexpected exception."""
+        return _failure(self, excinfo)
+
+    def reportinfo(self) -> tuple[Path, int, str]:
+        """Return the location and the name of the test."""
+        return self.path, 0, f"{self.path.stem} {self.name}"
+
+
+def _report(result: leadersim.Result, command: str) -> str:
+    """Return what `leadersim run` would print."""
+    from leadersim._cli.output.console import Look, harmless
+    from leadersim._cli.output.run_summary import report
+
+    # pytest escapes a whole report, line ends too, if its output cannot encode one character of it.
+    # `sys.stdout` is pytest's capture here, which takes everything.
+    unicode = (getattr(sys.__stdout__, "encoding", None) or "").lower().startswith("utf")
+    return harmless(report(result, Look(width=100, unicode=unicode, watched=True), command))
+
+
+# The fixture ----------------------------------------------------------------------------------------
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    """Parametrize a test that uses `simulate` with the seeds of its `seeds` marker."""
+    marker = metafunc.definition.get_closest_marker("seeds")
+    if marker is None or "leadersim_seed" not in metafunc.fixturenames:
+        return
+    if len(marker.args) != 1:
+        raise pytest.UsageError(f"{metafunc.definition.nodeid}: expected one argument, such as seeds('0..9')")
+    seeds = _requested_seeds(metafunc.config) or _seeds(str(marker.args[0]))
+    metafunc.parametrize("leadersim_seed", seeds, ids=[f"seed{seed}" for seed in seeds])
+
+
+@pytest.fixture
+def leadersim_seed() -> int | None:
+    """Return the seed of this test, or None if it has no `seeds` marker."""
+    return None
+
+
+@pytest.fixture
+def simulate(leadersim_seed: int | None, request: pytest.FixtureRequest) -> Callable[..., leadersim.Result]:
+    """Return `simulate(scenario, seed=..., protocol=..., trace=..., check=True, overrides=...) -> Result`.
+
+    The test fails unless the verdict of the run is "pass". With `check=False` the result is returned whatever
+    its verdict, for tests that expect a violation. `trace="off"` checks no invariants, so it requires
+    `check=False`.
+
+    `scenario` is a file in the test's directory, or anything that `leadersim.run` accepts. `seed` defaults to
+    that of the `seeds` marker, or else to the scenario's own. The other arguments are those of
+    `leadersim.run`. A failing test shows the command that replays each run.
+    """
+
+    def simulate(
+        scenario: Any,
+        *,
+        seed: int | None = leadersim_seed,
+        protocol: str | None = None,
+        trace: Any = "digest",
+        check: bool = True,
+        **arguments: Any,
+    ) -> leadersim.Result:
+        __tracebackhide__ = True
+        if check and trace == "off":
+            pytest.fail('simulate(trace="off") checks no invariants; say check=False if that is intended')
+        local_file = request.path.parent / scenario if isinstance(scenario, str | Path) else None
+        source = local_file if local_file is not None and local_file.is_file() else scenario
+        result = leadersim.run(source, seed=seed, protocol=protocol, trace=trace, **arguments)
+        outcome = f"{result.name} {result.protocol}, seed {result.seed}: {result.verdict.status}"
+        request.node.add_report_section("call", "leadersim", f"{outcome}\nreplay: {result.replay}\n")
+        if check and result.verdict.status != "pass":
+            pytest.fail(f"{outcome} (if that is expected: check=False)\n{_report(result, result.replay)}")
+        return result
+
+    return simulate

@@ -1,0 +1,88 @@
+"""Read saved results, and write reports. Both may repeat a run of a sweep, which the analysis cannot."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from analysis import sweep
+from analysis.result import Result
+from leadersim._arguments import checked
+from sim.schema.trust import Trusted
+
+if TYPE_CHECKING:
+    from analysis.tables.per_run import Source
+
+
+@checked
+def read(
+    path: str | Path, leave_out: Collection[str] = (), *, trusted: Trusted = False
+) -> Result | sweep.Sweep:
+    """Load what `Result.write`, `leadersim.sweep` or a command with `--out` has saved. No code in it is run.
+
+    Args:
+        path: A trace file, the directory of one run, a directory of such directories, or that of a sweep.
+        leave_out: Kinds of trace events to skip. Skipping "noted" saves most of the time for a full trace.
+        trusted: Whether `Sweep.result` may import the modules and read the files that a saved scenario
+            names, as for `load`.
+
+    Returns:
+        A `Result` for one run, and otherwise a `Sweep`, with the summary that the command printed.
+
+    Raises:
+        TraceError: There is no run at that path, or a file is corrupt, truncated or from another version.
+
+    Example:
+        >>> import tempfile
+        >>> import leadersim
+        >>> with tempfile.TemporaryDirectory() as directory:
+        ...     leadersim.examples.three_elections().write(directory)
+        ...     leadersim.read(directory).metrics["leader_changes"]
+        1
+    """
+    saved = sweep.read(Path(path), leave_out)
+    return saved if isinstance(saved, Result) else replace(saved, rerun=partial(_rerun, trusted=trusted))
+
+
+def _rerun(values: Mapping[str, Any], seed: int, trusted: Trusted) -> Result:
+    from leadersim._loading import from_dict
+    from leadersim._runner.single import run
+
+    return run(from_dict(values, "the saved scenario", trusted=trusted), seed=seed)
+
+
+@checked
+def report(source: Source, *, trusted: Trusted = False) -> str:
+    """Return a self-contained HTML report on one run, many runs or a comparison.
+
+    The report opens with the summary's findings and the scenario. For many runs, the summary's table, the
+    distribution of the outages and the worst run follow. A run is shown with its lanes, events and metrics,
+    and the messages of its most notable election or stale write. With trace level `full` it also has the
+    messages of its first 20 elections, and those that precede the first violation of each invariant.
+
+    Args:
+        source: A `Result`, a `Sweep`, a path that `read` accepts, or a list of these. Single results are
+            summarised together, and each sweep separately.
+        trusted: As for `read`. The report says so if it needs this in order to show the worst run.
+
+    Returns:
+        The text of the HTML file. The same results always give the same text, and all text from a scenario
+        or trace is escaped.
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+        UserError: The source is empty, or is none of the above.
+
+    Example:
+        >>> import leadersim
+        >>> "Split brain for 2.8 s" in leadersim.report(leadersim.examples.split_brain())
+        True
+    """
+    from analysis.report import report as page
+    from analysis.tables.per_run import items
+
+    saved = partial(read, leave_out=("noted",), trusted=trusted)
+    return page([saved(item) if isinstance(item, Path) else item for item in items(source)])

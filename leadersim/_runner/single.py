@@ -1,0 +1,123 @@
+"""Run one scenario with one seed: `leadersim.run` and `leadersim.verify_determinism`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import partial
+from itertools import zip_longest
+from typing import Any
+
+from analysis.linearizability import of_run
+from analysis.result import Result
+from leadersim._arguments import Overrides, Source, checked
+from leadersim._loading import load
+from leadersim._runner import replay_command
+from leadersim._runner.notebook_progress import progress
+from sim import run as simulation
+from sim.engine.recorder import Level
+from sim.scenario import Scenario
+from sim.trace.records import as_dict
+from sim.trace.run_data import Run
+
+
+@checked
+def run(
+    scenario: Source,
+    *,
+    seed: int | None = None,
+    trace: Level = "digest",
+    protocol: str | None = None,
+    overrides: Overrides = (),
+) -> Result:
+    """Run a scenario once, like the command `leadersim run`.
+
+    Args:
+        scenario: A `Scenario`, the path of a file, the name of a shipped scenario such as "leader-crash",
+            or a mapping with the keys of a scenario file.
+        seed: The seed of all randomness in the run. The default is the scenario's own.
+        trace: How much the run records: "off", "digest", "summary" or "full". The level does not change what
+            happens. With "off" there is no digest, and invariants are not checked.
+        protocol: The name of a protocol to use instead of the scenario's, like `--protocol`.
+        overrides: Values to change, such as `{"protocol.nodes": 7}`, as for `load`.
+
+    Returns:
+        The result, with its verdict, metrics and trace. A violated invariant makes the verdict "fail"; it
+        does not raise an exception.
+
+    Raises:
+        ScenarioError: The scenario or an override is invalid.
+        UserError: An argument is invalid.
+
+    Example:
+        >>> import leadersim
+        >>> result = leadersim.run("leader-crash-stop", seed=7)
+        >>> result.seed, result.verdict.status
+        (7, 'pass')
+    """
+    resolved = load(scenario, overrides, protocol)
+    run_seed = resolved.seed if seed is None else seed
+    source, flags = replay_command.origin(resolved)
+    return Result(
+        **vars(simulate(resolved, run_seed, trace, progress=progress)),
+        preconditions=resolved.preconditions,
+        expect=resolved.expect,
+        description=resolved.description,
+        replay=replay_command.command(source, run_seed, flags),
+        scenario=resolved,
+        excerpt=partial(simulation.excerpt, resolved, run_seed),
+    )
+
+
+def simulate(scenario: Scenario, seed: int, trace: Level = "digest", **options: Any) -> Run:
+    """Simulate one run, and check its client history for linearizability if the scenario expects that."""
+    if trace == "off" or not of_run.is_expected(scenario.expect):
+        return simulation.simulate(scenario, seed, trace, **options)
+    # The check needs the client operations, which the level `digest` does not keep.
+    finished = simulation.simulate(scenario, seed, "summary" if trace == "digest" else trace, **options)
+    of_run.record_violation(finished)
+    return finished
+
+
+@dataclass(frozen=True, slots=True)
+class Divergence:
+    """The first trace record in which two runs with the same seed differ.
+
+    Attributes:
+        index: The position of the record. Trace events come first, then the detailed records.
+        first: The record of the first run as a dictionary, or None if its trace is shorter.
+        second: The same for the second run.
+    """
+
+    index: int
+    first: dict[str, Any] | None
+    second: dict[str, Any] | None
+
+
+@checked
+def verify_determinism(scenario: Source, seed: int | None = None) -> Divergence | None:
+    """Run a scenario twice with a full trace and compare the traces.
+
+    Use this to check that your own protocol, fault or service depends on nothing but the seed.
+
+    Args:
+        scenario: A `Scenario`, the path of a file, the name of a shipped scenario such as "leader-crash",
+            or a mapping with the keys of a scenario file.
+        seed: The seed of both runs. The default is the scenario's own.
+
+    Returns:
+        The first difference, or None if the traces are identical.
+
+    Raises:
+        ScenarioError: The scenario is invalid.
+
+    Example:
+        >>> import leadersim
+        >>> print(leadersim.verify_determinism("leader-crash-stop"))
+        None
+    """
+    results = [run(scenario, seed=seed, trace="full") for _ in range(2)]
+    traces = (map(as_dict, [*result.records, *result.details]) for result in results)
+    for index, (first, second) in enumerate(zip_longest(*traces)):
+        if first != second:
+            return Divergence(index, first, second)
+    return None

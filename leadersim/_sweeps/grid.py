@@ -1,0 +1,224 @@
+"""The configurations of a sweep: the cross product of scenarios, protocols and varied settings."""
+
+from __future__ import annotations
+
+import json
+import pickle
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
+from itertools import product
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from analysis.summary.summary import Summary
+from leadersim._arguments import Source
+from leadersim._runner import replay_command as replay
+from sim.errors import Problem, ScenarioError, UserError
+from sim.files import read_file
+from sim.schema.trust import Trusted
+from sim.schema.yaml_document import SIZE_MAX, decode
+
+if TYPE_CHECKING:
+    from sim.scenario import Scenario
+
+Varied = dict[str, str]
+"""The varied settings of a configuration, as text: {"network.loss": "5%"}."""
+Refused = tuple[str, Varied, str]
+"""An invalid combination: the protocol ("" for the scenario's own), the varied settings, and the reason."""
+
+
+@dataclass(frozen=True, slots=True)
+class Configuration:
+    """One combination of a scenario, a protocol and varied settings.
+
+    Attributes:
+        scenario: The name of the scenario.
+        protocol: The name of the protocol.
+        varied: The values of the varied settings.
+        source: The scenario's file, as a user would type it.
+        flags: The command-line flags that reproduce this configuration.
+        payload: The pickled scenario.
+        text: The contents of the scenario's file.
+    """
+
+    scenario: str
+    protocol: str
+    varied: Varied
+    source: str
+    flags: tuple[str, ...]
+    payload: bytes
+    text: str
+
+    @property
+    def key(self) -> tuple[str, ...]:
+        """The leading columns of this configuration's rows: scenario, protocol and varied values."""
+        return self.scenario, self.protocol, *self.varied.values()
+
+    @property
+    def label(self) -> str:
+        """A name for messages, such as `leader-crash raft network.loss=5%`."""
+        return " ".join([self.scenario, self.protocol, *settings(self.varied)])
+
+    def load(self) -> Scenario:
+        """Return the scenario, ready to run."""
+        scenario: Scenario = pickle.loads(self.payload)
+        return scenario
+
+    def summary(self) -> Summary:
+        """Return an empty summary, to which the rows of this configuration can be added."""
+        return Summary(self.scenario, self.protocol, self.varied, self.load().expect, self.replay)
+
+    def described(self) -> dict[str, Any]:
+        """Return what `analysis.sweep` needs to rebuild the summary and to repeat a run, as JSON values."""
+        scenario = self.load()
+        return {
+            "scenario": self.scenario,
+            "protocol": self.protocol,
+            "vary": self.varied,
+            "expect": [asdict(condition) for condition in scenario.expect],
+            "replay": self.replay(0),
+            "values": scenario.as_dict(),
+        }
+
+    def replay(self, seed: int) -> str:
+        """Return the shell command that replays one seed of this configuration."""
+        return replay.command(self.source, seed, self.flags)
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Span:
+    """A half-open range of positions in the list of seeds, for the configuration with that index."""
+
+    configuration: int
+    start: int
+    stop: int
+    failures: int = 0
+
+    @property
+    def length(self) -> int:
+        """The number of runs."""
+        return self.stop - self.start
+
+
+def split_vary(argument: str) -> tuple[str, tuple[str, ...]]:
+    """Split `path=v1,v2` into the path and its values. Commas inside brackets or quotes do not separate.
+
+    Raises:
+        UserError: The path or a value is missing, or a value is repeated.
+
+    Example:
+        >>> split_vary("protocol.election_timeout=[1s, 2s],[2s, 4s]")
+        ('protocol.election_timeout', ('[1s, 2s]', '[2s, 4s]'))
+    """
+    import yaml
+
+    path, equals, written = argument.partition("=")
+    text = f"[{written}]"
+    try:
+        listed = yaml.compose(text)
+    except yaml.YAMLError:
+        listed = None
+    entries = [] if listed is None else listed.value
+    values = tuple(text[entry.start_mark.index : entry.end_mark.index] for entry in entries)
+    if not equals or not path.strip() or not values or written.rstrip().endswith(","):
+        raise UserError(f"--vary {argument}: expected path=value,value such as network.loss=0%,5%")
+    if len(set(values)) < len(values):
+        raise UserError(f"--vary {argument}: a value is listed twice")
+    return path.strip(), values
+
+
+def configurations(
+    scenarios: Iterable[Source],
+    protocols: Sequence[str] = (),
+    vary: Mapping[str, Sequence[str]] | None = None,
+    overrides: Sequence[str] = (),
+    refused: list[Refused] | None = None,
+    skipped: list[str] | None = None,
+    trusted: Trusted = True,
+) -> tuple[Configuration, ...]:
+    """Return the configurations, ordered by scenario, then protocol, with the last setting varying fastest.
+
+    If `refused` is a list, invalid combinations are appended to it instead of raising, provided that at least
+    one is valid. If `skipped` is a list, it gets a line for each scenario that is valid only with its own
+    protocol, for example because it names a node that the other protocol lacks.
+
+    Raises:
+        ScenarioError: With the mistakes of all configurations.
+        UserError: The cross product is empty, or two configurations would have the same name.
+    """
+    from sim.scenario import find
+
+    grid: list[Configuration] = []
+    problems: dict[Problem, None] = {}
+    sources = [
+        file for entry in scenarios for file in (find([entry]) if isinstance(entry, str | Path) else [entry])
+    ]
+    for source, protocol, varied in product(sources, protocols or (None,), _combinations(vary or {})):
+        try:
+            grid.append(_configuration(source, protocol, varied, overrides, trusted))
+        except ScenarioError as error:
+            if skipped is not None and protocol and _is_valid(source, varied, overrides, trusted):
+                skipped.append(f"{source} with {protocol}: {error.problems[0].message}")
+                continue
+            problems |= dict.fromkeys(_as_vary(problem, varied) for problem in error.problems)
+            if refused is not None:
+                refused.append((protocol or "", varied, error.problems[0].message))
+    if problems and (refused is None or not grid):
+        raise ScenarioError(list(problems))
+    _check(grid)
+    return tuple(grid)
+
+
+def _is_valid(source: Source, varied: Varied, overrides: Sequence[str], trusted: Trusted) -> bool:
+    """Return whether a scenario is valid with its own protocol."""
+    try:
+        _configuration(source, None, varied, overrides, trusted)
+    except ScenarioError:
+        return False
+    return True
+
+
+def _combinations(vary: Mapping[str, Sequence[str]]) -> list[Varied]:
+    empty = next((path for path, values in vary.items() if not values), None)
+    if empty is not None:
+        raise UserError(f"--vary {empty}: no values, so there is nothing to run")
+    return [dict(zip(vary, values, strict=True)) for values in product(*vary.values())]
+
+
+def settings(varied: Varied) -> list[str]:
+    """Return values as `--set` takes them: `network.loss=5%`."""
+    return [f"{path}={value}" for path, value in varied.items()]
+
+
+def _configuration(
+    source: Source, protocol: str | None, varied: Varied, overrides: Sequence[str], trusted: Trusted
+) -> Configuration:
+    from leadersim._loading import load
+
+    scenario = load(source, [*overrides, *settings(varied)], protocol, trusted=trusted)
+    name, flags = replay.origin(scenario)
+    if isinstance(source, str | Path):
+        text = decode(read_file(Path(source), SIZE_MAX), str(source))
+    else:
+        text = json.dumps(scenario.written, sort_keys=True)
+    return Configuration(
+        scenario.name, scenario.protocol.name, varied, name, flags, pickle.dumps(scenario), text
+    )
+
+
+def _as_vary(problem: Problem, varied: Varied) -> Problem:
+    """Attribute a problem to `--vary` instead of `--set` if a varied value caused it."""
+    if problem.file not in [f"--set {setting}" for setting in settings(varied)]:
+        return problem
+    return replace(problem, file="--vary" + problem.file.removeprefix("--set"))
+
+
+def _check(grid: Sequence[Configuration]) -> None:
+    if not grid:
+        raise UserError("the cross product of scenarios, protocols and values is empty")
+    keys = [configuration.key for configuration in grid]
+    duplicate = next((configuration for configuration in grid if keys.count(configuration.key) > 1), None)
+    if duplicate is not None:
+        raise UserError(
+            f"two configurations would be named {duplicate.label}; their rows could not be told apart"
+        )

@@ -1,0 +1,452 @@
+"""Pools that call functions: in this process, in local worker processes, or on a Dask cluster.
+
+Every command that uses several cores gets its pool from `pool_for`. Sweeps and `year` submit chunks of seeds
+through `dispatch`; the others use `Pool.map`:
+
+>>> with pool_for(scheduler=None, jobs=1) as pool:
+...     list(pool.map(abs, [-1, -2]))
+[1, 2]
+"""
+
+from __future__ import annotations
+
+import gc
+import logging
+import math
+import multiprocessing
+import multiprocessing.util
+import os
+import pickle
+import signal
+import sys
+import traceback
+from collections import deque
+from collections.abc import Callable, Generator, Iterable, Iterator
+from concurrent.futures import BrokenExecutor, CancelledError, Future, ProcessPoolExecutor, wait
+from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
+from itertools import islice
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from threading import Lock, Thread, local
+from types import ModuleType
+from typing import Any, Self, TypeVar
+
+from leadersim._sweeps.user_code import Bundle, UserCode
+from leadersim._sweeps.worker import CODE, Done, Work, code_version, run_chunk
+from leadersim.errors import SweepLost
+from sim.engine import run_limits
+from sim.errors import UserError, install_command, one_line
+
+A = TypeVar("A")
+B = TypeVar("B")
+PATIENCE_S = 10
+RETRIES = 3
+SERIAL_S = 2.0
+"""With fewer CPU seconds of work than this, starting worker processes costs more time than it saves."""
+_MOVE_IT = "your own code; define it at the top level of a module of its own, and name it as module:NAME"
+WINDOWS_WORKERS_MAX = 61
+"""The most workers that `ProcessPoolExecutor` accepts on Windows."""
+
+
+def pool_for(scheduler: str | None, jobs: int | None, work_s: float = math.inf, uses: Any = ()) -> Pool:
+    """Return the pool that suits some work. Close it, or use it in a `with` statement.
+
+    Args:
+        scheduler: The address or file of a Dask scheduler, or None for this machine.
+        jobs: The number of local processes, or None for one per core.
+        work_s: An estimate of the work in CPU seconds. Little work is done in this process.
+        uses: The protocol name or scenario mapping that will be run, or a list of them, so that workers get
+            the user's own code. A `Path` in the list is a data file that remote workers must have.
+    """
+    if scheduler is not None:
+        return DaskPool(scheduler, UserCode.of(uses))
+    workers = cores() if jobs is None else jobs
+    if workers == 1 or work_s < SERIAL_S:
+        return Pool()
+    if not (code := UserCode.of(uses)).is_importable:
+        logging.getLogger("leadersim").warning("using one core, because workers cannot import %s", _MOVE_IT)
+        return Pool()
+    return LocalPool(workers, code=code)
+
+
+class Pool:
+    """The base class of pools. It makes each call in this process when the call is submitted."""
+
+    workers = 1
+    """How many calls run at once."""
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def map(self, function: Callable[[A], B], arguments: Iterable[A]) -> Generator[B, None, None]:
+        """Yield `function(argument)` for each argument, in order, whatever the number of workers.
+
+        The function, the arguments and the results must be picklable. A call is repeated if its worker dies,
+        so it must have no side effects. `arguments` may be endless: it is read at most two items per worker
+        ahead, and calls that are still queued when the caller stops are cancelled. The events that a call
+        simulates count towards `run_limits.work_s` when its result is yielded, so a work budget ends at the
+        same result in every pool.
+
+        Raises:
+            SweepLost: Workers keep dying, or the scheduler has gone.
+            Exception: Whatever the function raises, at the place of its result.
+        """
+        yield from map(function, arguments)
+
+    def call(self, function: Callable[[A], B], argument: A) -> Future[B]:
+        """Submit one call. BrokenExecutor, raised here or by the future, means that the workers died.
+
+        This implementation lets KeyboardInterrupt reach the caller instead of storing it in the future.
+        """
+        future: Future[B] = Future()
+        try:
+            future.set_result(function(argument))
+        except Exception as error:
+            future.set_exception(error)
+        return future
+
+    def submit(self, work: Work) -> Future[Done]:
+        """Submit a chunk of a sweep, as `call` does."""
+        return self.call(run_chunk, work)
+
+    def check_workers(self) -> None:
+        """Raise SweepLost if no worker is left. Called whenever no call has finished for `PATIENCE_S`."""
+
+    def rebuild(self) -> None:
+        """Replace broken workers. Submitted calls are lost."""
+
+    def close(self) -> None:
+        """Stop the workers immediately, even in the middle of a call."""
+
+
+class _Workers(Pool):
+    """A pool whose calls run in other processes."""
+
+    def map(self, function: Callable[[A], B], arguments: Iterable[A]) -> Generator[B, None, None]:
+        """Yield the results in order, as `Pool.map` describes."""
+        counted, waiting, breaks = partial(_counting_events, function), iter(arguments), 0
+        pending: deque[A] = deque()
+        futures: deque[Future[tuple[B, int]]] = deque()
+        try:
+            while True:
+                pending += islice(waiting, 2 * self.workers - len(pending))
+                if not pending:
+                    return
+                try:
+                    futures += (self.call(counted, each) for each in islice(pending, len(futures), None))
+                    result, events = self._result(futures[0])
+                except BrokenExecutor as error:
+                    if (breaks := breaks + 1) > RETRIES:
+                        raise SweepLost("worker processes keep dying, perhaps for lack of memory") from error
+                    futures.clear()
+                    self.rebuild()
+                    continue
+                pending.popleft()
+                futures.popleft()
+                breaks = 0
+                run_limits.add(events, 0.0)
+                yield result
+        finally:
+            for future in futures:
+                future.cancel()
+
+    def _result(self, future: Future[B]) -> B:
+        while not wait([future], PATIENCE_S).done:
+            self.check_workers()
+        try:
+            return future.result()
+        except CancelledError as error:
+            raise SweepLost("the scheduler dropped the work") from error
+
+
+def _counting_events(function: Callable[[A], B], argument: A) -> tuple[B, int]:
+    before = run_limits.events()
+    return function(argument), run_limits.events() - before
+
+
+# Processes of this machine --------------------------------------------------------------------------
+
+
+class LocalPool(_Workers):
+    """Worker processes of this machine.
+
+    They are started with `spawn` on every operating system. It is the only method that Windows has, and
+    unlike `forkserver` it shares no server process with the caller's own use of `multiprocessing`.
+
+    Args:
+        workers: The number of processes.
+        low_priority: Whether they yield the processor to other processes, where the system allows that.
+        code: The user's code that the calls need.
+    """
+
+    def __init__(self, workers: int, low_priority: bool = False, code: UserCode | None = None) -> None:
+        self.workers = min(workers, WINDOWS_WORKERS_MAX) if sys.platform == "win32" else workers
+        self._low_priority, self._code = low_priority, code or UserCode()
+        self._executor = self._new()
+
+    def _new(self) -> ProcessPoolExecutor:
+        context = multiprocessing.get_context("spawn")
+        with _starting_processes():  # the executor's queues start the resource tracker of multiprocessing
+            return ProcessPoolExecutor(
+                self.workers, context, _prepare_worker, (self._low_priority, self._code)
+            )
+
+    def call(self, function: Callable[[A], B], argument: A) -> Future[B]:
+        """Call a picklable function in a worker process. This may start one."""
+        try:
+            with _starting_processes(self._code.needs_main):
+                return self._executor.submit(function, argument)
+        except (OSError, EOFError) as error:  # the process was killed while it started
+            raise BrokenExecutor(one_line(error)) from error
+
+    def rebuild(self) -> None:
+        """Start new processes."""
+        self.close()
+        self._executor = self._new()
+
+    def close(self) -> None:
+        """Kill the processes. They hold no state that cannot be recomputed."""
+        for process in list((self._executor._processes or {}).values()):
+            process.kill()
+        self._executor.shutdown(wait=True, cancel_futures=True)
+
+
+_starting = Lock()
+
+
+@contextmanager
+def _starting_processes(needs_main: bool = False) -> Iterator[None]:
+    """Make the processes that `multiprocessing` starts in this block safe; then restore the caller's state.
+
+    `multiprocessing` has no arguments for any of this: it reads process-wide state when it starts a child.
+
+    Args:
+        needs_main: Whether the children must import the caller's main module. Otherwise they do not,
+            because a script that starts a sweep at its top level would start it again in every worker.
+    """
+    util: Any = multiprocessing.util
+    with _starting, ExitStack() as restore:
+        # Children run as `python -c ...`, which imports from the working directory first unless it has -P.
+        # PYTHONSAFEPATH would not do: children inherit the option -E, with which pipx starts commands.
+        flags = util._args_from_interpreter_flags
+        restore.callback(setattr, util, "_args_from_interpreter_flags", flags)
+        util._args_from_interpreter_flags = lambda: [*flags(), "-P"]
+
+        if not needs_main:
+            restore.callback(sys.modules.__setitem__, "__main__", sys.modules["__main__"])
+            sys.modules["__main__"] = ModuleType("__main__")
+
+        # Starting a child fixes the default start method, after which `set_start_method` would raise.
+        if multiprocessing.get_start_method(allow_none=True) is None:
+            restore.callback(multiprocessing.set_start_method, None, force=True)
+
+        # A Dask worker is a daemon, which may have no children lest they outlive it. Ours exit with it.
+        process = multiprocessing.current_process()
+        restore.callback(setattr, process, "daemon", process.daemon)
+        process.daemon = False
+
+        # Children inherit the mask, so Ctrl-C does not make them print a traceback while they import.
+        if hasattr(signal, "pthread_sigmask"):
+            mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
+            restore.callback(signal.pthread_sigmask, signal.SIG_SETMASK, mask)
+        yield
+
+
+def _prepare_worker(low_priority: bool, code: UserCode) -> None:
+    """Leave Ctrl-C to the parent, and exit with it: a worker would wait for ever for one that was killed."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    gc.freeze()  # the imported modules live as long as the worker, so the collector need not visit them
+    if low_priority and hasattr(os, "nice"):
+        os.nice(5)
+    parent = multiprocessing.parent_process()
+
+    def exit_with_parent() -> None:
+        if parent is not None:
+            parent.join()
+            os._exit(1)
+
+    Thread(target=exit_with_parent, daemon=True).start()
+    code.register()
+
+
+def cores() -> int:
+    """Return the number of cores that this process may use."""
+    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+
+
+# Many machines --------------------------------------------------------------------------------------
+
+
+class DaskPool(_Workers):
+    """The workers of a Dask scheduler, given by its address (`tcp://host:8786`) or its scheduler file.
+
+    Dask moves work and results between machines and replaces dead workers, so `rebuild` does nothing. Workers
+    need no shared disk.
+
+    Each thread of a Dask worker passes its calls to a child process, which is replaced when the user's code
+    changes. A worker outlives many commands, and would otherwise keep the modules and caches of earlier ones.
+    It also lets a worker with several threads use several cores.
+
+    Raises:
+        UserError: The scheduler cannot be reached or has no workers, or a worker cannot run the same code.
+    """
+
+    def __init__(self, scheduler: str, code: UserCode) -> None:
+        self._option = f"--scheduler {scheduler}"
+        if code.needs_main or not code.is_importable:
+            raise UserError(f"{self._option}: the workers cannot be sent {_MOVE_IT}")
+        with ExitStack() as stack:
+            self._client = _connect(scheduler, stack)
+            if not self._has_workers():
+                raise UserError(f"{self._option}: has no workers; start some with `dask worker`")
+            _check_versions(self._client)
+            # As the result of a task, the bundle is sent once, and is restored if its worker dies.
+            self._bundle = self._client.submit(bytes, pickle.dumps((CODE, code.bundle)), pure=False)
+            self._executor = self._client.get_executor(retries=RETRIES, pure=False)
+            stack.callback(self._executor.shutdown, wait=False)
+            self._check_code()
+            self.workers = max(1, sum(self._client.nthreads().values()))
+            self._cleanup = stack.pop_all()
+
+    def _check_code(self) -> None:
+        """Have every worker load the user's code. One that joins later does so before its first call."""
+        nothing = pickle.dumps((int, 0))
+        executors = (
+            self._client.get_executor(workers=[worker], allow_other_workers=True, pure=False)
+            for worker in self._client.nthreads()
+        )
+        for future in [each.submit(_call_in_child, self._bundle, nothing) for each in executors]:
+            try:
+                self._result(future)
+            except (UserError, SweepLost):
+                raise
+            except Exception as error:  # the scheduler unpickles tasks too
+                hint = "is the same leadersim installed for the scheduler?"
+                raise UserError(f"{self._option}: cannot run a task ({hint}): {one_line(error)}") from error
+
+    def _has_workers(self) -> bool:
+        try:
+            self._client.wait_for_workers(1, timeout=PATIENCE_S)
+        except TimeoutError:
+            return False
+        return True
+
+    def call(self, function: Callable[[A], B], argument: A) -> Future[B]:
+        """Submit a call. If its worker dies, Dask retries it on another one."""
+        remote = self._executor.submit(_call_in_child, self._bundle, pickle.dumps((function, argument)))
+        future: Future[B] = Future()
+
+        def settle(_: object) -> None:
+            if future.set_running_or_notify_cancel():
+                try:
+                    result, error = pickle.loads(remote.result())
+                except Exception as failure:
+                    error = failure
+                if error is None:
+                    future.set_result(result)
+                else:
+                    future.set_exception(error)
+
+        future.add_done_callback(lambda _: remote.cancel())
+        remote.add_done_callback(settle)
+        return future
+
+    def check_workers(self) -> None:
+        """Raise SweepLost if all workers are dead and none joins in time; Dask would wait for ever."""
+        try:
+            alive = self._has_workers()
+        except (OSError, RuntimeError) as error:
+            raise SweepLost(f"{self._option}: the scheduler does not answer: {one_line(error)}") from error
+        if not alive:
+            raise SweepLost(f"{self._option}: all workers are dead, and no new one joined in {PATIENCE_S} s")
+
+    def close(self) -> None:
+        """Cancel the unfinished chunks and disconnect. The cluster keeps running."""
+        # The scheduler may already be gone, for which older releases of Dask raise a plain Exception.
+        with suppress(Exception):
+            self._cleanup.close()
+
+
+def _connect(scheduler: str, stack: ExitStack) -> Any:
+    """Return a Dask client. Closing `stack` closes it, and restores the levels of Dask's loggers."""
+    option = f"--scheduler {scheduler}"
+    try:
+        from distributed import Client
+    except ImportError as error:
+        message = f"{option}: needs Dask, which is not installed: {install_command('cluster')}"
+        raise UserError(message) from error
+    is_address = "://" in scheduler
+    if not is_address and not Path(scheduler).is_file():
+        raise UserError(f"{option}: neither an address like tcp://host:8786 nor a scheduler file")
+    for name in dict.fromkeys(["distributed", *logging.root.manager.loggerDict]):
+        if name.partition(".")[0] == "distributed":  # we report a failed connection; Dask need not too
+            logger = logging.getLogger(name)
+            stack.callback(logger.setLevel, logger.level)
+            logger.setLevel(logging.CRITICAL + 1)
+    where = {"address" if is_address else "scheduler_file": scheduler}
+    try:
+        client = Client(**where, timeout=PATIENCE_S, set_as_default=False)
+    except (OSError, TimeoutError, ValueError) as error:
+        raise UserError(f"{option}: no Dask scheduler answers there: {one_line(error)}") from error
+    stack.callback(client.close, timeout=PATIENCE_S)
+    return client
+
+
+def _check_versions(client: Any) -> None:
+    """Refuse workers with a different code version, because their results could differ from ours."""
+    for worker, version in client.run(code_version, on_error="return").items():
+        if isinstance(version, BaseException):
+            raise UserError(f"the worker {worker} cannot import leadersim: {one_line(version)}")
+        if version != CODE:
+            raise UserError(f"the worker {worker} has leadersim {version}, not {CODE}: install the same")
+
+
+# On a Dask worker -----------------------------------------------------------------------------------
+
+_thread = local()
+"""The `child` process of a thread, the `bundle` that it has loaded, and the `cleanup` that removes both."""
+
+
+def _call_in_child(bundle: bytes, call: bytes) -> bytes:
+    """Make a pickled call in this thread's child process, and return the pickled result and exception."""
+    from distributed import get_worker
+
+    worker = get_worker()
+    try:
+        if getattr(_thread, "bundle", None) != bundle:
+            getattr(_thread, "cleanup", ExitStack()).close()
+            _thread.bundle, _thread.cleanup = None, ExitStack()
+            folder = _thread.cleanup.enter_context(TemporaryDirectory(dir=worker.local_directory))
+            _thread.child = _thread.cleanup.enter_context(LocalPool(1))
+            _thread.child.call(partial(_install, bundle), Path(folder)).result()
+            _thread.bundle = bundle
+        return bytes(_thread.child.call(_call, call).result())
+    except UserError as error:
+        raise UserError(f"the worker {worker.address} {error}") from None
+    except BrokenExecutor:
+        _thread.bundle = None
+        raise SweepLost(
+            f"a process of the worker {worker.address} died, perhaps for lack of memory"
+        ) from None
+
+
+def _install(pickled: bytes, folder: Path) -> None:
+    bundle: Bundle
+    version, bundle = pickle.loads(pickled)
+    if version != CODE:
+        raise UserError(f"has leadersim {CODE}, not {version}: install the same")
+    os.chdir(folder)  # the tracebacks of services name files relative to it, and must be alike on all workers
+    bundle.install(folder)
+
+
+def _call(call: bytes) -> bytes:
+    function, argument = pickle.loads(call)
+    try:
+        return pickle.dumps((function(argument), None))
+    except Exception as error:
+        error.add_note(f"On the worker:\n{traceback.format_exc()}")  # pickling drops the traceback
+        return pickle.dumps((None, error))

@@ -1,0 +1,191 @@
+"""The rows of a sweep, and the directory in which they are saved.
+
+    DIR/sweep.json                               the arguments, the code version and the scenarios' texts
+    DIR/runs/0000-000000000-000000499.parquet    a part: the first 500 seeds of configuration 0
+    DIR/outages/ split_brain/ elections/ ...     parts with other rows of the same runs
+
+Sorting the parts by name orders them by configuration and seed. The part in `runs` is written last, so its
+existence marks the chunk as complete.
+"""
+
+from __future__ import annotations
+
+import json
+import platform
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import analysis.measures.columns
+from analysis import sweep_files
+from analysis.measures.columns import Columns
+from analysis.measures.columns import Row as Row
+from analysis.measures.columns import Rows as Rows
+from analysis.measures.metrics import METRICS
+from analysis.sweep import STORED
+from leadersim._sweeps.grid import Configuration, Span
+from sim.errors import TraceError, UserError
+from sim.files import lock, write_atomically, write_text
+
+if TYPE_CHECKING:
+    import pyarrow as pa
+
+# Rows -----------------------------------------------------------------------------------------------
+
+LOCK = ".lock"
+CRASHED = "crashed"
+"""The verdict of a run that a bug in leadersim ended. The column `error` has the traceback."""
+OUTCOME = ("digest", "verdict", "reason", "violated", "error")
+TABLES = STORED
+COLUMNS: dict[str, Columns] = {
+    name: {"seed": "seed", **analysis.measures.columns.TABLES[name]} for name in TABLES
+}
+
+
+def crashed(seed: int, error: str, verdict: str = CRASHED) -> Rows:
+    """Return the rows of a run that ended with an exception. Pass "fail" if leadersim is not at fault."""
+    return {"runs": [{"seed": seed, **dict.fromkeys(OUTCOME, ""), "verdict": verdict, "error": error}]}
+
+
+def schema(table: str, paths: Iterable[str]) -> pa.Schema:
+    """Return the Arrow schema of a table in a sweep that varies `paths`. Metric fields carry their unit."""
+    import pyarrow as pa
+
+    types = sweep_files.arrow_types()
+    units = {name: {"unit": metric.unit} for name, metric in METRICS.items()} if table == "runs" else {}
+    configuration = ("scenario", "protocol", *(f"vary.{path}" for path in paths))
+    return pa.schema(
+        [pa.field(name, pa.string()) for name in configuration]
+        + [pa.field(name, types[kind], metadata=units.get(name)) for name, kind in COLUMNS[table].items()]
+    )
+
+
+def arrow(table: str, configuration: Configuration, rows: Iterable[Row]) -> pa.Table:
+    """Return rows as an Arrow table, with the configuration's key as the leading columns."""
+    import pyarrow as pa
+
+    layout = schema(table, configuration.varied)
+    key_columns = dict(zip(layout.names, configuration.key, strict=False))
+    return pa.Table.from_pylist([key_columns | row for row in rows], schema=layout)
+
+
+# The directory --------------------------------------------------------------------------------------
+
+
+class Store:
+    """The output directory of a sweep. `identity` holds the code version, arguments and scenario texts."""
+
+    def __init__(self, folder: Path, identity: Mapping[str, Any]) -> None:
+        self.folder = folder
+        self._identity = json.loads(json.dumps(identity))
+        self._lock: ExitStack | None = None
+
+    def open(self, resume: bool, **described: Any) -> None:
+        """Lock the directory until `close`, and start a new sweep in it or resume the same one.
+
+        `described` is added to `sweep.json`, so that `analysis.sweep` can summarise the directory.
+
+        Raises:
+            UserError: The directory is not writable or is locked, or it holds a sweep and either `resume` is
+                False or the sweep has a different identity.
+        """
+        from importlib.metadata import version
+
+        self.close()
+        self._lock = lock(self.folder / LOCK)
+        description = self.folder / sweep_files.DESCRIPTION
+        if description.exists():
+            check_resumable(self.folder, "a sweep", sweep_files.describe(self.folder), self._identity, resume)
+            finished = {part(span) for span in self.spans()}
+            # Delete parts that are incomplete or overlap others. `runs` goes first: it marks completion.
+            for table in reversed(TABLES):
+                for path in (self.folder / table).glob("*.par*"):
+                    if path.name not in finished:
+                        path.unlink(missing_ok=True)
+        elif any(self.spans()):
+            raise UserError(f"{self.folder}: has parts of a sweep, but no sweep.json; use another directory")
+        versions = {name: version(name) for name in ("numpy", "simpy", "pyarrow")}
+        versions["python"] = platform.python_version()
+        contents = {"format": sweep_files.FORMAT, "version": sweep_files.VERSION, **self._identity}
+        contents |= {**described, "versions": versions}
+        write_text(description, json.dumps(contents, indent=2, default=str) + "\n")
+
+    def close(self) -> None:
+        """Release the lock on the directory."""
+        if self._lock is not None:
+            self._lock.close()
+            self._lock = None
+
+    def __del__(self) -> None:
+        """Release the lock even if the sweep never ran."""
+        self.close()
+
+    def spans(self) -> list[Span]:
+        """Return the finished chunks in order. Of two that overlap, only one is returned."""
+        return [Span(*saved) for saved in sweep_files.disjoint(sweep_files.parts(self.folder))]
+
+    def write(self, configuration: Configuration, span: Span, rows: Rows) -> None:
+        """Write the parts of a chunk. Raise UserError if that fails."""
+        import pyarrow.parquet as pq
+
+        for table in TABLES:
+            contents = arrow(table, configuration, rows.get(table, ()))
+            write_atomically(
+                self.folder / table / part(span), partial(pq.write_table, contents, compression="zstd")
+            )
+
+    def read(self, span: Span) -> Rows:
+        """Return the rows of a finished chunk from all tables."""
+        return {table: self._load(table, span) for table in TABLES}
+
+    def _load(self, table: str, span: Span) -> list[Row]:
+        try:
+            return sweep_files.read(self.folder, table, _part(span), COLUMNS[table])
+        except TraceError as error:
+            raise UserError(f"{error}; remove {part(span)} in runs/") from error
+
+
+def part(span: Span) -> str:
+    """Return the name of the files of a chunk."""
+    return _part(span).name
+
+
+def _part(span: Span) -> sweep_files.Part:
+    return sweep_files.Part(span.configuration, span.start, span.stop)
+
+
+def gaps(finished: Sequence[Span], configurations: int, runs: int) -> Iterator[Span]:
+    """Yield, in order, the spans that `finished` lacks when each configuration needs `runs` runs."""
+    for configuration in range(configurations):
+        start = 0
+        for span in finished:
+            if span.configuration == configuration:
+                if span.start > start:
+                    yield Span(configuration, start, span.start)
+                start = span.stop
+        if start < runs:
+            yield Span(configuration, start, runs)
+
+
+def check_resumable(
+    folder: Path, what: str, saved: Mapping[str, Any], identity: Mapping[str, Any], resume: bool
+) -> None:
+    """Raise UserError unless the work that is saved in a directory is to be resumed, and is the same."""
+    if not resume:
+        raise UserError(f"{folder} holds {what} already; continue with --resume, or use another directory")
+    for name, value in identity.items():
+        if saved.get(name) != value:
+            raise UserError(f"{folder}: cannot be resumed: {_difference(name, saved.get(name), value)}")
+
+
+def _difference(name: str, saved: Any, wanted: Any) -> str:
+    if isinstance(saved, dict) and isinstance(wanted, dict):
+        key = next(key for key in {**wanted, **saved} if saved.get(key) != wanted.get(key))
+        if name == "scenarios":
+            return f"the text of the scenario {key} has changed"
+        if name == "files":
+            return f"{key} has changed"
+        name, saved, wanted = key, saved.get(key), wanted.get(key)
+    return f"it was started with {name} = {saved}, but now has {name} = {wanted}"

@@ -1,0 +1,164 @@
+"""The worker's side of a sweep: run the seeds of a chunk and return their rows."""
+
+from __future__ import annotations
+
+import pickle
+import time  # noqa: TID251  CPU time sets the size of chunks and never affects a run
+import traceback
+from collections.abc import Callable, Collection, Iterable, Sequence
+from dataclasses import dataclass, field
+from functools import lru_cache
+from hashlib import blake2b
+from importlib.metadata import PackageNotFoundError, version
+from pathlib import Path
+from threading import Lock
+from typing import Any
+
+import analysis
+import protocols
+import sim
+from analysis.measures.columns import rows_of
+from analysis.measures.metrics import METRICS, Metrics
+from analysis.measures.verdict import judge
+from analysis.summary import summary
+from leadersim._runner.single import simulate
+from leadersim._runner.user_traceback import user_traceback
+from leadersim._sweeps.store import TABLES, Rows, crashed
+from sim.errors import OUT_OF_MEMORY, BusyLoop, UserError
+from sim.scenario import Scenario
+
+ALL_METRICS = ("digest", *METRICS)
+"""Everything that a row can report about a run in addition to its verdict."""
+BUDGET_S = 2.0
+"""The CPU seconds after which a worker ends a chunk. The remaining seeds are submitted again."""
+
+
+Run = Callable[[Any, int], Rows]
+
+
+@dataclass(frozen=True, slots=True)
+class Work:
+    """A chunk: some seeds of one configuration, as sent to a worker.
+
+    Attributes:
+        payload: The pickled scenario.
+        seeds: The seeds to run, in order.
+        metrics: The metrics to compute. Include "digest" to get the digest too.
+        tables: Whether to return the rows of the tables that a summary does not need.
+        budget_s: The CPU seconds after which the worker stops.
+        code: The client's code version. A worker with a different one refuses the chunk.
+        run: Computes the rows of one seed from the unpickled payload, if that is not a scenario.
+    """
+
+    payload: bytes
+    seeds: Sequence[int]
+    metrics: Collection[str] = ALL_METRICS
+    tables: bool = False
+    budget_s: float = BUDGET_S
+    code: str = field(default_factory=lambda: CODE)
+    run: Run | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Done:
+    """The rows of the first `ran` seeds of a chunk, and the CPU time of a run after warm-up."""
+
+    rows: Rows
+    ran: int
+    seconds_per_run: float
+
+
+# The engine has caches and is not thread-safe, so a process runs one chunk at a time.
+_one_at_a_time = Lock()
+
+
+def run_chunk(work: Work) -> Done:
+    """Run the seeds of a chunk in order until its budget is spent, but at least one.
+
+    Raises:
+        UserError: This process has a different code version than the one that planned the sweep.
+    """
+    if work.code != CODE:
+        raise UserError(f"a worker has leadersim {CODE}, the client {work.code}: install the same")
+    rows: Rows = {"runs": []}
+    with _one_at_a_time:
+        scenario = _scenario(work.payload)
+        begun = first = time.thread_time()
+        for ran, seed in enumerate(work.seeds, start=1):
+            for table, new in run_one(scenario, seed, work).items():
+                rows.setdefault(table, []).extend(new)
+            now = time.thread_time()
+            if ran == 1:
+                first = now  # the first run pays for imports and caches, so it is not typical
+            if now - begun > work.budget_s:
+                break
+    return Done(rows, ran, (now - first) / (ran - 1) if ran > 1 else first - begun)
+
+
+@lru_cache(maxsize=8)
+def _scenario(payload: bytes) -> Scenario:
+    """Unpickle a scenario. The cache returns the same object each time, so the engine's own caches hit."""
+    scenario: Scenario = pickle.loads(payload)
+    return scenario
+
+
+def run_one(scenario: Scenario, seed: int, work: Work) -> Rows:
+    """Run one seed and return its rows. An exception other than `UserError` becomes a row too."""
+    try:
+        if work.run is not None:
+            return work.run(scenario, seed)
+        return _rows(scenario, seed, work.metrics, work.tables)
+    except UserError:
+        raise
+    except MemoryError:
+        raise UserError(f"seed {seed}: {OUT_OF_MEMORY}") from None
+    except BusyLoop as error:
+        return crashed(seed, str(error), "fail")
+    except Exception as error:
+        user_error = user_traceback(error)
+        if user_error is None:
+            return crashed(seed, traceback.format_exc())
+        return crashed(seed, f"{user_error.text} (in your code, {user_error.file})", "fail")
+
+
+def _rows(scenario: Scenario, seed: int, names: Collection[str], tables: bool) -> Rows:
+    result = simulate(scenario, seed, digest="digest" in names)
+    measured = Metrics(result)
+    verdict = judge(result, scenario.preconditions, scenario.expect, measured, among_many=True)
+    metrics = [name for name in names if name != "digest"]
+    return rows_of(measured, verdict, metrics, TABLES[:-1] if tables else summary.TABLES)
+
+
+# The code version -----------------------------------------------------------------------------------
+
+
+def fingerprint(folders: Iterable[Path]) -> str:
+    """Return a hash, as 16 hexadecimal digits, of the names and contents of the modules in these folders."""
+    digest = blake2b(digest_size=8)
+    for folder in folders:
+        for path in sorted(folder.rglob("*.py")):
+            text = path.read_bytes()
+            digest.update(f"{path.relative_to(folder.parent).as_posix()} {len(text)}\n".encode())
+            digest.update(text)
+    return digest.hexdigest()
+
+
+def _code() -> str:
+    try:
+        number = version("leadersim")
+    except PackageNotFoundError:
+        number = "checkout"
+    others = (Path(str(package.__file__)).parent for package in (analysis, protocols, sim))
+    return f"{number}+{fingerprint((Path(__file__).parents[1], *others))}"
+
+
+CODE: str = _code()
+"""The version and a fingerprint of the sources at import time, such as `2.0.0+3f9a0c...`.
+
+Rows from different code must not be mixed in one table, and a checkout changes without a new version number.
+"""
+
+
+def code_version() -> str:
+    """Return the code version of this process. A client calls this on its remote workers."""
+    return CODE

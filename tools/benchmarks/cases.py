@@ -1,0 +1,472 @@
+"""The benchmarks and their limits.
+
+Each case takes a number of rounds and yields measurements. Because the machine may be busy, the variants of
+a case alternate in one process, each round gives a ratio of two times, and the median ratio is reported.
+"""
+
+from __future__ import annotations
+
+import gc
+import resource
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+import tracemalloc
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import partial
+from heapq import heappop, heappush
+from importlib.util import find_spec
+from itertools import count, pairwise
+from os import getloadavg
+from pathlib import Path
+from threading import Thread
+from typing import Any
+
+import psutil
+import simpy
+
+import leadersim
+from leadersim._loading import from_dict
+from leadersim._play.playground import Playground, example
+from leadersim._play.server import Server
+from leadersim._sweeps import plan, run_sweep
+from sim.cluster.topology import Topology
+from sim.engine.kernel import Kernel
+from sim.run import build, simulate
+from tests.e2e.conftest import CHROMIUM, FLAGS
+from tests.support.scenarios import LONG_LEADER_CRASH
+from tools.benchmarks.floor import record, replay
+
+
+@dataclass(frozen=True, slots=True)
+class Measurement:
+    """One number, and its limit such as "<= 1.2"; without one it is there to compare with."""
+
+    what: str
+    value: float
+    limit: str = ""
+
+    @property
+    def missed(self) -> bool:
+        """Whether the number is on the wrong side of its limit."""
+        if not self.limit:
+            return False
+        side, bound = self.limit.split()
+        return self.value > float(bound) if side == "<=" else self.value < float(bound)
+
+
+class Turns:
+    """Runs each variant once a round and keeps its seconds; a first round is thrown away."""
+
+    def __init__(
+        self,
+        variants: Mapping[str, Callable[[], object]],
+        rounds: int,
+        clock: Callable[[], float] = time.thread_time,
+    ) -> None:
+        self._seconds: dict[str, list[float]] = {name: [] for name in variants}
+        for _ in range(rounds + 1):
+            for name, work in variants.items():
+                gc.collect()
+                start = clock()
+                work()
+                self._seconds[name].append(clock() - start)
+
+    def ratio(self, variant: str, base: str) -> float:
+        """Return the median over the rounds of a variant's time relative to another's."""
+        pairs = zip(self._seconds[variant][1:], self._seconds[base][1:], strict=True)
+        return statistics.median(one / other for one, other in pairs)
+
+    def median(self, variant: str) -> float:
+        """Return the median seconds of a variant."""
+        return statistics.median(self._seconds[variant][1:])
+
+
+def scenario(duration: str, rate: str | None = None, raft: Sequence[str] = (), **more: Any) -> dict[str, Any]:
+    """Return five servers of Raft with latency and 1 % loss; `raft` names its switches that are on."""
+    found: dict[str, Any] = {
+        "schema": 2,
+        "name": "benchmark",
+        "description": "Five nodes of Raft for measuring the simulator.",
+        "duration": duration,
+        "protocol": {"name": "raft", "nodes": 5, **dict.fromkeys(raft, True)},
+        "network": {"latency": {"uniform": ["1ms", "5ms"]}, "loss": "1%"},
+    }
+    if rate is not None:
+        found["workload"] = {"name": "database-primary", "rate": rate}
+    return found | more
+
+
+def crash_trial(**more: Any) -> dict[str, Any]:
+    """Return a trial of two simulated seconds in which the leader is killed after one."""
+    return scenario("2s", faults=[{"at": "1s", "crash": "leader"}], **more)
+
+
+def ready(document: Mapping[str, Any]) -> Topology:
+    """Return a scenario, ready to run."""
+    return Topology(from_dict(document))
+
+
+# Kernel --------------------------------------------------------------------------------------------
+
+_TIMERS, _UNTIL = 200, 1_000_000
+
+
+def kernel(rounds: int) -> Iterator[Measurement]:
+    """The kernel's fast lane against a bare loop, and SimPy processes on it against stock SimPy."""
+    lane = Turns({"bare": _bare_loop, "lane": _fast_lane}, rounds)
+    yield Measurement("kernel fast lane / bare heapq loop", lane.ratio("lane", "bare"), "<= 1.2")
+    processes = {"stock": lambda: _processes(simpy.Environment()), "ours": lambda: _processes(Kernel())}
+    yield Measurement(
+        "SimPy processes / stock SimPy", Turns(processes, rounds).ratio("ours", "stock"), "<= 1.05"
+    )
+
+
+def _bare_loop() -> None:
+    queue: list[tuple[int, int, Callable[[int], None], int]] = []
+    next_key = count().__next__
+    now = 0
+
+    def again(delay: int) -> None:
+        heappush(queue, (now + delay, next_key(), again, delay))
+
+    for number in range(_TIMERS):
+        heappush(queue, (number, next_key(), again, 1000 + number))
+    while queue:
+        now, _, function, argument = heappop(queue)
+        if now >= _UNTIL:
+            return
+        function(argument)
+
+
+def _fast_lane() -> None:
+    kernel = Kernel()
+    queue, next_key = kernel.queue, kernel.next_key
+
+    def again(delay: int) -> None:
+        heappush(queue, (kernel._now + delay, next_key(), again, delay))
+
+    for number in range(_TIMERS):
+        kernel.call_at(number, again, 1000 + number)
+    kernel.run(_UNTIL)
+
+
+def _processes(environment: Any) -> None:
+    def loop(delay: int) -> Any:
+        while True:
+            yield environment.timeout(delay)
+
+    for number in range(_TIMERS):
+        environment.process(loop(1000 + number))
+    environment.run(_UNTIL // 2)
+
+
+# Runs ----------------------------------------------------------------------------------------------
+
+
+def writes(rounds: int) -> Iterator[Measurement]:
+    """100 writes a second: against the floor, and with Raft's extensions against without."""
+    off, on = (ready(scenario("20s", "100/s", raft)) for raft in ((), ("pre_vote", "check_quorum")))
+    roots = record(off, 1)
+    timings = Turns(
+        {
+            "floor": lambda: replay(roots),
+            "no trace": lambda: simulate(off.scenario, 1, "off"),
+            "digest": lambda: simulate(off.scenario, 1),
+            "switches": lambda: simulate(on.scenario, 1),
+        },
+        rounds,
+    )
+    yield Measurement("100 writes/s, no trace / floor", timings.ratio("no trace", "floor"))
+    yield Measurement("100 writes/s, digest and invariants / floor", timings.ratio("digest", "floor"))
+    yield Measurement(
+        "pre-vote and CheckQuorum / without, 100 writes/s", timings.ratio("switches", "digest"), "<= 1.15"
+    )
+
+
+def heartbeats(rounds: int) -> Iterator[Measurement]:
+    """Five nodes that only send heartbeats: simulated seconds per second of CPU."""
+    layout = ready(scenario("60s"))
+    timings = Turns({"digest": lambda: simulate(layout.scenario, 1)}, rounds)
+    yield Measurement(
+        "heartbeats only, simulated seconds per second", 60 / timings.median("digest"), ">= 700"
+    )
+
+
+def trials(rounds: int) -> Iterator[Measurement]:
+    """Leader-crash trials of two simulated seconds, through the Python API."""
+    whole = from_dict(crash_trial())
+    # The first leader is elected at the start, the second one after the crash.
+    stopped = from_dict(crash_trial(stop_when={"event": "leader_elected", "nth": 2}))
+    layout = Topology(whole)
+    schedules = [record(layout, seed) for seed in range(50)]
+    timings = Turns(
+        {
+            "floor": lambda: [replay(roots) for roots in schedules],
+            "whole": lambda: [leadersim.run(whole, seed=seed).verdict for seed in range(50)],
+            "stopped": lambda: [leadersim.run(stopped, seed=seed).verdict for seed in range(50)],
+            "build": lambda: [build(layout, seed) for seed in range(50)],
+        },
+        rounds,
+    )
+    yield Measurement("crash trial / floor", timings.ratio("whole", "floor"))
+    yield Measurement("crash trial, stopped at the re-election / floor", timings.ratio("stopped", "floor"))
+    yield Measurement("building a world / crash trial", timings.ratio("build", "whole"), "<= 0.25")
+
+
+def services(rounds: int) -> Iterator[Measurement]:
+    """Ten minutes without traffic: three servers and three clients of each service, against three of Raft."""
+    protocols: dict[str, dict[str, Any]] = {
+        "Raft": {"name": "raft", "heartbeat_interval": "100ms", "election_timeout": ["1s", "2s"]},
+        "etcd": {"name": "etcd-election", "preset": "etcd-3.5", "servers": 3},
+        "ZooKeeper": {"name": "zookeeper-election", "preset": "zookeeper-3.8", "servers": 3},
+    }
+    network = {"latency": {"uniform": ["1ms", "5ms"]}}
+    layouts = {
+        name: ready(scenario("600s", protocol={"nodes": 3, **protocol}, network=network))
+        for name, protocol in protocols.items()
+    }
+    timings = Turns(
+        {name: partial(simulate, layout.scenario, 1, "off") for name, layout in layouts.items()}, rounds
+    )
+    for name in ("etcd", "ZooKeeper"):
+        yield Measurement(f"idle {name} / idle Raft", timings.ratio(name, "Raft"), "<= 2")
+
+
+def memory(rounds: int) -> Iterator[Measurement]:
+    """Peak memory of a run ten times as long, at level `digest`."""
+    yield Measurement("memory, 300 s / 30 s of 100 writes/s", _peak("300s") / _peak("30s"), "<= 1.1")
+
+
+def _peak(duration: str) -> int:
+    layout = ready(scenario(duration, "100/s"))
+    simulate(ready(scenario("1s", "100/s")).scenario, 1)  # what is loaded and cached once does not count
+    tracemalloc.start()
+    simulate(layout.scenario, 1)
+    peak = tracemalloc.get_traced_memory()[1]
+    tracemalloc.stop()
+    return peak
+
+
+def command_line(rounds: int) -> Iterator[Measurement]:
+    """CPU time of `leadersim --help`, and of a run of the README's scenario, against a start of Python."""
+    python = _cpu_s(rounds, "-c", "pass")
+    helped, ran = (
+        _cpu_s(rounds, "-m", "leadersim", *words) for words in (["--help"], ["run", str(LONG_LEADER_CRASH)])
+    )
+    yield Measurement("leadersim --help / starting Python", helped / python, "<= 10")
+    yield Measurement("leadersim run leader-crash-30s / starting Python", ran / python, "<= 60")
+
+
+def check(rounds: int) -> Iterator[Measurement]:
+    """CPU time and memory of `leadersim check` on the default configuration of four systems."""
+    files = {
+        "etcd.conf.yml": ("heartbeat-interval: 100\nelection-timeout: 1000", 10),
+        "kubernetes.yaml": ("leaderElection: {leaderElect: true, leaseDuration: 15s}", 10),
+        "zoo.cfg": ("tickTime=2000\ninitLimit=10\nsyncLimit=5", 20),
+        "consul.hcl": ("server = true", 20),
+    }
+    with tempfile.TemporaryDirectory() as folder:
+        for name, (text, limit_s) in files.items():
+            Path(folder, name).write_text(text)
+            before_s = _children_s()
+            _python("-m", "leadersim", "check", str(Path(folder, name)), "--members", "3", "--jobs", "1")
+            yield Measurement(f"check {name}, CPU seconds", _children_s() - before_s, f"<= {limit_s}")
+    peak_mb = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024
+    yield Measurement("largest child process so far, MB", peak_mb, "<= 500")
+
+
+def _cpu_s(rounds: int, *arguments: str) -> float:
+    """Return the least that Python took: the time least disturbed by whatever else the machine does."""
+    times = [_children_s()]
+    for _ in range(max(3, rounds)):
+        _python(*arguments)
+        times.append(_children_s())
+    return min(after - before for before, after in pairwise(times))
+
+
+def _python(*arguments: str) -> None:
+    subprocess.run([sys.executable, *arguments], check=True, stdout=subprocess.DEVNULL)
+
+
+def _children_s() -> float:
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return used.ru_utime + used.ru_stime
+
+
+# The page ------------------------------------------------------------------------------------------
+
+_FOLLOWED = """() => {
+  const main = document.querySelector('main');
+  let moved = 0;
+  window.found = [];
+  addEventListener('pointermove', (e) => { moved = e.timeStamp; }, true);
+  const painted = () => requestAnimationFrame(() => setTimeout(() => found.push(performance.now() - moved)));
+  const drawn = new MutationObserver(() => main.dataset.digest && painted());
+  drawn.observe(main, { attributeFilter: ['data-digest'] });
+}"""
+
+
+def drags(rounds: int) -> Iterator[Measurement]:
+    """A fault is dragged in `leadersim play`, a run of 60 s with five nodes: when the lanes have followed."""
+    playground = Playground(example("")[0])
+    setup = playground.start()["setup"]
+    run = Turns({"run": lambda: playground.draw(setup)}, rounds)
+    yield Measurement("run and drawing for the page, ms of CPU", 1000 * run.median("run"), "<= 100")
+    if find_spec("playwright") is None or CHROMIUM is None:
+        print("drags: left out, there is no browser (make browser)", file=sys.stderr)
+        return
+    from playwright.sync_api import sync_playwright
+
+    with Server(playground, "token") as server, sync_playwright() as playwright:
+        Thread(target=server.serve_forever, daemon=True).start()
+        page = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS).new_page()
+        page.goto(f"{server.address}#seed=1&partition=leader@12:18&token=token")
+        box = page.locator(".sleeve").bounding_box()
+        assert box is not None
+        x, y = box["x"] + 20, box["y"] + 10
+        page.mouse.move(x, y)
+        page.mouse.down()
+        page.evaluate(_FOLLOWED)
+        for step in range(1, 51):
+            page.mouse.move(x + 3 * step, y)
+            while page.evaluate("timings.length") < step:
+                time.sleep(0.01)
+        took = statistics.median(page.evaluate("found"))
+        server.shutdown()
+    yield Measurement(f"from drag to redraw, ms (50 drags, load {getloadavg()[0]:.1f})", took, "<= 150")
+
+
+# Sweeps --------------------------------------------------------------------------------------------
+
+
+def sweep(rounds: int) -> Iterator[Measurement]:
+    """A sweep in one process, against a loop of runs that asks each for its verdict and all its metrics."""
+    runs, trial = 300, from_dict(crash_trial())
+
+    def loop() -> None:
+        for seed in range(runs):
+            result = leadersim.run(trial, seed=seed)
+            _ = result.verdict, dict(result.metrics)
+
+    timings = Turns({"loop": loop, "sweep": lambda: _sweep(runs)}, rounds)
+    yield Measurement("sweep on one core / plain loop", timings.ratio("sweep", "loop"), "<= 1.1")
+    yield Measurement("sweep on one core, rows a second", runs / timings.median("sweep"))
+
+
+def _sweep(runs: int, jobs: int = 1, **more: Any) -> None:
+    assert len(leadersim.sweep(crash_trial(), seeds=range(runs), jobs=jobs, **more).runs) == runs
+
+
+def sweep_on_two_cores(rounds: int) -> Iterator[Measurement]:
+    """Two processes against one, and the seconds of 10,000 runs with their files: needs two free cores."""
+    variants = {"one": lambda: _sweep(2000), "two": lambda: _sweep(2000, jobs=2)}
+    timings = Turns(variants, min(rounds, 3), time.perf_counter)
+    yield Measurement("sweep on one core / on two", timings.ratio("one", "two"), ">= 1.7")
+    with tempfile.TemporaryDirectory() as folder:
+        start = time.perf_counter()
+        _sweep(10_000, jobs=2, out=Path(folder) / "sweep")
+        yield Measurement("10,000 crash trials on two cores, seconds", time.perf_counter() - start, "<= 20")
+
+
+def sweep_memory(rounds: int) -> Iterator[Measurement]:
+    """Peak memory of the client in the second half of a sweep, which worker processes make, and the first."""
+    runs, rows = 10_000, 0
+    peaks: list[int] = []
+    with tempfile.TemporaryDirectory() as folder:
+        planned = plan(crash_trial(), seeds=range(runs))
+        tracemalloc.start()
+        for batch in run_sweep(planned, planned.store(Path(folder) / "sweep", resume=False), 2):
+            rows += len(batch.rows["runs"])
+            if not peaks and rows >= runs // 2:
+                peaks.append(tracemalloc.get_traced_memory()[1])
+                tracemalloc.reset_peak()
+        peaks.append(tracemalloc.get_traced_memory()[1])
+        tracemalloc.stop()
+    yield Measurement("memory of the client, second half of a sweep / first", peaks[1] / peaks[0], "<= 1.1")
+
+
+def sweep_on_dask(rounds: int) -> Iterator[Measurement]:
+    """Two single-threaded Dask workers of this machine against two processes, on wall time."""
+    if find_spec("distributed") is None:
+        print("sweep_on_dask: left out, the extra `cluster` is not installed", file=sys.stderr)
+        return
+    with _dask(workers=2) as scheduler:
+        variants = {
+            "processes": lambda: _sweep(2000, jobs=2),
+            "dask": lambda: _sweep(2000, scheduler=scheduler),
+        }
+        timings = Turns(variants, min(rounds, 3), time.perf_counter)
+    yield Measurement(
+        "sweep on two Dask workers / two processes", timings.ratio("dask", "processes"), "<= 1.25"
+    )
+
+
+@contextmanager
+def _dask(workers: int) -> Iterator[str]:
+    with tempfile.TemporaryDirectory() as folder:
+        file = Path(folder) / "scheduler.json"
+        started: list[subprocess.Popen[Any]] = []
+
+        def start(*command: str) -> None:
+            dask = [sys.executable, "-m", "dask", *command]
+            started.append(subprocess.Popen(dask, stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL))
+
+        place = ("--scheduler-file", str(file), "--no-dashboard")
+        start("scheduler", *place, "--host", "127.0.0.1", "--port", "0")
+        while not file.exists():
+            time.sleep(0.1)
+        for number in range(workers):
+            start("worker", *place, "--nthreads", "1", "--local-directory", f"{folder}/{number}")
+        try:
+            yield str(file)
+        finally:
+            for process in started:
+                process.terminate()
+                process.wait()
+
+
+# Hosted services -----------------------------------------------------------------------------------
+
+
+def cpu_with_fork_servers() -> float:
+    """Return the CPU seconds of this process, of its children and of their forks."""
+    children = psutil.Process().children()
+    while any(child.children() for child in children):  # a fork counts only once it has ended
+        time.sleep(0.005)
+    return time.process_time() + float(sum(sum(child.cpu_times()[:4]) for child in children))
+
+
+def hosted(rounds: int) -> Iterator[Measurement]:
+    """The fixed cost of a hosted run, and an asyncio lock service here and on simloop."""
+    from tools.benchmarks import lock_service
+
+    def runs(name: str, duration: str, seeds: int) -> Callable[[], object]:
+        protocol = {"name": f"{lock_service.__name__}:{name}", "nodes": lock_service.CLIENTS}
+        network = {"latency": {"uniform": [f"{seconds}s" for seconds in lock_service.LATENCY_S]}}
+        loaded = from_dict(scenario(duration, protocol=protocol, network=network))
+        return lambda: [simulate(loaded, seed) for seed in range(seeds)]
+
+    trial = from_dict(crash_trial())
+    variants = {"idle": runs("IDLE", "2s", 10), "raft": lambda: [simulate(trial, seed) for seed in range(10)]}
+    turns = Turns(variants, rounds, cpu_with_fork_servers)
+    yield Measurement("hosted run that does nothing, ms of CPU", 100 * turns.median("idle"))
+    yield Measurement("hosted run that does nothing / crash trial of Raft", turns.ratio("idle", "raft"))
+    if find_spec("simloop") is None:
+        print("hosted lock service / simloop: skipped; `pip install simloop` needs Python 3.12 or later")
+        return
+    variants = {"hosted": runs("SPEC", "30s", 1), "simloop": partial(lock_service.on_simloop, 30)}
+    turns = Turns(variants, rounds, cpu_with_fork_servers)
+    yield Measurement("hosted lock service / simloop", turns.ratio("hosted", "simloop"))
+
+
+# An earlier commit ---------------------------------------------------------------------------------
+
+CASES: tuple[Callable[[int], Iterator[Measurement]], ...] = (
+    kernel, writes, heartbeats, trials, services, hosted, memory, command_line, check, drags,
+    sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask,
+)  # fmt: skip

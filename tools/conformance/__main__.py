@@ -1,0 +1,75 @@
+"""Runs the real Go libraries, renews their tables, and compares the models with them. See README.md."""
+
+from __future__ import annotations
+
+import sys
+
+import click
+
+from tools.conformance.build import build
+from tools.conformance.combinations import LIBRARIES, Combination
+from tools.conformance.known import KNOWN, NEVER_SPLIT
+from tools.conformance.outcomes import (
+    COUNTS,
+    MODEL_SEEDS,
+    SEEDS,
+    Outcome,
+    cells,
+    differences,
+    misses_split_brain,
+    outcomes,
+    recorded,
+    write,
+)
+
+
+def run_library(combination: Combination, seeds: int) -> list[Outcome]:
+    """Run the real library once for each seed."""
+    from tools.conformance.wasm import Instance
+
+    runs = []
+    for outcome in outcomes(combination, range(seeds), real=True):
+        runs.append(outcome)
+        Instance.free_all()
+    return runs
+
+
+@click.command()
+@click.argument("names", nargs=-1, type=click.Choice([library.name for library in LIBRARIES]))
+@click.option(
+    "--run",
+    type=click.Choice(["all", "missing", "none"]),
+    default="all",
+    help="The combinations in which to run the library; the others are read from its table.",
+)
+@click.option("--fault", default="", help="Only the faults with this text in their name.")
+@click.option("--model-seeds", default=MODEL_SEEDS, help="Runs of the model in each combination.")
+def main(names: tuple[str, ...], run: str, fault: str, model_seeds: int) -> None:
+    """Compare the models with the libraries NAMES (default: all). Each column shows library / model."""
+    if run != "none":
+        build()
+    failed = False
+    for library in (library for library in LIBRARIES if library.name in names or not names):
+        click.echo(f"\n{library.name:24}" + "".join(f"{title:>18}" for title in ("median ms", *COUNTS)))
+        table = [(combination, recorded(combination)) for combination in library.combinations()]
+        for combination, real in table:
+            if fault not in combination.fault:
+                continue
+            if run == "all" or (run == "missing" and not real):
+                real[:] = run_library(combination, SEEDS)
+                write(library, [row for row in table if row[1]])
+            if not real:
+                sys.exit(f"the table of {library.name} lacks {combination.fault}: use --run missing")
+            model = list(outcomes(combination, range(model_seeds)))
+            differing = differences(real, model) + [NEVER_SPLIT] * misses_split_brain(combination, real)
+            pairs = "".join(f"{a:>9} / {b:<6}" for a, b in zip(cells(real), cells(model), strict=True))
+            known = KNOWN.get(str(combination))
+            is_new = not set(differing) <= set(known.measures if known else ())
+            failed |= is_new
+            verdict = f"  {'DIFFERS' if is_new else 'known'}: {', '.join(differing)}" if differing else ""
+            click.echo(f"{combination.fault:26}{pairs}{combination.changes}{verdict}")
+    sys.exit(failed)
+
+
+if __name__ == "__main__":
+    main()

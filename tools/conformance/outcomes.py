@@ -1,0 +1,168 @@
+"""Measures runs, stores the libraries' results as tables, and compares a model with them.
+
+The measures are computed here from trace records, and not by `analysis`, so that a change to the definition
+of a metric does not invalidate the tables.
+"""
+
+from __future__ import annotations
+
+import csv
+import json
+import zlib
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from math import sqrt
+from pathlib import Path
+from statistics import fmean, median, variance
+from typing import Any, NamedTuple
+
+from leadersim._loading import from_dict
+from protocols.api import MS
+from sim.run import simulate
+from sim.trace.records import FaultStarted, Followed, Led, Paused, Resumed
+from tools.conformance.combinations import Combination, Library
+
+TABLES = Path(__file__).parent / "results"
+SEEDS, MODEL_SEEDS = 50, 100
+"""The runs of a library and of its model in each combination."""
+TOLERANCE = 0.1
+STANDARD_ERRORS = 3.3
+"""What counts as sampling error. Chance exceeds it once in a thousand comparisons, and we make hundreds."""
+
+
+class Outcome(NamedTuple):
+    """What happened in one run, from the start of its fault.
+
+    Attributes:
+        failover_ms: The time until a node next became leader, or None if none did.
+        lost: How often a leadership ended.
+        split_brain_ms: For how long two running nodes considered themselves leader. In Raft this is harmless
+            by itself, but it shows when the old leader steps down.
+    """
+
+    failover_ms: int | None
+    lost: int
+    split_brain_ms: int
+
+
+def measure(records: Iterable[Any], end_ns: int, blocks_ms: float = 0) -> Outcome:
+    """Return the outcome of a run, ignoring what happened after `end_ns`."""
+    leaders: set[str] = set()
+    paused: set[str] = set()
+    fault_ns = failover_ms = None
+    lost = split_ns = now_ns = 0
+    for record in records:
+        if not isinstance(record, FaultStarted | Led | Followed | Paused | Resumed) or record.at_ns > end_ns:
+            continue
+        split_ns += (record.at_ns - now_ns) * (len(leaders - paused) > 1)
+        now_ns = record.at_ns
+        match record:
+            case FaultStarted():
+                fault_ns = now_ns
+            case Led():
+                leaders.add(record.node)
+                if fault_ns is not None and failover_ms is None:
+                    failover_ms = round((now_ns - fault_ns) / MS - blocks_ms)
+            case Followed():
+                leaders.discard(record.node)
+                lost += fault_ns is not None
+            case Paused():
+                paused.add(record.node)
+            case Resumed():
+                paused.discard(record.node)
+    split_ns += (end_ns - now_ns) * (len(leaders - paused) > 1)
+    return Outcome(failover_ms, lost, round(split_ns / MS))
+
+
+def outcomes(combination: Combination, seeds: Iterable[int], real: bool = False) -> Iterator[Outcome]:
+    """Run the model, or the real library, once for each seed."""
+    scenario = from_dict(combination.scenario(real))
+    for seed in seeds:
+        run = simulate(scenario, seed, "off")
+        yield measure(run.records, scenario.duration_ns, combination.disturbance.blocks)
+
+
+# Tables -------------------------------------------------------------------------------------------
+
+
+def _key(combination: Combination) -> list[str]:
+    """Return the cells that identify a row. The checksum reveals a table that is older than its scenario."""
+    checksum = zlib.crc32(json.dumps(combination.scenario(real=True), sort_keys=True).encode())
+    return [combination.fault, combination.changes, f"{checksum:08x}"]
+
+
+def write(library: Library, results: Iterable[tuple[Combination, Sequence[Outcome]]]) -> None:
+    """Write a library's table. A cell of results has one value for each seed, and `-` for None."""
+    with (TABLES / f"{library.name}.csv").open("w", encoding="utf-8", newline="") as file:
+        table = csv.writer(file, lineterminator="\n")
+        table.writerow(["fault", "settings", "scenario", *Outcome._fields])
+        for combination, runs in results:
+            cells = [" ".join(map(str, column)).replace("None", "-") for column in zip(*runs, strict=True)]
+            table.writerow([*_key(combination), *cells])
+
+
+def recorded(combination: Combination) -> list[Outcome]:
+    """Return the real library's outcomes from its table, or none if the table lacks this scenario."""
+    path, key = TABLES / f"{combination.library.name}.csv", _key(combination)
+    for row in csv.reader(path.read_text("utf-8").splitlines() if path.exists() else ()):
+        if row[:3] == key:
+            runs = zip(*map(str.split, row[3:]), strict=True)
+            return [
+                Outcome(None if time == "-" else int(time), int(lost), int(split))
+                for time, lost, split in runs
+            ]
+    return []
+
+
+# Comparison ---------------------------------------------------------------------------------------
+
+
+def failovers(runs: Iterable[Outcome]) -> list[int]:
+    """Return the failover times of the runs that had one."""
+    return [run.failover_ms for run in runs if run.failover_ms is not None]
+
+
+def medians_agree(real: Sequence[int], model: Sequence[int]) -> bool:
+    """Return whether two medians are within the tolerance, or within sampling error by Mood's median test."""
+    if not real or not model or abs(median(model) - median(real)) <= TOLERANCE * abs(median(real)):
+        return True
+    pooled = median([*real, *model])
+    above = [fmean((value > pooled) + (value == pooled) / 2 for value in side) for side in (real, model)]
+    return abs(above[0] - above[1]) <= STANDARD_ERRORS * sqrt((1 / len(real) + 1 / len(model)) / 4)
+
+
+def means_agree(real: Sequence[int], model: Sequence[int]) -> bool:
+    """Return whether two means are within the tolerance, or within sampling error."""
+    error = sqrt(variance([*real, *model]) * (1 / len(real) + 1 / len(model)))
+    return abs(fmean(model) - fmean(real)) <= max(TOLERANCE * fmean(real), STANDARD_ERRORS * error)
+
+
+COUNTS: dict[str, Callable[[Outcome], int]] = {
+    "new leader": lambda run: int(run.failover_ms is not None),
+    "lost leadership": lambda run: run.lost,
+    "split brain": lambda run: int(run.split_brain_ms > 0),
+}
+"""The measures whose means are compared."""
+
+
+def differences(real: Sequence[Outcome], model: Sequence[Outcome]) -> list[str]:
+    """Return the names of the measures in which the model differs from the library."""
+    names = [] if medians_agree(failovers(real), failovers(model)) else ["failover"]
+    return names + [
+        name for name, of in COUNTS.items() if not means_agree([*map(of, real)], [*map(of, model)])
+    ]
+
+
+def misses_split_brain(combination: Combination, real: Iterable[Outcome], seeds: int = 1000) -> bool:
+    """Return whether the library has split brain and the model has none in so many runs."""
+    if not any(run.split_brain_ms for run in real):
+        return False
+    return not any(run.split_brain_ms for run in outcomes(combination, range(seeds)))
+
+
+def cells(runs: Sequence[Outcome]) -> list[str]:
+    """Return the median failover time, and the mean of each count."""
+    times = failovers(runs)
+    return [
+        f"{median(times):.0f}" if times else "-",
+        *(f"{fmean(map(of, runs)):.2f}" for of in COUNTS.values()),
+    ]

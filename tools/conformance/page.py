@@ -1,0 +1,77 @@
+"""Writes the generated sections of docs/accuracy.md. It needs no Go, and takes about a minute."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from leadersim._accuracy import of_protocols
+from tests.support.paths import ROOT
+from tools.conformance.build import release
+from tools.conformance.combinations import LIBRARIES
+from tools.conformance.known import KNOWN
+from tools.conformance.outcomes import COUNTS, MODEL_SEEDS, cells, differences, outcomes, recorded
+
+PAGE = ROOT / "docs" / "accuracy.md"
+
+
+def _code(names: tuple[str, ...]) -> str:
+    return ", ".join(f"`{name}`" for name in names)
+
+
+def models() -> Iterator[str]:
+    """Yield the lines about each protocol and its presets."""
+    for each in {accuracy.names: accuracy for accuracy in of_protocols().values()}.values():
+        yield f"### {', '.join(each.names)}\n\n**Compared with {each.evidence}.** {each.agreement}\n"
+        if each.presets:
+            yield from ("| preset | compared with | agreement |", "|---|---|---|")
+            for preset in {preset.names: preset for preset in each.presets.values()}.values():
+                yield f"| {_code(preset.names)} | {preset.evidence} | {preset.agreement} |"
+            yield ""
+        yield "Known deviations:\n"
+        yield from (f"- {deviation}" for deviation in each.deviations)
+        yield ""
+
+
+def known() -> Iterator[str]:
+    """Yield an item for each cause of a difference, with the combinations that show it."""
+    for cause in dict.fromkeys(difference.cause for difference in KNOWN.values()):
+        yield f"- {cause}"
+        for name, difference in KNOWN.items():
+            if difference.cause == cause:
+                yield f"  - `{name}` ({', '.join(difference.measures)})"
+    yield ""
+
+
+def results() -> Iterator[str]:
+    """Run the models, and yield a table for each library."""
+    for library in LIBRARIES:
+        yield f"### {library.module} {release(library.module)}\n"
+        yield f"| fault | settings | median failover (ms) | {' | '.join(COUNTS)} | differs in |"
+        yield "|---|---|---|---|---|---|---|"
+        for combination in library.combinations():
+            real, model = recorded(combination), list(outcomes(combination, range(MODEL_SEEDS)))
+            pairs = " | ".join(map(" / ".join, zip(cells(real), cells(model), strict=True)))
+            differing = ", ".join(f"**{name}**" for name in differences(real, model))
+            yield f"| {combination.fault} | {combination.changes} | {pairs} | {differing} |"
+        yield ""
+
+
+def renewed(text: str, section: str, lines: Iterator[str]) -> str:
+    """Return `text` with other lines between the two comments that enclose a generated section."""
+    enclosed = rf"(?s)(<!-- generated: {section} -->\n).*?(<!-- end of {section} -->)"
+    text, count = re.subn(enclosed, lambda match: "\n".join([match[1], *lines, match[2]]), text)
+    assert count == 1, f"the page has no section {section}"
+    return text
+
+
+def main() -> None:
+    """Renew the page."""
+    text = PAGE.read_text("utf-8")
+    for section in (models, known, results):
+        text = renewed(text, section.__name__, section())
+    PAGE.write_text(text, "utf-8")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,96 @@
+"""`make corpus`: which mutants the fuzzer finds, by which property, and how fast.
+
+python -m tools.corpus R01 X02 --for 20            # print the results for these mutants
+python -m tools.corpus --write docs/corpus.md R01  # also update their rows in the table
+"""
+
+from __future__ import annotations
+
+import argparse
+import re
+from pathlib import Path
+
+from leadersim._fuzzing.oracle import judge
+from leadersim._fuzzing.search import FuzzStats, FuzzTarget, Search, SearchLimits, first_case
+from leadersim._sweeps.pools import Pool
+from tools.corpus.mutants import KEEP, WHY_NOT, CorpusEntry, corpus
+
+HEAD = """\
+# Mutants that fuzzing finds
+
+Each row is a mutant: one of our protocols with one deliberate defect. Where a row cites an issue, a commit or
+a document, the defect is modelled on that source. The other rows are plausible implementation errors; we do
+not claim that a real system had them. The IDs are those in `tests/mutants`.
+
+Each mutant was fuzzed on one core with the same seed, until the first counterexample or for the CPU seconds
+in its row. The fuzzer was tuned on these mutants, and another seed would miss somewhat different ones.
+`make corpus` regenerates the table.
+
+{found} of {all} were found. {harmless} others should be harmless or unreachable here.
+Of the rest, {percent:.0f} % were found.
+
+| mutant | defect | protocol | found by | CPU s |
+|---|---|---|---|---|
+"""
+ROW = re.compile(r"^\| ([A-Z]\d+\w*) \| (.*) \| (.*) \| (.*) \| (.*) \|$", re.M)
+NOT_FOUND = "not found"
+HARMLESS = re.compile(f"^{NOT_FOUND}.*; (harmless|unreachable)")
+
+
+def fuzz(entry: CorpusEntry, seed: int, budget_s: float) -> tuple[str, ...]:
+    """Fuzz one mutant and return its row: ID, defect, protocol, violated property and CPU seconds."""
+    stats = FuzzStats()
+    with entry.patched:
+        target = FuzzTarget(entry.protocol, KEEP.get(entry.number, ()))
+        counterexample = Search(target, first_case(seed), stats).run(SearchLimits(budget_s), Pool())
+    original = entry.original
+    if counterexample is not None:
+        unmutated = {**counterexample.case, "protocol": {**counterexample.case["protocol"], "name": original}}
+        alarm = judge(unmutated, steps=counterexample.steps)
+        assert alarm is None, f"{entry.number}: {original} without the mutation fails as well: {alarm}"
+    why = f"; {WHY_NOT[entry.number]}" if entry.number in WHY_NOT else ""
+    outcome = counterexample.finding.property if counterexample else f"{NOT_FOUND} in {budget_s:g} s{why}"
+    description = re.sub(r"^[A-Z]\d+\w?: ", "", entry.description).rstrip(".").replace("|", "/")
+    return entry.number, description, original, outcome, f"{stats.cpu_s:.1f}"
+
+
+def renew(path: Path, new: tuple[str, ...]) -> None:
+    """Insert or replace a row in the table at `path`, and update the totals."""
+    text = path.read_text("utf-8") if path.exists() else ""
+    rows = {match[1]: match.groups() for match in ROW.finditer(text)} | {new[0]: new}
+    lines = "".join(f"| {' | '.join(rows[number])} |\n" for number in sorted(rows))
+    found = sum(not row[3].startswith(NOT_FOUND) for row in rows.values())
+    harmless = sum(bool(HARMLESS.search(row[3])) for row in rows.values())
+    percent = 100 * found / (len(rows) - harmless)
+    head = HEAD.format(found=found, all=len(rows), harmless=harmless, percent=percent)
+    path.write_text(head + lines, "utf-8")
+
+
+def main() -> None:
+    """Fuzz the named mutants, or every second one, or all."""
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("numbers", nargs="*")
+    parser.add_argument("--for", dest="budget_s", type=float, default=60)
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--half", choices=["even", "odd"])
+    parser.add_argument("--write", type=Path, metavar="FILE")
+    options = parser.parse_args()
+    entries = corpus()
+    if unknown := [number for number in options.numbers if number not in entries]:
+        parser.error(f"no such mutants: {', '.join(unknown)}")
+    chosen = options.numbers or list(entries)
+    if options.half:
+        chosen = chosen[options.half == "odd" :: 2]
+    for number in chosen:
+        is_harmless = HARMLESS.search(f"{NOT_FOUND}; {WHY_NOT.get(number, '')}")
+        budget_s = options.budget_s / 6 if is_harmless else options.budget_s
+        row = fuzz(entries[number], options.seed, budget_s)
+        print("  ".join(row), flush=True)
+        if options.write:
+            renew(options.write, row)
+
+
+if __name__ == "__main__":
+    main()
