@@ -61,7 +61,7 @@ _Stalls = TypedDict('_Stalls', {'every': _durations, 'length': _durations})
 _triggerNodes: TypeAlias = Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'contenders', 'servers', 'clients', 'resources'] | str | Sequence[Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'contenders', 'servers', 'clients', 'resources'] | str]
 _Burst = TypedDict('_Burst', {'rate': str, 'length': float})
 _BurstLoss_burst = TypedDict('_BurstLoss_burst', {'burst': _Burst})
-_Reorder = TypedDict('_Reorder', {'share': str, 'by': NotRequired[_durations]})
+_Reorder = TypedDict('_Reorder', {'probability': str, 'by': NotRequired[_durations]})
 _Regions = TypedDict('_Regions', {'matrix': str | Mapping[str, Any], 'place': Mapping[str, Any], 'jitter': NotRequired[_durations]})
 _fixedNodes: TypeAlias = Literal['all', 'contenders', 'servers', 'clients', 'resources'] | str | Sequence[Literal['all', 'contenders', 'servers', 'clients', 'resources'] | str]
 _LinkOverride = TypedDict('_LinkOverride', {'latency': NotRequired[_durations], 'loss': NotRequired[str | _BurstLoss_burst], 'duplicate': NotRequired[str], 'reorder': NotRequired[str | _Reorder], 'fifo': NotRequired[bool], 'bandwidth': NotRequired[str], 'from': _fixedNodes, 'to': _fixedNodes})
@@ -792,14 +792,14 @@ class DatabasePrimary(_Workload):
         """
 
 class DistributedLock(_Workload):
-    def __init__(self, *, hold: Sequence[str] | None = None, gap: str | None = None, resign: bool | None = None, told_within: str | None = None, retry: str | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, hold: Sequence[str] | None = None, gap: str | None = None, resign: bool | None = None, notification_timeout: str | None = None, retry: str | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
         r"""the leader holds a lock; anomalies: overlapping holders, lost updates, missed notifications
 
         Args:
             hold: Time spent in the critical section, drawn uniformly from this range.
             gap: Time before a node that still holds the lock enters the critical section again.
             resign: Release the lock after each critical section, if the protocol supports resigning.
-            told_within: A lock that stays free for longer than this counts as a missed notification (waiters_never_told). Must be longer than gap; set it above the failover time.
+            notification_timeout: A lock that stays free for longer than this counts as a missed notification (missed_notifications). Must be longer than gap; set it above the failover time.
             retry: Timeout after which a request to the resource is retried. Set it above the round-trip time.
             fenced: The protected resource checks fencing tokens and rejects old lock holders.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
@@ -882,16 +882,16 @@ class Initial(_Initial):
         """
 
 class Liveness(_Liveness):
-    def __init__(self, *, within: str, heal_at: str, settle: str | None = None, steady: str | None = None, without: _triggerNodes | None = None, cut_off: _triggerNodes | None = None) -> None:
+    def __init__(self, *, within: str, heal_at: str, settle: str | None = None, steady: str | None = None, crash: _triggerNodes | None = None, isolate: _triggerNodes | None = None) -> None:
         r"""A liveness check: all faults are healed, every process runs, and a leader must serve by a deadline.
 
         Args:
             within: deadline for a leader to serve, counted from heal_at + settle
             heal_at: time at which all faults end and all stopped processes restart
-            settle: delay from heal_at until `within`, `without` and `cut_off` apply (default 0s)
+            settle: delay from heal_at until `within`, `crash` and `isolate` apply (default 0s)
             steady: after the deadline, how long the same leader must lead without interruption
-            without: nodes that are down during the check, such as minority
-            cut_off: nodes that are isolated during the check, such as leader
+            crash: nodes that are down during the check, such as minority
+            isolate: nodes that are isolated during the check, such as leader
         """
 
 class MustTolerate(_MustTolerate):

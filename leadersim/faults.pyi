@@ -68,7 +68,7 @@ _ToDisks = TypedDict('_ToDisks', {'of': _nodes, 'stall': NotRequired[Literal[Tru
 _FromTo = TypedDict('_FromTo', {'from': _nodes, 'to': _nodes})
 _Burst = TypedDict('_Burst', {'rate': str, 'length': float})
 _BurstLoss_burst = TypedDict('_BurstLoss_burst', {'burst': _Burst})
-_Reorder = TypedDict('_Reorder', {'share': str, 'by': NotRequired[_durations]})
+_Reorder = TypedDict('_Reorder', {'probability': str, 'by': NotRequired[_durations]})
 _Degrading = TypedDict('_Degrading', {'latency': NotRequired[_durations], 'loss': NotRequired[str | _BurstLoss_burst], 'duplicate': NotRequired[str], 'reorder': NotRequired[str | _Reorder], 'fifo': NotRequired[bool], 'bandwidth': NotRequired[str], 'from': NotRequired[_nodes], 'to': NotRequired[_nodes], 'message': NotRequired[str]})
 _Flapping = TypedDict('_Flapping', {'between': Sequence[_nodes], 'up': str, 'down': str})
 

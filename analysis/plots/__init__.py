@@ -107,9 +107,15 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
 
     for part in (part for part in parts(run.records) if part.condition != "not started"):
         (name, height), hatch = _ROLES[part.role], CONDITIONS.get(part.condition, "")
-        color = INK if part.role == "campaigns" else QUIET if part.reign < 0 else HUES[part.reign % len(HUES)]
+        color = (
+            INK
+            if part.role == "campaigns"
+            else QUIET
+            if part.leadership < 0
+            else HUES[part.leadership % len(HUES)]
+        )
         span(rows.index(part.node), part, height, color, hatch)
-        name = "not leading" if part.role == "follows" and part.reign < 0 else name
+        name = "not leading" if part.role == "follows" and part.leadership < 0 else name
         legend[name] = Line2D([], [], color=color, linewidth=12 * height, solid_capstyle="butt")
         legend[part.condition] = swatch("", QUIET, hatch)
     for outage in outages(facts):

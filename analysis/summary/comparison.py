@@ -245,15 +245,17 @@ class Comparison:
         if self.purpose != "tune" or not self.best:
             return
         best = self.best[0]
-        calmest = min(
+        most_stable = min(
             (s for s in self.summaries if not self.objection(s)),
             key=lambda summary: self._mean(summary, "leadership_lost"),
         )
-        if self._is_worse(best, calmest, "leadership_lost"):
-            ours, theirs = (f"{self._mean(summary, 'leadership_lost'):.3g}" for summary in (best, calmest))
-            yield f"It loses its leader {ours} times per run, against {theirs} with {self.name(calmest)}."
+        if self._is_worse(best, most_stable, "leadership_lost"):
+            ours, theirs = (
+                f"{self._mean(summary, 'leadership_lost'):.3g}" for summary in (best, most_stable)
+            )
+            yield f"It loses its leader {ours} times per run, against {theirs} with {self.name(most_stable)}."
         elif any(_TIMER.fullmatch(f"{path}={value}") for path, value in best.varied.items()) and not any(
-            self._is_worse(summary, calmest, "leadership_lost") or self.objection(summary)
+            self._is_worse(summary, most_stable, "leadership_lost") or self.objection(summary)
             for summary in self.summaries
         ):
             yield (

@@ -27,7 +27,7 @@ _NOUNS = {
     "two_in_critical_section": "overlapping critical section{s}",
     "jobs_run_twice": "duplicate job{s}",
     "jobs_missed": "missed job{s}",
-    "waiters_never_told": "overlong wait{s} for the lock",
+    "missed_notifications": "overlong wait{s} for the lock",
     "duplicate_numbers": "reused configuration number{s}",
     "older_after_newer": "configuration{s} applied out of order",
     "admitted_over_limit": "request{s} over the limit",
@@ -38,7 +38,7 @@ ANOMALY_NOUNS = {
     anomaly_metric(name): (noun.format(s=""), noun.format(s="s")) for name, noun in _NOUNS.items()
 }
 """The metrics that count anomalies, the most severe first, with their nouns in singular and plural."""
-_DELAYS = tuple(map(anomaly_metric, ("waiters_never_told", "late_starts", "refused_below_limit")))
+_DELAYS = tuple(map(anomaly_metric, ("missed_notifications", "late_starts", "refused_below_limit")))
 """Anomalies that merely reflect an outage or the first election. They are reported with the availability."""
 _UNEXPLAINED = 0.05
 """From this fraction of failed requests beyond the outages on, downtime does not describe the service."""

@@ -266,7 +266,7 @@ class Year:
         row = next((row for row in self.rows if row["seed"] == number), None) or self.simulate_incident(
             number
         )
-        return self.incidents.scenario(number, row["calms"], row["who"])[0]
+        return self.incidents.scenario(number, row["recovery_factor"], row["who"])[0]
 
     def simulate_incident(self, number: int) -> Row:
         """Simulate one incident without changing the estimates.

@@ -1,6 +1,6 @@
 """Compute how many incidents of each kind a year has, from the rates and durations of faults.
 
-A fault occupies the cluster from its start until `calm_ns` after its end. Faults whose occupied periods
+A fault occupies the cluster from its start until `recovery_ns` after its end. Faults whose occupied periods
 overlap form one *incident*. Faults arrive as Poisson processes, independent of the cluster's state, so
 incidents are the busy periods of an M/G/infinity queue. Their frequency follows from the rates; only their
 effect has to be simulated. The durations of each fault are stratified: a *band* is one range of quantiles.
@@ -117,9 +117,9 @@ class Band:
 class Arrivals:
     """The arrival process of incidents: the frequency of each kind, and the faults in an incident."""
 
-    def __init__(self, causes: tuple[Cause, ...], calm_ns: int) -> None:
+    def __init__(self, causes: tuple[Cause, ...], recovery_ns: int) -> None:
         self.causes = causes
-        self.calm_ns = calm_ns
+        self.recovery_ns = recovery_ns
         self.bands = tuple(band for position in range(len(causes)) for band in self._bands(position))
         self._slices = {band: self._durations_s(band) for band in self.bands}
         self._total = sum(cause.rate for cause in causes)
@@ -147,7 +147,7 @@ class Arrivals:
 
     def _alone(self, band: Band) -> Floats:
         """Return, for each slice, the probability that no other fault overlaps a fault of that duration."""
-        alone: Floats = np.exp(-self._total * (self._slices[band] + self.calm_ns / SECOND))
+        alone: Floats = np.exp(-self._total * (self._slices[band] + self.recovery_ns / SECOND))
         return alone
 
     @cached_property
@@ -156,7 +156,7 @@ class Arrivals:
         busy = sum(
             self.causes[band.cause].rate
             * (band.high - band.low)
-            * float((self._slices[band] + self.calm_ns / SECOND).mean())
+            * float((self._slices[band] + self.recovery_ns / SECOND).mean())
             for band in self.bands
         )
         return math.exp(-busy)
@@ -190,7 +190,7 @@ class Arrivals:
         }
         band = self._choose({band: float(weights.sum()) for band, weights in overtaken.items()}, stream)
         length_ns = self._duration_ns(band, overtaken[band], stream.random())
-        strikes, end_ns = [(0, band.cause, length_ns)], length_ns + self.calm_ns
+        strikes, end_ns = [(0, band.cause, length_ns)], length_ns + self.recovery_ns
         within = -math.expm1(-self._total * end_ns / SECOND)
         at_ns = self._gap_ns(stream.random() * within)
         while at_ns < end_ns:
@@ -200,7 +200,7 @@ class Arrivals:
             )
             length_ns = self._duration_ns(band, np.ones(SLICES), stream.random())
             strikes.append((at_ns, band.cause, length_ns))
-            end_ns = max(end_ns, at_ns + length_ns + self.calm_ns)
+            end_ns = max(end_ns, at_ns + length_ns + self.recovery_ns)
             at_ns += self._gap_ns(stream.random())
         return strikes
 

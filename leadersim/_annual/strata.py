@@ -28,7 +28,7 @@ from sim.scenario import Scenario
 from sim.schema.quantities import written_duration
 from sim.trace.records import AnomalyDetected, AnomalyTotal
 
-CALM_NS = 60 * SECOND
+RECOVERY_NS = 60 * SECOND
 """The minimum time that a cluster gets to recover after a fault."""
 SPREAD_NS = 5 * SECOND
 """Processes start at random times within this period, so that their timers are not in phase."""
@@ -104,7 +104,7 @@ class Incidents:
             scenario = with_slow_fsyncs(scenario, values, start_ns, partial(_does_harm, values, start_ns))
         causes = causes_of(scenario)
         timer_ns = topology_of(scenario).timer_ns
-        arrivals = Arrivals(causes, max(CALM_NS, 2 * timer_ns))
+        arrivals = Arrivals(causes, max(RECOVERY_NS, 2 * timer_ns))
         if arrivals.idle < IDLE_MIN:
             raise UserError(
                 f"{scenario.source}: faults come so often, or last so long, that the cluster is free of them "
@@ -161,7 +161,7 @@ class Incidents:
         """Return the duration quantile of a position. The golden-ratio sequence spreads any prefix evenly."""
         return (0.5 + position * GOLDEN) % 1
 
-    def scenario(self, number: int, calms: int = 1, who: str = "") -> tuple[dict[str, Any], int]:
+    def scenario(self, number: int, recovery_factor: int = 1, who: str = "") -> tuple[dict[str, Any], int]:
         """Return an incident as a scenario mapping, and the time of its first fault in nanoseconds.
 
         `who` replaces the target that the stratum names.
@@ -175,10 +175,10 @@ class Incidents:
         elif not stratum.is_quiet:
             strikes = self.arrivals.several(stream)
         last_ns = max((at_ns + length_ns for at_ns, _, length_ns in strikes), default=QUIET_NS)
-        calm_ns = calms * self.arrivals.calm_ns if strikes else 0
+        recovery_ns = recovery_factor * self.arrivals.recovery_ns if strikes else 0
         changed = {
             "seed": number,
-            "duration": written_duration(first_ns + last_ns + calm_ns, "s", MS),
+            "duration": written_duration(first_ns + last_ns + recovery_ns, "s", MS),
             "nodes": {
                 **self.values.get("nodes", {}),
                 "start": {"uniform": ("0s", written_duration(SPREAD_NS, "s", MS))},
@@ -210,8 +210,8 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
 
     As in the table of runs, a censored figure is None and its lower bound has a column of its own.
     """
-    for calms in (1, LONGER):
-        values, first_ns = incidents.scenario(number, calms, who)
+    for recovery_factor in (1, LONGER):
+        values, first_ns = incidents.scenario(number, recovery_factor, who)
         run = simulate(from_dict(values), number, digest=False)
         metrics = Metrics(run)
         timeline = metrics.facts.timeline
@@ -228,7 +228,7 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
     serious = [finding for finding in summary.findings if finding.is_serious and finding.kind != "untested"]
     row: Row = {
         "seed": number,
-        "calms": calms,
+        "recovery_factor": recovery_factor,
         "findings": serious,
         "missed": missed,
         **({"who": who} if who else {}),
@@ -304,7 +304,7 @@ def _settle(values: dict[str, Any], duration: str = "10min") -> tuple[int, Row]:
 def _does_harm(values: dict[str, Any], start_ns: int, entry: dict[str, Any]) -> bool:
     """Return whether an entry of `faults:` that occurs once changes any figure, in a few runs."""
     fault = {"at": written_duration(start_ns), **entry}
-    scenario = from_dict({**values, "duration": written_duration(start_ns + CALM_NS), "faults": (fault,)})
+    scenario = from_dict({**values, "duration": written_duration(start_ns + RECOVERY_NS), "faults": (fault,)})
     runs = (simulate(scenario, seed, digest=False) for seed in range(3))
     return any(any(figures_of(Metrics(run), start_ns).values()) for run in runs)
 

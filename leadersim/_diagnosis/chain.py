@@ -130,7 +130,7 @@ def causal_chain(case: Case, signature: FailureSignature, budget_s: float = 2.0)
         )
         if link not in links and (link.effects or not each.is_optional):
             links.append(link)
-    _add_cut_off(links, case, at_ns)
+    _add_isolation(links, case, at_ns)
     decisive = sum(link.decisive for link in links)
     links = [replace(link, decisive=link.decisive and decisive <= MAX_DECISIVE) for link in links]
     # Linearizability is checked after the run, so the replay does not see its violation.
@@ -148,10 +148,11 @@ def causal_chain(case: Case, signature: FailureSignature, budget_s: float = 2.0)
     return Chain(tuple(links), tuple(text for text, applies in limits.items() if applies))
 
 
-def _add_cut_off(links: list[Link], case: Case, until_ns: int) -> None:
+def _add_isolation(links: list[Link], case: Case, until_ns: int) -> None:
     """Insert the isolation by the liveness check, which has no step of its own."""
-    if (cut_off := liveness_faults(case).get("cut_off")) and (at_ns := duration(cut_off["at"])) <= until_ns:
-        text = f"{fault_type(cut_off).describe(cut_off)} (by liveness.cut_off) begins"
+    isolation = liveness_faults(case).get("isolate")
+    if isolation and (at_ns := duration(isolation["at"])) <= until_ns:
+        text = f"{fault_type(isolation).describe(isolation)} (by liveness.isolate) begins"
         insort_left(links, Link(at_ns, "", text), key=attrgetter("at_ns"))
 
 

@@ -147,7 +147,7 @@ class Explanation:
     def faults(self) -> pd.DataFrame:
         """A DataFrame with one row for each fault, or group of faults, that was left out. The columns are:
 
-        - `faults` (list of integers): their indices in the scenario's `faults:`. `without` and `cut_off` of
+        - `faults` (list of integers): their indices in the scenario's `faults:`. `crash` and `isolate` of
           `liveness:` count as further entries.
         - `name` (string): the same in words.
         - `failures_without` (integer): the runs that still failed without them.

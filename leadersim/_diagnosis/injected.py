@@ -9,15 +9,15 @@ from leadersim._fuzzing.shrink import Case, without, without_faults
 from leadersim._wording import phrase
 from sim.schema.quantities import duration, written_duration
 
-_ACTIONS = {"without": "crash", "cut_off": "isolate"}
-"""The keys of `liveness:` that inject a fault, and the key of that fault in `faults:`."""
+_ACTIONS = ("crash", "isolate")
+"""The keys of `liveness:` that inject the fault of the same name."""
 
 
 def liveness_faults(case: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
     """Return the faults of the liveness check by their keys, in the form of entries of `faults:`."""
     liveness = case.get("liveness") or {}
     at = written_duration(sum(duration(liveness[key]) for key in ("heal_at", "settle") if key in liveness))
-    return {key: {"at": at, action: liveness[key]} for key, action in _ACTIONS.items() if liveness.get(key)}
+    return {key: {"at": at, key: liveness[key]} for key in _ACTIONS if liveness.get(key)}
 
 
 def injected_faults(case: Mapping[str, Any]) -> list[str]:

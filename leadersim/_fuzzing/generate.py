@@ -138,7 +138,7 @@ class CaseGenerator:
         if is_opening:
             case["clocks"] = {}
             if OPENING_CASES[number % CASES_PER_SEED] and config.tolerates.down_at_once is None:
-                case["liveness"]["without"] = OPENING_CASES[number % CASES_PER_SEED]
+                case["liveness"]["crash"] = OPENING_CASES[number % CASES_PER_SEED]
         return case | {"faults": random_faults(rng, context, count)}
 
     def _targeted(self, rng: Stream, number: int, group: CaseGroup) -> Entry:
@@ -156,9 +156,9 @@ class CaseGenerator:
         context = replace(group.context, span_ns=span)
         case["faults"] = [*group.cluster["faults"], *targeted_faults(rng, context, group.profile)]
         if within and self._log and "workload" in case and rng.chance(0.25):
-            case["liveness"].pop("cut_off", None)
+            case["liveness"].pop("isolate", None)
             case["liveness"].pop("settle", None)
-            case["liveness"]["without"] = "clients"  # new entries can repair a replica that is stuck
+            case["liveness"]["crash"] = "clients"  # new entries can repair a replica that is stuck
         return case
 
     def _draw_group(self, number: int) -> CaseGroup:
@@ -210,9 +210,9 @@ class CaseGenerator:
         """Return the possible options of the liveness check: which nodes stay dead or isolated."""
         endings: list[Entry] = [{}, {}]
         if tolerates.down_at_once is None:
-            endings += [{"without": "minority"}, {"without": "leader"}]
+            endings += [{"crash": "minority"}, {"crash": "leader"}]
         if "step_down" in self.spec.guarantees_for(parameters):
-            endings.append({"cut_off": "leader"})
+            endings.append({"isolate": "leader"})
         return endings
 
     def _end(self, case: Entry, ending: Entry) -> None:
@@ -364,7 +364,7 @@ class CaseGenerator:
             # Releasing the lock after each job gives about seven times as many leaderships.
             if has_tokens and not quiescent and rng.chance(0.3):
                 held, long = us(gap_ns), us(2 * gap_ns)
-                lock = {"hold": [held, held], "gap": held, "told_within": long, "fenced": True}
+                lock = {"hold": [held, held], "gap": held, "notification_timeout": long, "fenced": True}
                 return {"name": "distributed-lock", **lock}
             return {"name": "external-store", "rate": rate, "fenced": has_tokens}
         return {

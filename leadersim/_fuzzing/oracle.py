@@ -213,11 +213,11 @@ def _has_half_open_connection(cluster: Cluster) -> bool:
 def _fault_free_variants(case: Case) -> Iterator[dict[str, Any]]:
     """Yield the case without faults and, if a minority stays dead, also with the leader in it."""
     yield {**case, "faults": []}
-    if case["liveness"].get("without") == "minority":
+    if case["liveness"].get("crash") == "minority":
         yield {
             **case,
             "faults": [],
-            "liveness": {**case["liveness"], "without": "minority with the leader"},
+            "liveness": {**case["liveness"], "crash": "minority with the leader"},
         }
 
 

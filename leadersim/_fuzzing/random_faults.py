@@ -150,7 +150,7 @@ def _late(rng: Stream, context: FaultContext, target: str) -> Entry:
     kinds: tuple[Entry, ...] = (
         {"latency": context.duration(rng)},
         {"duplicate": "80%"},
-        {"reorder": {"share": "50%", "by": context.duration(rng)}},
+        {"reorder": {"probability": "50%", "by": context.duration(rng)}},
     )
     return {
         "degrade": {rng.choice(("from", "to")): target, **rng.choice(kinds)},

@@ -68,7 +68,7 @@ BLOCKS = (
     "preconditions",
     "initial",
 )
-ENDINGS = ("without", "cut_off", "settle")
+ENDINGS = ("crash", "isolate", "settle")
 PLAIN: Mapping[str, Any] = {"clients": 1, "keys": 1}
 DRAWN = ("latency", "for", "restart_after")
 NEEDLESS = (

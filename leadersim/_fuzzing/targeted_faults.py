@@ -177,7 +177,7 @@ def _message_fault(rng: Stream, context: FaultContext, message: str, is_rare: bo
     by = {"uniform": ["0s", us(context.failover_ns * log_uniform(rng, 0.2, 4))]}
     kinds: list[Entry] = [{"loss": rng.choice(("20%", "50%"))}, {"loss": "100%" if is_rare else "50%"}]
     if context.tolerates.delay_ns is None:
-        kinds.append({"reorder": {"share": rng.choice(("10%", "50%")), "by": by}, "fifo": False})
+        kinds.append({"reorder": {"probability": rng.choice(("10%", "50%")), "by": by}, "fifo": False})
         kinds.append({"latency": _around(context.failover_ns * log_uniform(rng, 0.1, 0.7))})
-        kinds += [{"reorder": {"share": "100%", "by": by}, "duplicate": "100%", "fifo": False}] * 2
+        kinds += [{"reorder": {"probability": "100%", "by": by}, "duplicate": "100%", "fifo": False}] * 2
     return {"at": "0s", "degrade": {"message": message, **rng.choice(kinds)}, "for": us(context.span_ns)}

@@ -4,7 +4,7 @@ import { type CloseUp, type Countdown, type Drawing, type Excerpt, type Message,
 import { Patterns, Segment, onActivate } from './Lanes';
 import { type Layout, layout, ticks, useWidth } from './layout';
 
-const WRITES = new Set(['Effect', 'EffectReply']);
+const WRITES = new Set(['StoreWrite', 'StoreReply']);
 
 /** Return the causal chain that ends with a message, earliest first. */
 function chainOf(messages: Message[], last: number): number[] {
@@ -18,7 +18,7 @@ interface Props extends CloseUp { drawing: Drawing; excerpt: Excerpt; above: num
 export function ExcerptPanel({ drawing, excerpt, messages, terms = [], timers = [], above, close, from = excerpt[2] }: Props) {
   const [ref, width] = useWidth();
   const [hovered, hover] = useState(-1), [picked, pick] = useState(-1);
-  const [row, , , to, title, reign] = excerpt;
+  const [row, , , to, title, leadership] = excerpt;
   const chain = picked >= 0 ? chainOf(messages, picked) : [];
   const shown = hovered >= 0 ? hovered : picked;
   const first = chain.length ? messages[chain[0]][8] : null;
@@ -32,7 +32,7 @@ export function ExcerptPanel({ drawing, excerpt, messages, terms = [], timers = 
           <p>{formatDuration(to - from)} of the run. Click a message to see its cause.</p>
           {close && <button onClick={close}>Close</button>}
         </header>
-        <div ref={ref}>{width > 0 && <SpaceTimeDiagram {...{ drawing, excerpt, from, messages, terms, timers, width, chain, shown, hover, pick }} focus={drawing.nodes[drawing.reigns[reign]?.[0] ?? row]} />}</div>
+        <div ref={ref}>{width > 0 && <SpaceTimeDiagram {...{ drawing, excerpt, from, messages, terms, timers, width, chain, shown, hover, pick }} focus={drawing.nodes[drawing.leaderships[leadership]?.[0] ?? row]} />}</div>
         {timers.length > 0 && <p class="key">
           <svg width="22" height="12" aria-hidden="true"><g class="countdown"><path d="M0 0H22L0 11Z" /></g></svg>
           time left on the {[...new Set(timers.map(([, name]) => name))].join(' or ')}; ↻ restarted{timers.some(hasExpired) && '; ◆ timed out'}
@@ -67,7 +67,7 @@ interface DiagramProps {
 }
 
 function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, width, focus, chain, shown, hover, pick }: DiagramProps) {
-  const [, at, , to, , reign] = excerpt, narrow = width < 520;
+  const [, at, , to, , leadership] = excerpt, narrow = width < 520;
   const left = narrow ? 28 : 46, step = timers.length ? 64 : narrow && !terms.length ? 36 : 42, top = 34;
   const participants = [...new Set([...drawing.nodes, ...drawing.resources, ...messages.flatMap((m) => [m[0], m[1]])])]
     .filter((name, i) => i < drawing.contenders || messages.some((m) => m[0] === name || m[1] === name));
@@ -96,7 +96,7 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
       {ticks(from, to, narrow ? 3 : 6).map((t) => (
         <g class="axis" key={t}><line x1={x(t)} x2={x(t)} y1="18" y2={height} /><text x={x(t)} y="12" text-anchor="middle">{(t / 1e6).toFixed(3)} s</text></g>
       ))}
-      {reign < 0 && <path class="violation" d={`M${x(at)} 18V${height}`} />}
+      {leadership < 0 && <path class="violation" d={`M${x(at)} 18V${height}`} />}
       {participants.map((name) => <g class="lane" key={name}>
         <text class="name" x={left - 8} y={y(name) + 4} text-anchor="end">{name}</text>
         <g clip-path="url(#within)">

@@ -52,8 +52,8 @@ function Legend({ drawing, fenced }: { drawing: Drawing; fenced?: boolean }) {
   const keys = new Map<string, ComponentChildren>();
   const order = ['leads', 'follows', 'campaigns', 'serves'], rank = ([, role, condition]: Part) => (condition ? order.length : order.indexOf(role));
   for (const part of [...drawing.parts].sort((a, b) => rank(a) - rank(b) || a[4] - b[4])) {
-    const [, role, condition, reign] = part;
-    const name = condition || { leads: 'leader', follows: reign < 0 ? 'not leading' : 'follower', campaigns: 'candidate', serves: 'leader of the servers', none: '' }[role];
+    const [, role, condition, leadership] = part;
+    const name = condition || { leads: 'leader', follows: leadership < 0 ? 'not leading' : 'follower', campaigns: 'candidate', serves: 'leader of the servers', none: '' }[role];
     if (name !== 'not started' && !keys.has(name)) keys.set(name, <Segment x={0} to={22} y={7} part={part} thick={12} />);
   }
   const band = (kind: string) => <g class={`band ${kind}`}><rect class="cap" y="1" width="22" height="12" rx="3" /></g>;
@@ -135,7 +135,7 @@ function Lane({ g, row, drawing, parts }: { g: Layout; row: Row; drawing: Drawin
 
 /** A segment of a lane: thick for a leader, thin for a follower. */
 export function Segment({ x, to, y, part, thick }: { x: number; to: number; y: number; part: Part; thick: number }) {
-  const [, role, condition, reign] = part;
+  const [, role, condition, leadership] = part;
   if (condition === 'not started') return null;
   if (condition === 'crashed') {
     return <g class="crashed"><path d={`M${x + 4} ${y - 3.5}l7 7m0 -7l-7 7`} />{to - x > 22 && <line x1={x + 18} x2={to - 3} y1={y} y2={y} />}</g>;
@@ -144,7 +144,7 @@ export function Segment({ x, to, y, part, thick }: { x: number; to: number; y: n
   const box = { x, y: y - height / 2, width, height };
   return (
     <g class={role}>
-      <rect {...box} fill={hue(reign)} />
+      <rect {...box} fill={hue(leadership)} />
       {condition && <rect {...box} class="condition" fill={`url(#${condition})`} />}
     </g>
   );
@@ -171,9 +171,9 @@ function Store({ g, row, drawing, fenced }: { g: Layout; row: Row; drawing: Draw
   return (
     <g class="store">
       <text class="name" x={g.left - 9} y={row.mid + 4} text-anchor="end">{row.name}</text>
-      {drawing.owners.map(([reign, from], i) => {
+      {drawing.owners.map(([leadership, from], i) => {
         const x = g.x(from), to = g.x(drawing.owners[i + 1]?.[1] ?? drawing.end);
-        return <rect key={from} x={x} width={Math.max(0, to - x)} y={top} height="14" fill={hue(reign)} />;
+        return <rect key={from} x={x} width={Math.max(0, to - x)} y={top} height="14" fill={hue(leadership)} />;
       })}
       <path class="stale-write" d={staleMarks} />
       {fenced && <path class="fence" d={`M${g.left} ${top - 4}H${g.x(drawing.end)}`} />}
@@ -196,12 +196,12 @@ function nonOverlapping(g: Layout, excerpts: Excerpt[]): Excerpt[] {
 
 /** The magnifying glass that opens an excerpt. */
 function ZoomButton({ g, excerpt, drawing, onOpen }: { g: Layout; excerpt: Excerpt; drawing: Drawing; onOpen: (excerpt: Excerpt) => void }) {
-  const [row, at, , , title, reign] = excerpt, y = g.rows[row].mid, x = Math.min(g.x(at), g.width - 2 * ZOOM_RADIUS) + ZOOM_RADIUS;
+  const [row, at, , , title, leadership] = excerpt, y = g.rows[row].mid, x = Math.min(g.x(at), g.width - 2 * ZOOM_RADIUS) + ZOOM_RADIUS;
   // Add the label "leads" if a leadership starts here and its first segment is wide enough.
-  const led = drawing.reigns[reign]?.[1] === at, free = drawing.parts.find(([lane, , , , from, to]) => lane === row && from <= at && to > at);
+  const led = drawing.leaderships[leadership]?.[1] === at, free = drawing.parts.find(([lane, , , , from, to]) => lane === row && from <= at && to > at);
   const activate = () => onOpen(excerpt);
   return (
-    <g class="zoom" role="button" tabindex={0} aria-label={title} style={{ '--hue': excerptHue(excerpt), '--on': onHue(reign) }}
+    <g class="zoom" role="button" tabindex={0} aria-label={title} style={{ '--hue': excerptHue(excerpt), '--on': onHue(leadership) }}
       onClick={activate} onKeyDown={onActivate(activate)}>
       <title>{title}</title>
       <circle class="hit-area" cx={x} cy={y} r="15" />
@@ -221,10 +221,10 @@ export const onActivate = (activate: (e: KeyboardEvent) => void) => (e: Keyboard
 
 /** The same information as a table, for screen readers. */
 function ScreenReaderTable({ drawing }: { drawing: Drawing }) {
-  const { nodes, reigns, stale, refused } = drawing;
+  const { nodes, leaderships, stale, refused } = drawing;
   const at = (us: number) => `${(us / 1e6).toFixed(1)} s`, span = (from: number, to: number) => (at(from) === at(to) ? `at ${at(from)}` : `from ${at(from)} to ${at(to)}`);
-  const describe = ([, role, condition, reign, from, to]: Part) => {
-    const name = reigns[reign] && nodes[reigns[reign][0]];
+  const describe = ([, role, condition, leadership, from, to]: Part) => {
+    const name = leaderships[leadership] && nodes[leaderships[leadership][0]];
     const what = { leads: 'leads', follows: name ? `follows ${name}` : 'does not lead', campaigns: 'campaigns', serves: 'leads the servers', none: '' }[role];
     return `${[what, condition].filter(Boolean).join(', ')} ${span(from, to)}`;
   };

@@ -1,12 +1,12 @@
 // The data that Python computes for a run (`drawing` in analysis/summary/lanes). Times are in µs.
-// A lane is an index in `nodes`. A reign is an index in `reigns`, which lists the leaderships (node and term), or -1 for none.
+// A lane is an index in `nodes`. A leadership (a node and its term) is an index in `leaderships`, or -1 for none.
 
 export type Role = 'leads' | 'follows' | 'campaigns' | 'serves' | 'none';
-export type Part = [lane: number, role: Role, condition: string, reign: number, from: number, to: number];
-export type Reign = [lane: number, from: number, to: number];
+export type Part = [lane: number, role: Role, condition: string, leadership: number, from: number, to: number];
+export type Leadership = [lane: number, from: number, to: number];
 export type Fault = [fault: number, what: string, lanes: number[], from: number, to: number];
 /** A time window whose messages can be shown. Its button is at `at` in `row`; the row after the last node is the store. */
-export type Excerpt = [row: number, at: number, from: number, to: number, title: string, reign: number];
+export type Excerpt = [row: number, at: number, from: number, to: number, title: string, leadership: number];
 export type Message = [
   source: string, target: string, type: string, label: string, outcome: string,
   sent: number, arrived: number, fields: Record<string, unknown>, cause: number | string | null,
@@ -23,9 +23,9 @@ export interface Drawing {
   nodes: string[];
   contenders: number;
   resources: string[];
-  reigns: Reign[];
+  leaderships: Leadership[];
   parts: Part[];
-  owners: [reign: number, from: number][];
+  owners: [leadership: number, from: number][];
   faults: Fault[];
   roles: string[];
   /** Durations are text, so that they equal the summary's. An outage that did not end has none. */
@@ -38,8 +38,8 @@ export interface Drawing {
 }
 
 export const HUES = 6;
-export const hue = (reign: number) => (reign < 0 ? 'var(--quiet)' : `var(--hue${reign % HUES})`);
-export const onHue = (reign: number) => `var(--on${reign % HUES})`;
+export const hue = (leadership: number) => (leadership < 0 ? 'var(--quiet)' : `var(--hue${leadership % HUES})`);
+export const onHue = (leadership: number) => `var(--on${leadership % HUES})`;
 
 /** Format a duration like `format_duration` in analysis/formatting.py. */
 export function formatDuration(us: number): string {
@@ -49,6 +49,6 @@ export function formatDuration(us: number): string {
 }
 
 /** The colour of an excerpt: that of its leadership, or red for a violation, which has none. */
-export const excerptHue = ([, , , , , reign]: Excerpt) => (reign < 0 ? 'var(--anomaly)' : hue(reign));
+export const excerptHue = ([, , , , , leadership]: Excerpt) => (leadership < 0 ? 'var(--anomaly)' : hue(leadership));
 
 export const counted = (n: number, thing: string) => `${n.toLocaleString('en')} ${thing}${n === 1 ? '' : 's'}`;

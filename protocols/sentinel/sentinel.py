@@ -149,11 +149,11 @@ class Sentinel:
         self._previous_tick = now
         if now >= master.idle_until:
             self._look_after(master, now)
-        is_calm = not (master.is_down or self.is_objectively_down or self.state)
-        if not is_calm and self.tilt_since is None:
+        is_healthy = not (master.is_down or self.is_objectively_down or self.state)
+        if not is_healthy and self.tilt_since is None:
             self._handle_failure(now)
         for instance in self._others:
-            if now >= instance.idle_until or not is_calm:
+            if now >= instance.idle_until or not is_healthy:
                 self._look_after(instance, now)
 
     def _look_after(self, instance: Instance, now: int) -> None:

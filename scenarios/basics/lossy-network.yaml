@@ -4,7 +4,7 @@ name: lossy-network
 description: The network drops 5% of messages, and duplicates and reorders others. An election timeout of several heartbeats tolerates this.
 duration: 30s
 protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 50ms}
-network: {latency: {uniform: [1ms, 5ms]}, loss: 5%, duplicate: 2%, reorder: {share: 10%, by: {uniform: [0ms, 20ms]}}}
+network: {latency: {uniform: [1ms, 5ms]}, loss: 5%, duplicate: 2%, reorder: {probability: 10%, by: {uniform: [0ms, 20ms]}}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:

@@ -13,5 +13,5 @@ expect:
   detail.violations.assumptions_broken: 0
   # A crashed holder is no longer in the critical section, and the lock is free once its lease expires.
   detail.anomalies.two_in_critical_section: 0
-  detail.anomalies.waiters_never_told: 0
+  detail.anomalies.missed_notifications: 0
   detail.anomalies.hand_over.max: [1.8s, 3.3s]

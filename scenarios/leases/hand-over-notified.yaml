@@ -9,7 +9,7 @@ workload: {name: distributed-lock, hold: [0s, 400ms]}
 preconditions: [leader_changes >= 20]
 expect:
   detail.anomalies.two_in_critical_section: 0
-  detail.anomalies.waiters_never_told: 0
+  detail.anomalies.missed_notifications: 0
   # A handover is five messages of 1 ms to 5 ms: release, notification, request, grant and entry. A waiter whose
   # request crosses the release has to poll again.
   detail.anomalies.hand_over.mean: < 40ms

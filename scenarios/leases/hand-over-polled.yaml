@@ -9,7 +9,7 @@ workload: {name: distributed-lock, hold: [0s, 400ms]}
 preconditions: [leader_changes >= 20]
 expect:
   detail.anomalies.two_in_critical_section: 0
-  detail.anomalies.waiters_never_told: 0
+  detail.anomalies.missed_notifications: 0
   # Four waiters poll every 500 ms, at different offsets.
   detail.anomalies.hand_over.mean: [40ms, 200ms]
   detail.anomalies.hand_over.max: < 600ms

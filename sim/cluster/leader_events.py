@@ -57,7 +57,7 @@ class LeaderEvents:
         trace.listen("leader_known", self.leader_known)
         trace.listen("led", self.led)
         trace.listen("followed", self.followed)
-        trace.listen("effect", self.effect)
+        trace.listen("store_write", self.effect)
         trace.listen("answered_leader", self.effect)
         trace.listen("store_requested", self.store_requested)
         trace.listen("store_confirmed", self.store_confirmed)

@@ -41,10 +41,10 @@ class LivenessPhase:
             for node in world.nodes.values():
                 node.start()
             yield world.kernel.timeout(liveness.settle_ns)
-        dead = self._resolve(liveness.without)
-        cut_off = self._resolve(liveness.cut_off, dead)
-        self._unavailable = dead + cut_off
-        world.network.cut(self, around(cut_off, tuple(world.nodes), "both"), "drop")
+        dead = self._resolve(liveness.crash)
+        isolated = self._resolve(liveness.isolate, dead)
+        self._unavailable = dead + isolated
+        world.network.cut(self, around(isolated, tuple(world.nodes), "both"), "drop")
         for name, node in world.nodes.items():
             if name in dead:
                 node.crash()
@@ -57,7 +57,7 @@ class LivenessPhase:
         world.trace.listen("committed", lambda node, index, term: self._serves(node, term))
         world.trace.listen("answered_client", lambda node, term, newest: self._serves(node, term))
         world.trace.listen(
-            "effect", lambda _, node, term, accepted, fenced: self._serves(node, term, accepted)
+            "store_write", lambda _, node, term, accepted, fenced: self._serves(node, term, accepted)
         )
         # The end of the run, which may be the same instant, must not come first.
         yield world.kernel.timeout(min(liveness.within_ns, world.scenario.duration_ns - 1 - world.now))

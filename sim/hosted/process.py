@@ -30,7 +30,7 @@ from sim.hosted.stdlib_patches import UPTIME_NS, WALL_OFFSET_NS, own, running
 from sim.hosted.writes import count_calls
 from sim.trace.records import GAVE_UP, ProcessWaiting
 from sim.workloads.application import Calls
-from sim.workloads.resource import EffectReply
+from sim.workloads.resource import StoreReply
 
 if TYPE_CHECKING:
     from sim.engine.node import NodeHost
@@ -103,7 +103,7 @@ class Service:
     def handlers(self) -> dict[type, Handler]:
         """The handlers of messages. `Stop` is among them only if SIGTERM does not simply kill the process."""
         survives = not self._started or signals.is_handled(self.program, signal.SIGTERM)
-        replies = {EffectReply: self._calls.on_reply} if self._calls else {}
+        replies = {StoreReply: self._calls.on_reply} if self._calls else {}
         return {**self.program.stack.handlers, **replies, **({Stop: self._on_stop} if survives else {})}
 
     @contextmanager

@@ -63,7 +63,7 @@ CHECKED_ELSEWHERE = {
     "lasting_split": "No split brain remains long after all faults are healed.",
     "left_behind": "Every member has all committed entries long after all faults are healed.",
     "unfinished_change": "No membership change is still in progress long after all faults are healed.",
-    "step_down": "An isolated leader steps down (`liveness: cut_off`), if the protocol guarantees that.",
+    "step_down": "An isolated leader steps down (`liveness: isolate`), if the protocol guarantees that.",
     "stability": "The leader does not change while the cluster is quiescent (`liveness: steady`).",
     "linearizability": (
         "The client history is linearizable: each operation appears to take effect at one instant between "

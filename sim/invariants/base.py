@@ -31,7 +31,7 @@ KINDS: dict[str, tuple[str, ...]] = {
     "started": ("incarnation",),
     "crashed": (),  # the process ended, for any reason
     "process_raised": ("exception", "place", "fatal"),  # a hosted program did not catch an exception
-    "effect": ("node", "term", "accepted", "fenced"),  # a write; the first argument is the resource
+    "store_write": ("node", "term", "accepted", "fenced"),  # a write; the first argument is the resource
     "answered_leader": ("node", "term"),  # a leader's read; the first argument is the resource
     "answered_client": ("term", "newest"),  # newest: the highest term to have replied before the request
     "decided": ("index", "entry"),  # from `History`: committed by a leader, or before any other node

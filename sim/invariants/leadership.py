@@ -306,7 +306,7 @@ class StaleWrite(Invariant):
         super().__init__(history, report)
         self._highest: dict[str, tuple[int, str]] = {}
 
-    def effect(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
+    def store_write(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
         """Check an accepted write against the highest term that the resource has served."""
         if not accepted:
             return
@@ -339,7 +339,7 @@ class Fencing(Invariant):
         super().__init__(history, report)
         self._highest: dict[str, int] = {}
 
-    def effect(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
+    def store_write(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
         """Check an accepted write against the highest token that the resource has ever accepted."""
         if not (accepted and fenced):
             return

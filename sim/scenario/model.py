@@ -43,17 +43,17 @@ class Liveness(Model):
     settle_ns: Duration = Field(
         0,
         alias="settle",
-        description="delay from heal_at until `within`, `without` and `cut_off` apply (default 0s)",
+        description="delay from heal_at until `within`, `crash` and `isolate` apply (default 0s)",
     )
     steady_ns: PositiveDuration | None = Field(
         None,
         alias="steady",
         description="after the deadline, how long the same leader must lead without interruption",
     )
-    without: TriggerTargets | None = Field(
+    crash: TriggerTargets | None = Field(
         None, description="nodes that are down during the check, such as minority"
     )
-    cut_off: TriggerTargets | None = Field(
+    isolate: TriggerTargets | None = Field(
         None, description="nodes that are isolated during the check, such as leader"
     )
 

@@ -60,7 +60,7 @@ LossField = Annotated[Loss, Read(either(Fraction, _BurstLoss), _loss)]
 class Reorder(Model):
     """Reordering, by delaying a fraction of the messages."""
 
-    share: Fraction = Field(description="fraction of messages that are delayed")
+    probability: Fraction = Field(description="probability that a message is delayed")
     by: DurationDistribution = Field(
         "10ms", validate_default=True, description="additional delay of those messages"
     )
@@ -69,7 +69,7 @@ class Reorder(Model):
 def _reorder(reorder: Reorder | float, context: Context) -> Reorder:
     if isinstance(reorder, Reorder):
         return reorder
-    return Reorder.model_construct(share=reorder, by=Uniform(0, 10_000_000))
+    return Reorder.model_construct(probability=reorder, by=Uniform(0, 10_000_000))
 
 
 ReorderField = Annotated[Reorder, Read(either(Fraction, Reorder), _reorder)]
@@ -96,7 +96,7 @@ class LinkChanges(Model):
         values = {name: getattr(self, name) for name in LinkChanges.model_fields}
         values = {name: value for name, value in values.items() if value is not None}
         if self.reorder is not None:
-            values |= {"reorder": self.reorder.share, "reorder_by": self.reorder.by}
+            values |= {"reorder": self.reorder.probability, "reorder_by": self.reorder.by}
         if self.latency is not None:  # an explicit latency replaces the regions' latency and jitter
             values["extra_latency"] = None
         return values

@@ -17,14 +17,14 @@ from sim.rng.distributions import Constant, Distribution
 from sim.rng.sampling import Draws, Sampler
 from sim.workloads.fencing import Claim
 from sim.workloads.registry import RESOURCE
-from sim.workloads.resource import Action, Effect, EffectReply, Inquiry
+from sim.workloads.resource import Action, StoreRead, StoreReply, StoreWrite
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
     from sim.engine.world import World
 
 T = TypeVar("T")
-OnReply = Callable[[EffectReply], None]
+OnReply = Callable[[StoreReply], None]
 REQUEST_IDS_PER_INCARNATION = 1_000_000_000
 """The size of the range of request numbers that is reserved for each incarnation of a process."""
 
@@ -87,19 +87,19 @@ class Calls:
         self._host = node.host
         self._claim = claim
         self._number = node.incarnation * REQUEST_IDS_PER_INCARNATION
-        self._pending: dict[int, tuple[Effect | Inquiry, OnReply]] = {}
+        self._pending: dict[int, tuple[StoreWrite | StoreRead, OnReply]] = {}
         self._retry_ns = retry_ns
         self._retries: TimerQueue[int] = TimerQueue(node.host, "call retry", self._retry)
 
     def write(self, term: int, action: Action, then: OnReply = lambda reply: None) -> None:
         """Send a write in `term`, and call `then(reply)` when the resource answers."""
         self._number += 1
-        self._send(Effect(term, self._number, action, self._expected_owner(term)), then)
+        self._send(StoreWrite(term, self._number, action, self._expected_owner(term)), then)
 
     def read(self, term: int, query: Action, then: OnReply) -> None:
         """Send a read in `term`, and call `then(reply)` when the resource answers."""
         self._number += 1
-        self._send(Inquiry(term, self._number, query, self._expected_owner(term)), then)
+        self._send(StoreRead(term, self._number, query, self._expected_owner(term)), then)
 
     def write_once(self, term: int, action: Action, to: NodeId = RESOURCE, claim: int | None = None) -> None:
         """Send a write in `term` without retrying it or waiting for the reply.
@@ -109,7 +109,7 @@ class Calls:
         self._number += 1
         expected = self._expected_owner(term) if claim is None else claim
         self._node.trace.emit("store_requested", self._node.name, self._number)
-        self._host.send(to, Effect(term, self._number, action, expected))
+        self._host.send(to, StoreWrite(term, self._number, action, expected))
 
     def expect_next(self, within_ns: int) -> None:
         """Declare that the leader counts as stalled if its next request is not sent within this true time."""
@@ -118,13 +118,13 @@ class Calls:
     def _expected_owner(self, term: int) -> int | None:
         return None if self._claim is None else self._claim.expected(term)
 
-    def _send(self, request: Effect | Inquiry, then: OnReply) -> None:
+    def _send(self, request: StoreWrite | StoreRead, then: OnReply) -> None:
         self._node.trace.emit("store_requested", self._node.name, request.number)
         self._pending[request.number] = request, then
         self._retries.add(self._retry_ns, request.number)
         self._host.send(RESOURCE, request)
 
-    def on_reply(self, source: NodeId, reply: EffectReply) -> None:
+    def on_reply(self, source: NodeId, reply: StoreReply) -> None:
         """Pass a reply to the callback of its request. Duplicate replies are ignored."""
         if reply.accepted:
             self._node.trace.emit("store_confirmed", self._node.name, reply.number)
@@ -173,7 +173,7 @@ class Application:
         self.claim = Claim(node, RESOURCE) if needs_claim else None
         self.calls = Calls(node, retry_ns, self.claim)
         self.handlers: dict[type, Handler] = {
-            EffectReply: self.calls.on_reply,
+            StoreReply: self.calls.on_reply,
             **({} if self.claim is None else self.claim.handlers),
         }
         durations = Draws(Sampler(work, world.seed.key(f"{node.name} work")))

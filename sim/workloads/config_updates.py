@@ -19,7 +19,7 @@ from protocols.api import MS, Host, NodeId, parameter, record
 from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
-from sim.workloads.resource import Action, AnomalyChecker, Effect, EffectReply, Resource, ResourceImage
+from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -79,7 +79,7 @@ class Publisher(Application):
         self._next.cancel()
         super().stop()
 
-    def _on_newest(self, term: int, reply: EffectReply) -> None:
+    def _on_newest(self, term: int, reply: StoreReply) -> None:
         if reply.accepted:
             self._newest, self._committing = reply.result[0], False
             if self._newest:  # wait one interval, or the next configuration could overtake this one
@@ -100,14 +100,14 @@ class Publisher(Application):
             self.work(lambda: self._commit(term, configuration))
 
     def _commit(self, term: int, configuration: Action) -> None:
-        def committed(reply: EffectReply) -> None:
+        def committed(reply: StoreReply) -> None:
             self._committing = False
             if reply.accepted:
                 self._push(term, configuration, reply)
 
         self.calls.write(term, configuration[:1], committed)
 
-    def _push(self, term: int, configuration: Action, reply: EffectReply) -> None:
+    def _push(self, term: int, configuration: Action, reply: StoreReply) -> None:
         """Push a configuration. If terms are unordered, the generation in `reply` is the fencing token."""
         generation = None if reply.standing is None else reply.standing.admitted.generation
         for subscriber in subscribers(self._parameters):
@@ -140,7 +140,7 @@ class Registry(Resource):
 
     image: ConfigurationImage
 
-    def handle_write(self, source: NodeId, write: Effect) -> None:
+    def handle_write(self, source: NodeId, write: StoreWrite) -> None:
         """Commit a configuration. A retry changes nothing."""
         configuration = Configured(write.action[0], source, write.term)
         if configuration != self.image.newest:
@@ -158,7 +158,7 @@ class Subscriber(Resource):
     image: ConfigurationImage
     ordered = True  # the registry's generations are ordered
 
-    def handle_write(self, source: NodeId, write: Effect) -> int | None:
+    def handle_write(self, source: NodeId, write: StoreWrite) -> int | None:
         """Apply a configuration. Return the previous number, or None if the configuration is ignored."""
         configuration, before = Configured(*write.action), self.image.newest
         if configuration == before or (self.fence.fenced and configuration.number < before.number):

@@ -21,7 +21,7 @@ from sim.workloads import replicated_database
 from sim.workloads.application import Application, Applications
 from sim.workloads.client import ClientParameters, check_clients, client_names, clients
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec, keeps_log
-from sim.workloads.resource import Action, AnomalyChecker, Effect, EffectReply, Resource, ResourceImage
+from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -128,7 +128,7 @@ class Primary(Application):
             query = request.command[1], (request.client, request.serial)
             self.calls.read(term, query, lambda reply: self._on_read(request, term, reply))
 
-    def _on_read(self, request: Request, term: int, reply: EffectReply) -> None:
+    def _on_read(self, request: Request, term: int, reply: StoreReply) -> None:
         if not reply.accepted:
             self._finish(request, "not_leader")
             return
@@ -141,7 +141,7 @@ class Primary(Application):
             self.work(lambda: self._write(request, term, version))
 
     def _write(self, request: Request, term: int, version: int) -> None:
-        def written(reply: EffectReply) -> None:
+        def written(reply: StoreReply) -> None:
             if reply.accepted:
                 self._finish(request, "ok", None, term)
             else:  # if this was a retry, an earlier attempt may have been accepted
@@ -198,7 +198,7 @@ class Store(Resource):
 
     image: StoreImage
 
-    def handle_write(self, source: NodeId, write: Effect) -> int | None:
+    def handle_write(self, source: NodeId, write: StoreWrite) -> int | None:
         """Overwrite a row. Return its previous version, or None if the request is a retry."""
         key, value, _, update = write.action
         request = source, write.number

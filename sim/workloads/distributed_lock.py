@@ -20,7 +20,7 @@ from sim.rng.distributions import Uniform
 from sim.workloads.application import Application, Applications
 from sim.workloads.fencing import resign
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
-from sim.workloads.resource import Action, AnomalyChecker, Effect, EffectReply, Resource, ResourceImage
+from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -49,10 +49,10 @@ class Parameters:
     resign: bool = parameter(
         True, "flag", "Release the lock after each critical section, if the protocol supports resigning."
     )
-    told_within: int = parameter(
+    notification_timeout: int = parameter(
         10_000 * MS,
         "duration",
-        "A lock that stays free for longer than this counts as a missed notification (waiters_never_told). "
+        "A lock that stays free for longer than this counts as a missed notification (missed_notifications). "
         "Must be longer than gap; set it above the failover time.",
         1,
     )
@@ -69,8 +69,8 @@ class Parameters:
 
 def check(parameters: Parameters) -> Iterable[str]:
     """Yield a message for each invalid setting."""
-    if parameters.told_within <= parameters.gap:
-        yield "told_within must be longer than gap"
+    if parameters.notification_timeout <= parameters.gap:
+        yield "notification_timeout must be longer than gap"
 
 
 class Holder(Application):
@@ -100,7 +100,7 @@ class Holder(Application):
             visit = self._visit
             self.calls.write(term, ("enter", visit), lambda reply: self._entered(term, visit, reply))
 
-    def _entered(self, term: int, visit: int, reply: EffectReply) -> None:
+    def _entered(self, term: int, visit: int, reply: StoreReply) -> None:
         if reply.accepted and reply.result is not None:
             # Leadership is not checked again before the write, although the node may be paused meanwhile.
             leave = "leave", visit, reply.result
@@ -142,7 +142,7 @@ class Section(Resource):
 
     image: SectionImage
 
-    def handle_write(self, source: NodeId, write: Effect) -> int | None:
+    def handle_write(self, source: NodeId, write: StoreWrite) -> int | None:
         """Enter, or write and leave. Return the previous version, or None if the visit has already ended."""
         kind, visit = write.action[:2]
         before = self.image.version
@@ -216,9 +216,9 @@ class SectionChecker(AnomalyChecker):
         self._holder, self._free_since = node, None
 
     def _check_free_time(self, node: NodeId, term: int, free_ns: int) -> None:
-        if free_ns > self._parameters.told_within:
+        if free_ns > self._parameters.notification_timeout:
             detail = f"free for {free_ns / 1e9:g} s after {self._holder} held it"
-            self.count("waiters_never_told", RESOURCE, node, term, detail)
+            self.count("missed_notifications", RESOURCE, node, term, detail)
 
     def close(self) -> None:
         """Count a missed notification if the lock has been free for too long at the end of the run."""

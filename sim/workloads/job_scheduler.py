@@ -16,7 +16,7 @@ from sim.engine.clock import WALL_EPOCH_NS
 from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
-from sim.workloads.resource import Action, AnomalyChecker, Effect, EffectReply, Resource, ResourceImage
+from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -74,7 +74,7 @@ class Scheduler(Application):
         self._tick.cancel()
         super().stop()
 
-    def _on_last_job(self, reply: EffectReply) -> None:
+    def _on_last_job(self, reply: StoreReply) -> None:
         if reply.accepted:
             overdue = (self._local_ns() - self._parameters.catch_up) // self._parameters.interval
             self._next_job = max(reply.result + 1, overdue + 1, 1)
@@ -126,7 +126,7 @@ class Executor(Resource):
 
     image: ExecutorImage
 
-    def handle_write(self, source: NodeId, write: Effect) -> bool:
+    def handle_write(self, source: NodeId, write: StoreWrite) -> bool:
         """Start a job. Return False if the request is a retry."""
         job = write.action[0]
         if (source, write.term) in self.image.ran.get(job, ()):

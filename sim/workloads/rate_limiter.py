@@ -17,7 +17,7 @@ from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
 from sim.workloads.client import ClientParameters, check_clients, client_names, clients
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
-from sim.workloads.resource import Action, AnomalyChecker, Effect, EffectReply, Resource, ResourceImage
+from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -79,7 +79,7 @@ class Limiter(Application):
         self._ready_term = None
         super().stop()
 
-    def _on_counts(self, term: int, reply: EffectReply) -> None:
+    def _on_counts(self, term: int, reply: StoreReply) -> None:
         if reply.accepted:
             self._admitted = Counter(dict(reply.result))
             self._ready_term = term
@@ -100,7 +100,7 @@ class Limiter(Application):
             self.work(lambda: self._serve(term, window, request))
 
     def _serve(self, term: int, window: int, request: Request) -> None:
-        def served(reply: EffectReply) -> None:
+        def served(reply: StoreReply) -> None:
             if reply.accepted:
                 self.answer(request, "ok", True, term)
             else:
@@ -136,7 +136,7 @@ class Backend(Resource):
 
     image: BackendImage
 
-    def handle_write(self, source: NodeId, write: Effect) -> bool:
+    def handle_write(self, source: NodeId, write: StoreWrite) -> bool:
         """Serve a request. Return False if it is a retry."""
         window, request = write.action[0], (source, write.number)
         if (window, request) in self.image.served:

@@ -40,7 +40,7 @@ BUILT_IN: dict[str, dict[str, str]] = {
     "distributed-lock": {
         "two_in_critical_section": "entries into a critical section while another node was in it",
         **UPDATES_LOST,
-        "waiters_never_told": "times that the lock stayed free for longer than told_within",
+        "missed_notifications": "times that the lock stayed free for longer than notification_timeout",
         "hand_over.mean": "mean time from one holder losing the lock to the next holder entering",
         "hand_over.max": "the longest time from one holder losing the lock to the next holder entering",
     },

@@ -26,7 +26,7 @@ Action = tuple[Any, ...]
 
 
 @message
-class Effect:
+class StoreWrite:
     """A write request. `term` is the term in which the sender decided on it, and `number` is its request id.
 
     `claim` is used for fencing if terms are unordered (see `sim.workloads.fencing.Fence`).
@@ -39,7 +39,7 @@ class Effect:
 
 
 @message
-class Inquiry:
+class StoreRead:
     """A read request. It is fenced like a write and can admit a new leader, but changes no data."""
 
     term: int
@@ -61,14 +61,14 @@ class Durable:
     """A message from the resource to itself, which arrives once the changes of a request are on disk."""
 
     source: NodeId
-    request: Effect | Inquiry
+    request: StoreWrite | StoreRead
     accepted: bool
     result: Any
     standing: Standing | None = None
 
 
 @message
-class EffectReply:
+class StoreReply:
     """The reply to a write or a read. Only a compare-and-set resource fills in `standing`."""
 
     number: int
@@ -181,8 +181,8 @@ class Resource:
         # The highest term that has written or read. After a restart, it is recovered from the disk.
         self._highest_term = image.admitted.token if ordered else -1
         self.handlers: Mapping[type, Handler] = {
-            Effect: self.on_request,
-            Inquiry: self.on_request,
+            StoreWrite: self.on_request,
+            StoreRead: self.on_request,
             Durable: self.on_durable,
             OwnerQuery: self.on_owner_query,
         }
@@ -190,7 +190,7 @@ class Resource:
     def start(self) -> None:
         """Do nothing: a resource only reacts to requests."""
 
-    def handle_write(self, source: NodeId, write: Effect) -> Any:
+    def handle_write(self, source: NodeId, write: StoreWrite) -> Any:
         """Execute an accepted write and return its result. Use `write` for changes that must be durable."""
 
     def handle_read(self, query: Action) -> Any:
@@ -201,16 +201,16 @@ class Resource:
         self.image.apply(record)
         self.host.save(record)
 
-    def passes(self, request: Effect | Inquiry) -> bool:
+    def passes(self, request: StoreWrite | StoreRead) -> bool:
         """Return whether the request passes the fencing check."""
         return self.fence.passes(self.image.admitted, request.term, request.claim)
 
-    def on_request(self, source: NodeId, request: Effect | Inquiry) -> None:
+    def on_request(self, source: NodeId, request: StoreWrite | StoreRead) -> None:
         """Accept or reject a request. `on_durable` completes it once its changes are on disk."""
         accepted, result = self.passes(request), None
         if accepted:
             self._admit(request)
-            if isinstance(request, Effect):
+            if isinstance(request, StoreWrite):
                 result = self.handle_write(source, request)
             else:
                 result = self.handle_read(request.question)
@@ -221,7 +221,7 @@ class Resource:
         """Reply with the last admitted leader. Like any message, the reply waits for the disk."""
         self.host.send(source, OwnerReply(self.image.admitted))
 
-    def _admit(self, request: Effect | Inquiry) -> None:
+    def _admit(self, request: StoreWrite | StoreRead) -> None:
         admitted, token = self.image.admitted, self.fence.token(request.term, request.claim)
         if token != admitted.token:
             self.write(Admitted(token, admitted.generation + 1))
@@ -229,26 +229,26 @@ class Resource:
     def on_durable(self, itself: NodeId, durable: Durable) -> None:
         """Report a durable request to the checker, and reply. Requests complete in order of arrival."""
         request = durable.request
-        if isinstance(request, Effect):
+        if isinstance(request, StoreWrite):
             self._record_write(durable.source, request, durable.accepted, durable.result)
         elif durable.accepted:
             self._record_read(durable.source, request)
-        reply = EffectReply(request.number, durable.accepted, durable.result, durable.standing)
+        reply = StoreReply(request.number, durable.accepted, durable.result, durable.standing)
         self.host.send(durable.source, reply)
 
-    def _record_read(self, node: NodeId, inquiry: Inquiry) -> None:
+    def _record_read(self, node: NodeId, read: StoreRead) -> None:
         """Record a read. The leader will act on it, so any later write from an older term is stale."""
-        term = self.checker.world.nodes[node].term_of(inquiry.term)
+        term = self.checker.world.nodes[node].term_of(read.term)
         self._highest_term = max(self._highest_term, term)
         self.checker.world.trace.emit("answered_leader", self.host.id, node, term)
         self.checker.on_access(term)
 
-    def _record_write(self, node: NodeId, write: Effect, accepted: bool, result: Any) -> None:
+    def _record_write(self, node: NodeId, write: StoreWrite, accepted: bool, result: Any) -> None:
         world, resource, highest = self.checker.world, self.host.id, self._highest_term
         term = world.nodes[node].term_of(write.term)
         self._highest_term = max(highest, term)
         world.writes_accepted += accepted
-        world.trace.emit("effect", resource, node, term, accepted, self.fence.fenced)
+        world.trace.emit("store_write", resource, node, term, accepted, self.fence.fenced)
         judged = WriteJudged(world.now, resource, node, term, accepted, highest)
         if term < highest or not accepted:
             world.trace.add_event(judged)

@@ -47,12 +47,12 @@ def test_the_page_does_what_it_says(scenario: str) -> None:
 def test_a_fault_that_ends_before_its_process_cleans_up(scenario: str) -> None:
     """When its time is over, and also at the end of the run: never later, when Python collects it."""
     shorter = run(scenario, overrides=["faults.0.for=500ms", "preconditions=[]"])
-    cut_off = run(scenario, overrides=["duration=5500ms", "preconditions=[]"])
+    shortened = run(scenario, overrides=["duration=5500ms", "preconditions=[]"])
 
     assert [(r.at_ns, r.node) for r in shorter.records if type(r) is Started and r.at_ns] == [
         (5 * S + S // 2, "n1")
     ]
-    assert [type(record) for record in cut_off.records[-2:]] == [Started, RunEnded]
+    assert [type(record) for record in shortened.records[-2:]] == [Started, RunEnded]
 
 
 def test_a_fault_may_be_over_at_once(scenario: str) -> None:

@@ -198,9 +198,9 @@ TROUBLE: dict[str, Any] = {
     ],
 }  # fmt: skip
 
-CALM: dict[str, Any] = {
+NO_FAULTS: dict[str, Any] = {
     **TROUBLE,
-    "name": "calm",
+    "name": "no-faults",
     "description": "A leader dies for good, once.",
     "faults": [{"at": "3s", "crash": "leader"}],
 }
@@ -284,7 +284,7 @@ def test_the_right_servers_have_none() -> None:
     ("scenario", "mutant"),
     [
         (LAG, Mutant(election, "beats", by_number_alone, ("no leader",))),
-        (CALM, Mutant(server, "FastLeaderElection", DeadLeader, ("no leader",))),
+        (NO_FAULTS, Mutant(server, "FastLeaderElection", DeadLeader, ("no leader",))),
         (SESSIONS, Mutant(history, "DataTree", Undead, ("ephemeral_lifetime",))),
         (SESSIONS, Mutant(history, "DataTree", TakesAnother, ("ephemeral_lifetime",))),
     ],

@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 from sim.cluster.cluster import Cluster
 from sim.trace.records import Violated
 from sim.workloads.fencing import ByOwner, OwnerQuery, OwnerReply
-from sim.workloads.resource import Effect, EffectReply, Resource
+from sim.workloads.resource import Resource, StoreReply, StoreWrite
 from tests.support.faults import at, of, world
 
 Step = tuple[str, int, int]  # what, who, milliseconds until the next
@@ -35,12 +35,12 @@ class Contender:
         self.attempt: tuple[int, int | None] | None = None
         self.leads: tuple[int, int | None] | None = None
         self.known: int | None = None
-        self.sent: list[Effect] = []
+        self.sent: list[StoreWrite] = []
         self.accepted: dict[int, bool] = {}
         self._number = 0
         cluster.network.routes["r1"][name] = self._hear
 
-    def _hear(self, reply: OwnerReply | EffectReply) -> None:
+    def _hear(self, reply: OwnerReply | StoreReply) -> None:
         if isinstance(reply, OwnerReply):
             self.known = reply.admitted.token
         else:
@@ -70,7 +70,7 @@ class Contender:
         if self.leads is not None:
             self._number += 1
             token, expected = self.leads
-            self.sent.append(Effect(token, self._number, (), self.expects(expected)))
+            self.sent.append(StoreWrite(token, self._number, (), self.expects(expected)))
             self._send(self.sent[-1])
 
     def expects(self, expected: int | None) -> int | None:

@@ -14,14 +14,12 @@ from hypothesis import strategies as st
 
 from sim.trace.records import Violated
 from sim.workloads.fencing import Admitted
-from sim.workloads.resource import Durable, Effect, Inquiry, Resource
+from sim.workloads.resource import Durable, Resource, StoreRead, StoreWrite
 from tests.support.faults import at, of, world
 
 Step = tuple[str, int, int]  # what, term, milliseconds until the next
 STEPS = st.lists(
-    st.tuples(
-        st.sampled_from(["effect", "effect", "inquiry", "crash"]), st.integers(1, 6), st.integers(1, 30)
-    ),
+    st.tuples(st.sampled_from(["write", "write", "read", "crash"]), st.integers(1, 6), st.integers(1, 30)),
     min_size=1,
     max_size=30,
 )
@@ -35,7 +33,9 @@ def history(steps: list[Step], fenced: bool, fsync: str) -> tuple[list[tuple[int
         disk={"fsync": fsync},
     )
     judged: list[tuple[int, bool]] = []
-    cluster.trace.listen("effect", lambda r, node, term, accepted, fenced: judged.append((term, accepted)))
+    cluster.trace.listen(
+        "store_write", lambda r, node, term, accepted, fenced: judged.append((term, accepted))
+    )
     node, time = cluster.nodes["r1"], 1
     for number, (what, term, gap) in enumerate(steps):
         at(cluster, time)
@@ -43,7 +43,7 @@ def history(steps: list[Step], fenced: bool, fsync: str) -> tuple[list[tuple[int
             node.crash()
             node.start()
         else:
-            kind = Effect if what == "effect" else Inquiry
+            kind = StoreWrite if what == "write" else StoreRead
             node.handlers[kind]("n1", kind(term, number))
         time += gap
     at(cluster, time + 1000)
@@ -57,7 +57,7 @@ def test_fence_does_what_the_oracle_says(steps: list[Step], fenced: bool) -> Non
     expected, highest = [], 0
     for what, term, _ in steps:
         passes = not fenced or term >= highest
-        if what == "effect":
+        if what == "write":
             expected.append((term, passes))
         if what != "crash" and passes:
             highest = max(highest, term)
@@ -85,20 +85,20 @@ def forgets(self: Resource, record: Any) -> None:
     self.image.apply(record)
 
 
-def one_too_low(self: Resource, request: Effect | Inquiry) -> bool:
+def one_too_low(self: Resource, request: StoreWrite | StoreRead) -> bool:
     """L08: the comparison is off by one."""
     return not self.fence.fenced or request.term >= self.image.admitted.token - 1
 
 
-def only_effects_raise(self: Resource, source: str, request: Effect | Inquiry) -> None:
-    """An inquiry reads without raising the fence."""
+def only_effects_raise(self: Resource, source: str, request: StoreWrite | StoreRead) -> None:
+    """An read reads without raising the fence."""
     accepted = self.passes(request)
-    if accepted and type(request) is Effect and request.term > self.image.admitted.token:
+    if accepted and type(request) is StoreWrite and request.term > self.image.admitted.token:
         self.write(Admitted(request.term))
     self.host.send(self.host.id, Durable(source, request, accepted, None))
 
 
-def does_not_wait(self: Resource, source: str, request: Effect | Inquiry) -> None:
+def does_not_wait(self: Resource, source: str, request: StoreWrite | StoreRead) -> None:
     """The effect takes place before the term is durable."""
     accepted = self.passes(request)
     self.on_durable(self.host.id, Durable(source, request, accepted, None))
@@ -107,9 +107,9 @@ def does_not_wait(self: Resource, source: str, request: Effect | Inquiry) -> Non
 
 
 MUTANTS: dict[str, tuple[Any, list[Step]]] = {
-    "write": (forgets, [("effect", 2, 1), ("crash", 1, 1), ("effect", 1, 1)]),
-    "passes": (one_too_low, [("effect", 2, 1), ("effect", 1, 1)]),
-    "on_request": (does_not_wait, [("effect", 2, 1), ("crash", 1, 1), ("effect", 1, 1)]),
+    "write": (forgets, [("write", 2, 1), ("crash", 1, 1), ("write", 1, 1)]),
+    "passes": (one_too_low, [("write", 2, 1), ("write", 1, 1)]),
+    "on_request": (does_not_wait, [("write", 2, 1), ("crash", 1, 1), ("write", 1, 1)]),
 }
 
 
@@ -125,7 +125,7 @@ def test_mutant_of_the_fence_is_caught(method: str, monkeypatch: pytest.MonkeyPa
 
 def test_inquiry_that_raises_no_fence_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
     """What the new leader has read is changed behind its back: the oracle would reject the effect."""
-    steps: list[Step] = [("inquiry", 2, 1), ("effect", 1, 1)]
+    steps: list[Step] = [("read", 2, 1), ("write", 1, 1)]
     assert history(steps, True, "0s")[0] == [(1, False)]
 
     monkeypatch.setattr(Resource, "on_request", only_effects_raise)

@@ -164,7 +164,10 @@ def _network(draws: Stream) -> Entry:
         "latency": draws.choice((us(mean), {"exponential": {"mean": us(mean)}})),
         "loss": percent(draws.choice((0.0, 0.0, 0.05))),
         "duplicate": percent(draws.choice((0.0, 0.1))),
-        "reorder": {"share": percent(draws.choice((0.0, 0.2))), "by": {"uniform": ["0s", us(10 * mean)]}},
+        "reorder": {
+            "probability": percent(draws.choice((0.0, 0.2))),
+            "by": {"uniform": ["0s", us(10 * mean)]},
+        },
     }
 
 

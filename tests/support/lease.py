@@ -49,7 +49,7 @@ def outcome(layout: Topology, seed: int = 1) -> Outcome:
     """Run a world once."""
     cluster = build(layout, seed)
     taken = [0]
-    cluster.trace.listen("effect", lambda *judged: taken.append(cluster.now))
+    cluster.trace.listen("store_write", lambda *judged: taken.append(cluster.now))
     cluster.run()
     records = cluster.trace.events
     led = [record.at_ns for record in records if type(record) is Led]

@@ -10,7 +10,7 @@ from typing import Any
 from protocols.api import MS
 from sim.cluster.cluster import Cluster
 from sim.trace.records import AnomalyDetected, AnomalyTotal
-from sim.workloads.resource import Effect, EffectReply, Inquiry
+from sim.workloads.resource import StoreRead, StoreReply, StoreWrite
 from tests.support.faults import at, of, world
 
 
@@ -26,28 +26,28 @@ class Bench:
         dead = {"at": "0s", "crash": ["n1", "n2", "n3"]}
         settings = {"name": name, "fenced": fenced, **workload}
         self.cluster: Cluster = world([dead, *faults], workload=settings, disk={"fsync": fsync})
-        self.answers: dict[int, EffectReply] = {}
+        self.answers: dict[int, StoreReply] = {}
         self.answered: list[int] = []
         self.judged: list[tuple[int, bool]] = []
         self._number = 0
-        self.cluster.trace.listen("effect", lambda r, node, *judged: self.judged.append(judged[:2]))
+        self.cluster.trace.listen("store_write", lambda r, node, *judged: self.judged.append(judged[:2]))
         for resource in self.cluster.nodes.keys() - self.cluster.contenders:
             for node in self.cluster.contenders:
                 self.cluster.network.routes[resource][node] = self._answered
 
-    def _answered(self, reply: EffectReply) -> None:
+    def _answered(self, reply: StoreReply) -> None:
         self.answers[reply.number] = reply
         self.answered.append(self.cluster.now // MS)
 
     def effect(
         self, time_ms: float, node: str, term: int, *action: Any, to: str = "r1", number: int = 0
-    ) -> EffectReply:
+    ) -> StoreReply:
         """Let an effect arrive at that time; return the answer, a moment later."""
-        return self.answers[self.send(time_ms, node, Effect, term, action, to, number)]
+        return self.answers[self.send(time_ms, node, StoreWrite, term, action, to, number)]
 
-    def inquire(self, time_ms: float, node: str, term: int, *question: Any) -> EffectReply:
+    def read(self, time_ms: float, node: str, term: int, *question: Any) -> StoreReply:
         """Let an inquiry arrive at that time; return the answer, a moment later."""
-        return self.answers[self.send(time_ms, node, Inquiry, term, question)]
+        return self.answers[self.send(time_ms, node, StoreRead, term, question)]
 
     def send(
         self,

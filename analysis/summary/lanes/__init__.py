@@ -40,18 +40,18 @@ class Part:
 
     Attributes:
         role: "serves" is the leader of a coordination service, and "none" is a node without a process.
-        reign: The index in `reigns` of the leadership that the node holds or follows, or `NOBODY`.
+        leadership: The number of the leadership that the node holds or follows, or `NOBODY`.
     """
 
     node: str
     role: Role
     condition: Condition
-    reign: int
+    leadership: int
     from_ns: int
     to_ns: int
 
 
-def reigns(led: Sequence[Leadership]) -> dict[tuple[str, int], int]:
+def leadership_numbers(led: Sequence[Leadership]) -> dict[tuple[str, int], int]:
     """Number each (node, term) that had the leadership, in time order. Each number gets its own colour."""
     return {
         leadership: index
@@ -66,7 +66,7 @@ def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) ->
 
     A follower belongs to the last leader that it heard of, until it campaigns or crashes.
     """
-    places = reigns(leaderships(records) if led is None else led)
+    places = leadership_numbers(leaderships(records) if led is None else led)
     heard: dict[str, list[tuple[int, int]]] = {}
     for record in records:
         if type(record) is LeaderKnown:
@@ -79,11 +79,11 @@ def parts(records: Sequence[Record], led: Sequence[Leadership] | None = None) ->
         role, condition = _ROLES[span.state]
         if role == "follows" and span.term is not None:  # a paused leader still considers itself leader
             role = "leads"
-        reign = NOBODY if span.term is None else places.get((span.node, span.term), NOBODY)
-        if role == "leads" and reign == NOBODY:
+        leadership = NOBODY if span.term is None else places.get((span.node, span.term), NOBODY)
+        if role == "leads" and leadership == NOBODY:
             role = "serves"
         known = heard.get(span.node, []) if role == "follows" else []
-        segments += _split(Part(span.node, role, condition, reign, span.from_ns, span.to_ns), known)
+        segments += _split(Part(span.node, role, condition, leadership, span.from_ns, span.to_ns), known)
     return segments
 
 
@@ -103,15 +103,15 @@ _ROLES: dict[str, tuple[Role, Condition]] = {
 
 def _split(part: Part, heard: Sequence[tuple[int, int]]) -> Iterator[Part]:
     """Yield the segment, split wherever the node began to follow another leader."""
-    since, reign = part.from_ns, part.reign
+    since, leadership = part.from_ns, part.leadership
     for at_ns, now in heard:
         if at_ns >= part.to_ns:
             break
-        if at_ns > since and now != reign:
-            yield Part(part.node, part.role, part.condition, reign, since, at_ns)
+        if at_ns > since and now != leadership:
+            yield Part(part.node, part.role, part.condition, leadership, since, at_ns)
             since = at_ns
-        reign = now
-    yield Part(part.node, part.role, part.condition, reign, since, part.to_ns)
+        leadership = now
+    yield Part(part.node, part.role, part.condition, leadership, since, part.to_ns)
 
 
 def roles(records: Sequence[Record]) -> list[str]:
@@ -195,7 +195,7 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
     facts = metrics.facts
     records = facts.run.records
     start, led = started(records), facts.leaderships
-    nodes, places = nodes_of(records), reigns(led)
+    nodes, places = nodes_of(records), leadership_numbers(led)
     lane = {node: place for place, node in enumerate(nodes)}
     judged = [record for record in records if type(record) is WriteJudged and record.node in lane]
     return {
@@ -204,12 +204,12 @@ def drawing(metrics: Metrics) -> dict[str, Any]:
         "nodes": nodes,
         "contenders": len(start.contenders),
         "resources": list(start.resources),
-        "reigns": [
+        "leaderships": [
             [lane[node], *_span([item for item in led if (item.node, item.term) == (node, term)])]
             for node, term in places
         ],
         "parts": [
-            [lane[part.node], part.role, part.condition, part.reign, *_times(part)]
+            [lane[part.node], part.role, part.condition, part.leadership, *_times(part)]
             for part in parts(records, led)
         ],
         "owners": [
@@ -294,7 +294,7 @@ def _excerpts(
             campaigned.setdefault((record.node, record.term), record.at_ns)
         elif type(record) is Served:
             served.setdefault((record.node, record.term), record.at_ns)
-    for node, term in reigns(led):
+    for node, term in leadership_numbers(led):
         at_ns = next(
             leadership.from_ns for leadership in led if (leadership.node, leadership.term) == (node, term)
         )
@@ -303,6 +303,6 @@ def _excerpts(
         margin_ns = max(2_000_000, (to_ns - from_ns) // 8)
         yield node, term, (at_ns, max(0, from_ns - margin_ns), to_ns + margin_ns), f"How {node} was elected"
     stale = next((r for r in records if type(r) is WriteJudged and r.is_stale), None)
-    if stale is not None and (stale.node, stale.term) in reigns(led):
+    if stale is not None and (stale.node, stale.term) in leadership_numbers(led):
         since, to = max(0, stale.at_ns - NEAR_NS // 2), stale.at_ns + NEAR_NS // 3
         yield stale.node, stale.term, (stale.at_ns, since, to), STALE

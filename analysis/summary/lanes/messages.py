@@ -22,7 +22,7 @@ LABELS = {
     "GetLease": "who leads?",
     "CreateLease": "I lead",
     "UpdateLease": "I lead",
-    "Effect": "write",
+    "StoreWrite": "write",
 }
 ANSWERS = ("vote_granted", "granted", "renewed", "accepted", "success")
 """The fields of replies that mean yes or no. A Kubernetes WriteReply means no if it has no Lease."""

@@ -51,14 +51,14 @@ class Cell:
     """One column of a lane: the state of the node, and the leadership that it belongs to (negative: none)."""
 
     state: State
-    reign: int
+    leadership: int
 
     @property
     def style(self) -> str:
         """The rich style of the cell."""
-        if self.reign < 0:
+        if self.leadership < 0:
             return "" if self.state.name in ("crashed", "candidate") else "dim"
-        hue = HUES[self.reign % len(HUES)]
+        hue = HUES[self.leadership % len(HUES)]
         return hue if self.state.name.startswith("leader") else f"dim {hue}"
 
 
@@ -84,11 +84,14 @@ def lanes(records: Sequence[Record], scale: Scale) -> dict[str, list[Cell]]:
     empty = len(STATES) - 1, NOBODY
     by_node = {node: [empty] * scale.columns for node in nodes_of(records)}
     for part in parts(records):
-        cells, cell = by_node[part.node], (_rank(part), part.reign)
+        cells, cell = by_node[part.node], (_rank(part), part.leadership)
         for column in range(scale.column(part.from_ns), scale.column(part.to_ns - 1) + 1):
             if cell[0] <= cells[column][0]:
                 cells[column] = cell
-    return {node: [Cell(STATES[rank], reign) for rank, reign in cells] for node, cells in by_node.items()}
+    return {
+        node: [Cell(STATES[rank], leadership) for rank, leadership in cells]
+        for node, cells in by_node.items()
+    }
 
 
 def _rank(part: Part) -> int:

@@ -119,7 +119,7 @@ function AddToPartition({ g, span, lane, activate }: { g: Layout; span: FaultSpa
 
 /** If there are no faults yet, suggest partitioning the leader. */
 export function Suggestion({ g, view, activate }: { g: Layout; view: RunView; activate: (at: number, length: number) => void }) {
-  const lane = view.reigns.at(-1)?.[0];
+  const lane = view.leaderships.at(-1)?.[0];
   if (lane === undefined) return null;
   const row = g.rows[lane], x = g.x(view.end * 0.2), w = g.x(view.end * 0.5) - x;
   const act = () => activate(view.end * 0.2e-6, view.end * 0.3e-6);

@@ -79,7 +79,7 @@ function Headline({ state }: { state: State }) {
   const { start, setup, view, of, error } = state, note = start.notes[of.protocol];
   const [head, ...rest] = view.answer, isSerious = view.outcome.topics.length > 0;
   if (error) return <ErrorMessage error={error} />;
-  if (!setup.faults.length && !isSerious && !view.outages.length && view.reigns.length) return <NoFaults view={view} />;
+  if (!setup.faults.length && !isSerious && !view.outages.length && view.leaderships.length) return <NoFaults view={view} />;
   return (
     <div class="headline" aria-live="polite">
       <h1>{view.stale.length || view.anomalies.length ? <em>{head}</em> : head}</h1>
@@ -98,7 +98,7 @@ export const ErrorMessage = ({ error, children }: { error: string; children?: Co
 
 const NoFaults = ({ view }: { view: RunView }) => (
   <div class="headline" aria-live="polite">
-    <h1><b style={{ '--hue': hue(view.reigns.length - 1) }}>{view.nodes[view.reigns.at(-1)![0]]}</b> leads. Break it.</h1>
+    <h1><b style={{ '--hue': hue(view.leaderships.length - 1) }}>{view.nodes[view.leaderships.at(-1)![0]]}</b> leads. Break it.</h1>
     <p>Drag a fault onto a lane. The simulation reruns while you move it.</p>
   </div>
 );

@@ -98,7 +98,7 @@ async function rerun() {
 
 /** Return the lane of the leader at a time in seconds, or -1 if there is none. */
 export function leaderAt(view: RunView, at: number): number {
-  return view.reigns.filter(([, from, to]) => from < at * 1e6 && to >= at * 1e6).at(-1)?.[0] ?? -1;
+  return view.leaderships.filter(([, from, to]) => from < at * 1e6 && to >= at * 1e6).at(-1)?.[0] ?? -1;
 }
 
 /** Once editing pauses: generalise the targets, record an undo step, refresh the excerpt, and run the other protocols. */

@@ -319,7 +319,7 @@ class Gateway(EtcdService):
         self._host: Host = member.host
         self._connections._offers = lambda port: port == PORT
         self._inquiries: dict[int, tuple[Client, Fields, int]] = {}  # by ticket, with the deadline
-        self._inquiry = self._host.timer("lease inquiry", self._inquire)
+        self._inquiry = self._host.timer("lease read", self._inquire)
         self.handlers = {**self.handlers, TimeToLive: self._on_inquiry, TimeToLiveReply: self._on_answer}
 
     def _number(self, node: NodeId | None) -> int:

@@ -224,9 +224,9 @@ def test_a_time_that_the_end_of_the_run_cut_off_has_a_lower_limit() -> None:
     served = [Led(6, "a", 1), Served(7, "a", 1)]
     back = [Started(70, "a", 1), Led(72, "a", 2), Served(73, "a", 2), *crash(90, "a", 2)]
     names = ("failover_time", "election_time", "recovery_time")
-    cut_off, known = (Metrics(run(recorded(*served, *events))) for events in (short, [*long, *back]))
+    isolated, known = (Metrics(run(recorded(*served, *events))) for events in (short, [*long, *back]))
 
-    assert [(cut_off[name], cut_off.at_least(name)) for name in names] == [(None, 2e-9)] * 3
+    assert [(isolated[name], isolated.at_least(name)) for name in names] == [(None, 2e-9)] * 3
     assert [known.at_least(name) for name in names] == [33e-9, 32e-9, 33e-9]
     assert Metrics(run(recorded())).at_least("startup_time") == 1e-7
 

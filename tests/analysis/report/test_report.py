@@ -183,7 +183,7 @@ def test_command_writes_a_report_of_files_and_sweeps(result: Result, tmp_path: P
     assert "2 of 2 runs" in page
     # The saved trace is full, so every election has its messages, with the timer that caused the first.
     data, _ = viewer_data(page)
-    assert [index for index, _ in data["messages"]] == list(range(len(data["reigns"])))
+    assert [index for index, _ in data["messages"]] == list(range(len(data["leaderships"])))
     assert all("election" in {message[8] for message in messages} for _, messages in data["messages"])
     assert "The leader is killed" in page
     assert status(["report", str(tmp_path / "nothing"), "-o", str(out)]) == 2

@@ -15,7 +15,7 @@ from tests.support.paths import ROOT
 def test_a_lane_has_the_colour_of_the_leader_that_a_node_knows() -> None:
     """n1 leads, and leads on while it is cut off; then it follows n2, of which it has heard by then."""
     found = [
-        (part.node, part.role, part.condition, part.reign, part.from_ns // MS)
+        (part.node, part.role, part.condition, part.leadership, part.from_ns // MS)
         for part in parts(split_brain().records)
     ]
 
@@ -40,7 +40,7 @@ def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:
     """Failovers and stale writes match the analysis, and each election has an excerpt."""
     found = drawing(split_brain().metrics)
 
-    assert found["reigns"] == [[0, 150_000, 8_010_000], [1, 5_250_000, 10_000_000]]
+    assert found["leaderships"] == [[0, 150_000, 8_010_000], [1, 5_250_000, 10_000_000]]
     assert found["stale"] == [[0, 7_000_000]]
     assert [title for *_, title, _ in found["excerpts"]] == [
         "How n1 was elected",

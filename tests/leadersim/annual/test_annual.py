@@ -53,7 +53,7 @@ def scenario(*faults: dict[str, Any], **parts: Any) -> Scenario:
 
 # How many incidents ---------------------------------------------------------------------------------
 
-CALM = 60 * S
+RECOVERY = 60 * S
 
 
 def busy_periods(causes: Sequence[Cause], seed: int, time_s: float) -> Counter[tuple[int, ...]]:
@@ -71,7 +71,7 @@ def busy_periods(causes: Sequence[Cause], seed: int, time_s: float) -> Counter[t
             found[tuple(members)] += 1
             members = []
         members.append(which)
-        busy = max(busy, now + (length.low + stream.random() * (length.high - length.low) + CALM) / S)
+        busy = max(busy, now + (length.low + stream.random() * (length.high - length.low) + RECOVERY) / S)
     return found
 
 
@@ -81,7 +81,7 @@ def test_the_number_of_incidents_is_that_of_busy_periods() -> None:
         Cause(0, "short", 1 / 500, None, Uniform(5 * S, 40 * S)),
         Cause(1, "long", 1 / 750, None, Uniform(10 * S, 300 * S)),
     )
-    arrivals, years = Arrivals(causes, CALM), 0.5
+    arrivals, years = Arrivals(causes, RECOVERY), 0.5
     seen = busy_periods(causes, 1, years * YEAR_S)
 
     assert len(arrivals.bands) == 2
@@ -102,7 +102,7 @@ def test_what_coincides_is_drawn_as_it_comes() -> None:
         Cause(1, "long", 1 / 750, None, Uniform(10 * S, 300 * S)),
     )
     seen = {members: n for members, n in busy_periods(causes, 2, 0.5 * YEAR_S).items() if len(members) > 1}
-    arrivals, stream = Arrivals(causes, CALM), Seed(3).stream("several")
+    arrivals, stream = Arrivals(causes, RECOVERY), Seed(3).stream("several")
     drawn = [arrivals.several(stream) for _ in range(2000)]
 
     assert all(strikes[0][0] == 0 and len(strikes) > 1 for strikes in drawn)
@@ -115,9 +115,9 @@ def test_what_coincides_is_drawn_as_it_comes() -> None:
 def test_long_faults_have_bands_of_their_own_where_they_are_much_longer() -> None:
     """Lengths up to 40 s need none; for others each band is the longest tenth of the last one."""
     rate = 72 / YEAR_S
-    bounded = Arrivals((Cause(0, "a", rate, None, Uniform(5 * S, 40 * S)),), CALM)
-    constant = Arrivals((Cause(0, "a", rate, None, 7 * S),), CALM)
-    tailed = Arrivals((Cause(0, "a", rate, None, Lognormal(5 * S, 20 * S)),), CALM)
+    bounded = Arrivals((Cause(0, "a", rate, None, Uniform(5 * S, 40 * S)),), RECOVERY)
+    constant = Arrivals((Cause(0, "a", rate, None, 7 * S),), RECOVERY)
+    tailed = Arrivals((Cause(0, "a", rate, None, Lognormal(5 * S, 20 * S)),), RECOVERY)
 
     assert [(band.low, band.high) for band in bounded.bands] == [(0, 1)]
     assert [(band.low, band.high) for band in constant.bands] == [(0, 1)]
@@ -301,7 +301,7 @@ def test_without_faults_quiet_time_is_simulated_plainly() -> None:
 def test_lengths_of_all_kinds_can_be_drawn() -> None:
     """Constant, bounded, and with a tail."""
     for length in (Constant(S), Exponential(S), Uniform(S, 2 * S)):
-        arrivals = Arrivals((Cause(0, "a", 1e-6, None, length),), CALM)
+        arrivals = Arrivals((Cause(0, "a", 1e-6, None, length),), RECOVERY)
         drawn = [arrivals.one(band, 0.5) for band in arrivals.bands]
         assert drawn == sorted(drawn)
 

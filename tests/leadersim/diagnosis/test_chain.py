@@ -156,7 +156,7 @@ def test_a_fault_between_nodes_begins_and_ends_with_its_sides() -> None:
       - {at: 100ms, partition: [[n2], [others]], for: 200ms}
       - {at: 200ms, cut: {from: n3, to: others}, for: 200ms}
     """
-    check = "liveness: {heal_at: 400ms, settle: 100ms, within: 1s, cut_off: n1}"
+    check = "liveness: {heal_at: 400ms, settle: 100ms, within: 1s, isolate: n1}"
     head = "duration: 2s\nprotocol: {name: raft, nodes: 3}\nexpect: {detail.leaderships: 0}"
     chain = chain_of(f"{head}\n{check}\n{faults}")
 
@@ -165,7 +165,7 @@ def test_a_fault_between_nodes_begins_and_ends_with_its_sides() -> None:
         (200, "link cut from n3, to others (n3 to n1, n2) begins"),
         (300, "partition between n2 and others (n2 | n1, n3) ends"),
         (400, "link cut from n3, to others (n3 to n1, n2) ends"),
-        (500, "isolation of n1 (by liveness.cut_off) begins"),
+        (500, "isolation of n1 (by liveness.isolate) begins"),
     ]
 
 

@@ -23,7 +23,7 @@ ROUGH: dict[str, Any] = {
         "latency": "10ms",
         "loss": "5%",
         "duplicate": "20%",
-        "reorder": {"share": "20%", "by": "30ms"},
+        "reorder": {"probability": "20%", "by": "30ms"},
     },
     "clocks": {"drift": {"uniform": ["-900ppm", "900ppm"]}},
     "disk": {"fsync": "2ms"},
@@ -73,9 +73,9 @@ def test_only_that_fault_class_is_removed(fault_class: FaultClass) -> None:
 @pytest.mark.parametrize("fault_class", FAULT_CLASSES, ids=lambda fault_class: fault_class.name)
 def test_a_case_without_it_stays_as_it_is(fault_class: FaultClass) -> None:
     """Then nothing has to be tried. A crash for good is no restart."""
-    calm = {"protocol": {"name": "raft"}, "clocks": {}, "faults": ({"at": "1s", "crash": "leader"},)}
+    plain = {"protocol": {"name": "raft"}, "clocks": {}, "faults": ({"at": "1s", "crash": "leader"},)}
 
-    assert fault_class.remove(calm) == calm
+    assert fault_class.remove(plain) == plain
 
 
 def test_a_disk_that_takes_no_time_may_still_fail() -> None:

@@ -136,7 +136,7 @@ class FailsWithoutAPing(Toy):
     [
         (FailsOnALatePing, {"isolate": "n2", "mode": "hold"}, []),
         (FailsOnALatePing, {"pause": "n2"}, []),
-        (FailsOnALatePing, {"degrade": {"reorder": {"share": "100%", "by": "600ms"}}}, []),
+        (FailsOnALatePing, {"degrade": {"reorder": {"probability": "100%", "by": "600ms"}}}, []),
         (FailsOnALatePing, {"degrade": {"latency": "0.6s"}}, ["latency"]),
         (FailsWithoutAPing, {"isolate": "n2"}, ["loss"]),
     ],
@@ -211,7 +211,7 @@ def test_faults_that_substitute_for_each_other_are_not_irrelevant(
     assert max(map(len, screen.splitlines()[2:])) <= 80
 
 
-@pytest.mark.parametrize(("key", "noun"), [("without", "process crash"), ("cut_off", "isolation")])
+@pytest.mark.parametrize(("key", "noun"), [("crash", "process crash"), ("isolate", "isolation")])
 def test_the_liveness_check_injects_faults_too(case: Case, key: str, noun: str) -> None:
     liveness = {"heal_at": "20ms", "settle": "30ms", "within": "900ms", key: "n2"}
     process = failing_if_unheard(lambda down: 2 in down)

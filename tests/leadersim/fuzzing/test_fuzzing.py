@@ -391,7 +391,7 @@ def test_a_healed_cluster_without_a_leader_gets_more_steps() -> None:
     case = {
         "schema": 2, "name": "busy", "description": "The leader dies, and no lease ever ends.", "seed": 1,
         "duration": "601s", "protocol": {"name": corpus()["K09"].protocol},
-        "liveness": {"heal_at": "10s", "within": "590s", "without": "leader"},
+        "liveness": {"heal_at": "10s", "within": "590s", "crash": "leader"},
     }  # fmt: skip
 
     # Two contenders ask every 3.2 s on average, in five steps or six: 1,900 to 2,300 in all.
@@ -449,7 +449,7 @@ def test_a_client_that_waits_on_a_half_open_connection_is_no_counterexample() ->
     """etcd's client sends no pings. It misses that the member with its watch has lost power for a moment."""
     watched = {"when": {"event": "received", "message": "watch_create"}, "delay": "100ms"}
     case = {
-        "seed": 1, "duration": "17s", "liveness": {"heal_at": "8s", "within": "9s", "without": "leader"},
+        "seed": 1, "duration": "17s", "liveness": {"heal_at": "8s", "within": "9s", "crash": "leader"},
         "protocol": {"name": "etcd-election", "nodes": 2, "servers": 4, "ttl": "3s"},
         "faults": [watched | {"power_off": "that node", "restart_after": "1ms"}],
     }  # fmt: skip
@@ -468,7 +468,7 @@ def test_a_follower_must_catch_up_without_new_entries(protocol: str, violated: s
         "network": {"latency": "1ms"}, "disk": {"fsync": "1ms"},
         "workload": {"name": "database-primary", "rate": "25/s", "reads": "0%"},
         "faults": [{"at": "500ms", "crash": "a follower", "restart_after": "1300ms"}, lost],
-        "liveness": {"heal_at": "2250ms", "within": "1s", "without": "clients"},
+        "liveness": {"heal_at": "2250ms", "within": "1s", "crash": "clients"},
     }  # fmt: skip
 
     assert getattr(judge(case, ignore=("durable_acknowledgement",)), "property", None) == violated

@@ -229,8 +229,8 @@ def test_gaps_are_what_no_part_covers(finished: list[Span], expected: list[Span]
 
 def test_empty_tables_have_their_columns(tmp_path: Path) -> None:
     """A sweep without incidents leaves a readable table of incidents."""
-    calm = {key: value for key, value in TOY.items() if key not in ("faults", "expect")}
-    sweep(calm, seeds=range(2), out=tmp_path, jobs=1)
+    plain = {key: value for key, value in TOY.items() if key not in ("faults", "expect")}
+    sweep(plain, seeds=range(2), out=tmp_path, jobs=1)
     found = pq.read_table(tmp_path / "split_brain")
 
     assert (found.num_rows, found.column_names) == (0, ["scenario", "protocol", *COLUMNS["split_brain"]])

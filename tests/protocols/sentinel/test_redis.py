@@ -36,7 +36,7 @@ def test_replicas_follow_the_master_that_they_replicate() -> None:
     lanes = parts(leadersim.run("sentinel-partition").records)
     before, after = (
         sorted(
-            (part.role, part.reign)
+            (part.role, part.leadership)
             for part in lanes
             if part.node[0] == "n" and part.from_ns < at <= part.to_ns
         )
@@ -52,7 +52,10 @@ def test_the_first_master_is_a_leader_although_its_term_is_zero() -> None:
     faults = [{"at": "1s", "pause": "n1", "for": "1s"}, {"at": "3s", "crash": "n1"}]
     lanes = parts(leadersim.run({"duration": "4s", "protocol": "redis-sentinel", "faults": faults}).records)
 
-    assert [(part.role, part.reign) for part in lanes if part.condition] == [("leads", 0), ("none", NOBODY)]
+    assert [(part.role, part.leadership) for part in lanes if part.condition] == [
+        ("leads", 0),
+        ("none", NOBODY),
+    ]
 
 
 def test_a_killed_replica_stops_counting_at_once() -> None:
@@ -198,7 +201,7 @@ def test_a_wrong_setting_names_the_right_one(settings: dict[str, Any], advice: s
 
 
 def test_a_confirmed_write_shows_that_the_deployment_has_recovered() -> None:
-    liveness = {"heal_at": "2s", "within": "4s", "without": "n3"}
+    liveness = {"heal_at": "2s", "within": "4s", "crash": "n3"}
     case = scenario(wait_replicas=1) | {"liveness": liveness}
     assert leadersim.run(from_dict(case)).verdict.status == "pass"
 

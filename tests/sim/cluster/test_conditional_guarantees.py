@@ -89,7 +89,7 @@ def test_long_batches_end_a_session_of_etcd(batch_delay: str, is_lost: bool) -> 
 
 
 def test_redlock_guarantees_no_holder_without_its_quorum() -> None:
-    liveness = {"heal_at": "1s", "within": "8s", "without": "s1"}
+    liveness = {"heal_at": "1s", "within": "8s", "crash": "s1"}
     protocol = {"name": "redlock", "servers": 3, "quorum": 3, "ttl": "1s"}
     cluster = at(world(protocol=protocol, liveness=liveness), 9900)
 

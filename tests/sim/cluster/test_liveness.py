@@ -52,7 +52,7 @@ def test_converge_revives_what_died_of_a_full_disk() -> None:
 )
 def test_who_is_not_healed_stays_dead(dead: str, count: int, leads: bool) -> None:
     """A majority is enough to lead; nothing is guaranteed without one."""
-    liveness = {"heal_at": "3s", "within": "3s", "without": dead}
+    liveness = {"heal_at": "3s", "within": "3s", "crash": dead}
     cluster = at(world(protocol={"name": "raft", "nodes": 5}, liveness=liveness), 9900)
 
     assert [node.up for node in cluster.nodes.values()].count(False) == count
@@ -194,11 +194,11 @@ def violations(faults: list[dict[str, Any]], protocol: dict[str, Any], **ending:
 def test_a_leader_that_is_isolated_must_step_down_where_guaranteed(monkeypatch: pytest.MonkeyPatch) -> None:
     """That is what CheckQuorum is for. Without it the old leader may go on beside the new one."""
     checking = {"name": "raft", "check_quorum": True}
-    assert violations([], {"name": "raft"}, cut_off="leader") == []
-    assert violations([], checking, cut_off="leader") == []
+    assert violations([], {"name": "raft"}, isolate="leader") == []
+    assert violations([], checking, isolate="leader") == []
 
     monkeypatch.setattr(CheckQuorum, "became_leader", lambda self: None)
-    assert violations([], checking, cut_off="leader") == ["step_down"]
+    assert violations([], checking, isolate="leader") == ["step_down"]
 
 
 JOINT = {"name": "raft", "membership": "joint", "voter_stickiness": True, "voters": 2}
@@ -215,7 +215,7 @@ def test_a_change_of_members_must_end(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_no_leader_is_asked_for_without_a_majority_of_the_voters() -> None:
     """Four of five servers live, but only one of the two that vote."""
-    assert violations([], JOINT, without="n1") == []
+    assert violations([], JOINT, crash="n1") == []
 
 
 def test_leaders_that_take_turns_have_converged() -> None:
@@ -240,7 +240,7 @@ def test_a_ring_guarantees_no_leader_where_elections_overtake_each_other() -> No
     """To skip two dead members takes 100 ms, and the next election begins after 60."""
     ring = {"name": "ring", "heartbeat_interval": "20ms", "failure_timeout": "60ms"}
 
-    assert violations([], ring, without="minority with the leader") == []
+    assert violations([], ring, crash="minority with the leader") == []
 
 
 @pytest.mark.parametrize(("promised", "violated"), [(9, []), (1, ["left_behind"])])
@@ -272,7 +272,7 @@ def test_a_lock_guarantees_no_holder_where_its_servers_guarantee_no_leader() -> 
 
 
 def test_one_follower_stays_dead_and_another_is_isolated() -> None:
-    liveness = {"heal_at": "3s", "within": "3s", "without": "a follower", "cut_off": "another follower"}
+    liveness = {"heal_at": "3s", "within": "3s", "crash": "a follower", "isolate": "another follower"}
     cluster = at(world(liveness=liveness), 3001)
     leader = cluster.leader() or ""
 
@@ -281,7 +281,7 @@ def test_one_follower_stays_dead_and_another_is_isolated() -> None:
 
 def test_a_cluster_settles_before_its_leader_dies() -> None:
     """At the heal there is none, as all are down."""
-    liveness = {"heal_at": "3s", "settle": "2s", "within": "3s", "without": "leader"}
+    liveness = {"heal_at": "3s", "settle": "2s", "within": "3s", "crash": "leader"}
     cluster = at(world([{"at": "1s", "crash": "all"}], liveness=liveness), 9900)
 
     assert [record.at_ns for record in of(cluster, Crashed)] == [SECOND] * 3 + [5 * SECOND]

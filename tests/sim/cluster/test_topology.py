@@ -37,7 +37,7 @@ def test_every_link_is_as_the_network_says() -> None:
         "latency": {"uniform": ["1ms", "5ms"]},
         "loss": {"burst": {"rate": "1%", "length": 5}},
         "duplicate": "2%",
-        "reorder": {"share": "3%", "by": "7ms"},
+        "reorder": {"probability": "3%", "by": "7ms"},
         "fifo": True,
         "bandwidth": "1MB/s",
     }

@@ -41,7 +41,7 @@ def test_the_documented_example_holds_under_a_pause() -> None:
 
 
 @pytest.mark.parametrize("case", ["library_writes", "pod_name", "with_httpx"])
-def test_one_node_leads_a_calm_run(case: str) -> None:
+def test_one_node_leads_a_run_without_faults(case: str) -> None:
     """A write counts for its caller only, each node has its HOSTNAME, and trio is optional for httpx."""
     result = run(case)
 

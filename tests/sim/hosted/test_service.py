@@ -29,12 +29,12 @@ def test_stale_writes_of_a_service_are_counted_with_their_line() -> None:
 
 def test_declared_writes_that_are_not_confirmed_are_an_outage() -> None:
     """For 10 s no write arrives, though the store is up. The leader writes at least every 0.6 s."""
-    calm, stalled = (
+    plain, stalled = (
         leadersim.run(scenario("PAYING", faults)).metrics
         for faults in ([], [{"at": "20s", "degrade": {"to": "r1", "loss": "99.99%"}, "for": "10s"}])
     )
 
-    assert calm["downtime"] == 0
+    assert plain["downtime"] == 0
     assert stalled["downtime"] == pytest.approx(10, abs=0.7)
     assert stalled["leader_changes"] == 0
 

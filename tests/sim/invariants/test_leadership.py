@@ -23,7 +23,7 @@ from tests.support.invariant_replay import Event, Replay, replay
 
 def effects(*terms: tuple[str, int], fenced: bool) -> list[Event]:
     """Return effects of these nodes and terms that a resource accepted."""
-    return [("effect", "r1", node, term, True, fenced) for node, term in terms]
+    return [("store_write", "r1", node, term, True, fenced) for node, term in terms]
 
 
 STALE, FENCED = (effects(("n1", 2), ("n2", 1), fenced=fenced) for fenced in (False, True))
@@ -199,12 +199,12 @@ def test_property_fires_on(history: str) -> None:
 
 
 IN_ORDER: list[Event] = [
-    ("effect", "r1", "n3", 9, False, True),  # rejected: no damage, and not a term that was accepted
-    ("effect", "r1", "n1", 2, True, True),
-    ("effect", "r1", "n2", 1, False, True),
-    ("effect", "r1", "n1", 2, True, True),
-    ("effect", "r1", "n3", 2, True, True),  # the same term is not a lower one
-    ("effect", "r2", "n2", 1, True, True),  # another resource has its own history
+    ("store_write", "r1", "n3", 9, False, True),  # rejected: no damage, and not a term that was accepted
+    ("store_write", "r1", "n1", 2, True, True),
+    ("store_write", "r1", "n2", 1, False, True),
+    ("store_write", "r1", "n1", 2, True, True),
+    ("store_write", "r1", "n3", 2, True, True),  # the same term is not a lower one
+    ("store_write", "r2", "n2", 1, True, True),  # another resource has its own history
 ]
 LEGAL: dict[str, tuple[type[Invariant], list[Event]]] = {
     "two lead at once in different terms (Raft §5.2 bounds leaders per term only)": (

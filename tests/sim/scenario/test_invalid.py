@@ -80,8 +80,8 @@ def test_bad_expectations(extra: str, expected: str) -> None:
         ("tie_break: random", "x.yaml:6:12: tie_break: found 'random', expected 'fifo' or 'seeded'"),
         ("liveness: {heal_at: 25s, within: 6s}", "x.yaml:6:11: liveness: found heal_at + within = 31s"),
         (
-            "liveness: {heal_at: 9s, within: 6s, without: that node}",
-            "liveness.without: found 'that node', which",
+            "liveness: {heal_at: 9s, within: 6s, crash: that node}",
+            "liveness.crash: found 'that node', which",
         ),
         ("clocks: {drift: {n9: 5ppm}}", "clocks.drift.n9: found 'n9', expected one of the nodes n1..n5"),
         ("clocks: {drift: {n1: 5}}", "x.yaml:6:22: clocks.drift.n1: found 5 without a unit"),

@@ -35,7 +35,7 @@ network:
   latency: {lognormal: {median: 1ms, p99: 8ms}}
   loss: {burst: {rate: 5%, length: 20}}
   duplicate: 1%
-  reorder: {share: 5%, by: {exponential: {mean: 5ms}}}
+  reorder: {probability: 5%, by: {exponential: {mean: 5ms}}}
   fifo: true
   bandwidth: 10Mbit/s
   regions:

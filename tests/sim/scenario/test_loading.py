@@ -188,14 +188,14 @@ def test_network_forms() -> None:
     network = scenario(
         "network:\n"
         "  loss: {burst: {rate: 5%, length: 20}}\n"
-        "  reorder: {share: 5%, by: 3ms}\n"
+        "  reorder: {probability: 5%, by: 3ms}\n"
         "  bandwidth: 10Mbit/s\n"
         "  links: [{from: n1, to: [n2, n3], latency: 50ms, loss: 1%}]\n"
     ).network
 
     assert network.loss == Loss(0.05, 20.0)
     assert network.reorder is not None
-    assert (network.reorder.share, network.reorder.by) == (0.05, Constant(3 * MS))
+    assert (network.reorder.probability, network.reorder.by) == (0.05, Constant(3 * MS))
     assert network.bytes_per_second == 1_250_000
     assert (str(network.links[0].source), str(network.links[0].target)) == ("n1", "n2, n3")
     assert (network.links[0].latency, network.links[0].loss) == (Constant(50 * MS), Loss(0.01, 1.0))

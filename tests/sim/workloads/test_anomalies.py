@@ -33,8 +33,8 @@ def database(fenced: bool) -> Bench:
 def test_update_that_was_not_read_is_overwritten(fenced: bool) -> None:
     """n1 reads version 0, n2 writes versions 1 and 2 under term 2, n1 replaces them with its version."""
     bench = database(fenced)
-    assert bench.inquire(10, "n1", 1, 5, update(1)).result == (0, None, False)
-    assert bench.inquire(20, "n2", 2, 5, update(2)).accepted
+    assert bench.read(10, "n1", 1, 5, update(1)).result == (0, None, False)
+    assert bench.read(20, "n2", 2, 5, update(2)).accepted
     bench.effect(30, "n2", 2, 5, "a", 0, update(2))
     bench.effect(40, "n2", 2, 5, "b", 1, update(3))
     late = bench.effect(50, "n1", 1, 5, "c", 0, update(1))
@@ -80,7 +80,7 @@ def test_duplicate_request_is_executed_once() -> None:
     assert bench.effect(10, "n1", 1, 5, "a", 0, update(1), number=7).result == 0
     assert bench.effect(20, "n1", 1, 5, "a", 0, update(1), number=7).result is None
 
-    assert bench.inquire(30, "n2", 2, 5, update(1)).result == (1, "a", True)
+    assert bench.read(30, "n2", 2, 5, update(1)).result == (1, "a", True)
     assert set(bench.anomalies().values()) == {0}
 
 
@@ -97,7 +97,7 @@ def test_job_that_two_leaders_start_runs_twice(fenced: bool) -> None:
     """n2 asks for the last job before n1 starts it."""
     bench = executor(fenced)
     bench.effect(1000, "n1", 1, 1)
-    assert bench.inquire(1500, "n2", 2, "last job").result == 1
+    assert bench.read(1500, "n2", 2, "last job").result == 1
     bench.effect(2000, "n2", 2, 2)
     bench.effect(2050, "n1", 1, 2)
 
@@ -169,7 +169,7 @@ def test_one_after_the_other_in_the_critical_section() -> None:
 
 def test_time_to_hand_over_is_from_the_loss_to_the_next_entry() -> None:
     """A lock that stays free beyond the limit also counts as a missed notification."""
-    bench = Bench("distributed-lock", False, told_within="2s")
+    bench = Bench("distributed-lock", False, notification_timeout="2s")
     trace = bench.cluster.trace
     bench.effect(10, "n1", 1, "enter", 1)
     bench.effect(20, "n1", 1, "leave", 1, 0)
@@ -179,7 +179,7 @@ def test_time_to_hand_over_is_from_the_loss_to_the_next_entry() -> None:
     found = bench.anomalies(3000)
 
     assert found["hand_over.max"] == 500 * MS
-    assert found["waiters_never_told"] == 1
+    assert found["missed_notifications"] == 1
 
 
 # Configuration updates ---------------------------------------------------------------------------
@@ -190,7 +190,7 @@ def test_two_configurations_with_one_number(fenced: bool) -> None:
     """n2 learns that number 1 is the newest, and n1 publishes number 2 after it."""
     bench = Bench("config-updates", fenced)
     bench.effect(10, "n1", 1, 1)
-    assert bench.inquire(20, "n2", 2, "newest").result == (1, "n1", 1)
+    assert bench.read(20, "n2", 2, "newest").result == (1, "n1", 1)
     bench.effect(30, "n2", 2, 2)
     bench.effect(40, "n1", 1, 2)
 
@@ -239,7 +239,7 @@ def test_request_over_the_limit_is_counted(fenced: bool) -> None:
     """n2 learns of one request, admits one more, and then n1 has admitted one that is on its way."""
     bench = limiter(fenced)
     bench.effect(10, "n1", 1, WINDOW)
-    assert bench.inquire(20, "n2", 2, WINDOW - 1).result == ((WINDOW, 1),)
+    assert bench.read(20, "n2", 2, WINDOW - 1).result == ((WINDOW, 1),)
     bench.effect(30, "n2", 2, WINDOW)
     bench.effect(40, "n1", 1, WINDOW)
     bench.effect(50, "n2", 2, WINDOW + 1)
@@ -266,7 +266,7 @@ def test_repeated_request_is_served_once() -> None:
     for time in (10, 20, 30):
         bench.effect(time, "n1", 1, WINDOW, number=7)
 
-    assert bench.inquire(40, "n2", 2, WINDOW).result == ((WINDOW, 1),)
+    assert bench.read(40, "n2", 2, WINDOW).result == ((WINDOW, 1),)
     assert bench.anomalies()["admitted_over_limit"] == 0
 
 

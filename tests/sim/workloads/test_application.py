@@ -17,7 +17,7 @@ from sim.rng.distributions import Uniform
 from sim.run import build
 from sim.trace.records import Led
 from sim.workloads.application import Application, Applications, Calls, TimerQueue
-from sim.workloads.resource import Effect, EffectReply, Inquiry
+from sim.workloads.resource import StoreRead, StoreReply, StoreWrite
 from tests.support.faults import at, of, scenario, world
 
 
@@ -138,7 +138,7 @@ class Caller:
         self.cluster.network.routes["n1"]["r1"] = lambda m: self.sent.append((self.cluster.now // MS, m))
         self.calls = Calls(self.node, 300 * MS)
         self.node.leading_term = self.node.token = 7
-        self.replies: list[EffectReply] = []
+        self.replies: list[StoreReply] = []
 
 
 def test_call_is_repeated_until_it_is_answered() -> None:
@@ -148,11 +148,11 @@ def test_call_is_repeated_until_it_is_answered() -> None:
     at(caller.cluster, 750)
     number = caller.sent[0][1].number
     for _ in range(2):
-        caller.calls.on_reply("r1", EffectReply(number, True, "done"))
+        caller.calls.on_reply("r1", StoreReply(number, True, "done"))
     at(caller.cluster, 2000)
 
-    assert caller.sent == [(time, Effect(7, number, ("do",))) for time in (100, 400, 700)]
-    assert caller.replies == [EffectReply(number, True, "done")]
+    assert caller.sent == [(time, StoreWrite(7, number, ("do",))) for time in (100, 400, 700)]
+    assert caller.replies == [StoreReply(number, True, "done")]
 
 
 @pytest.mark.parametrize("belief", [None, 8])
@@ -164,14 +164,14 @@ def test_call_is_not_repeated_when_its_term_is_over(belief: int | None) -> None:
     caller.node.leading_term = caller.node.token = belief
     at(caller.cluster, 2000)
 
-    assert [(time, type(message)) for time, message in caller.sent] == [(100, Inquiry)]
+    assert [(time, type(message)) for time, message in caller.sent] == [(100, StoreRead)]
 
 
 def test_call_that_is_dropped_is_not_repeated_and_its_answer_is_ignored() -> None:
     caller = Caller()
     caller.calls.write(7, (), caller.replies.append)
     caller.calls.cancel_all()
-    caller.calls.on_reply("r1", EffectReply(caller.sent[0][1].number, True))
+    caller.calls.on_reply("r1", StoreReply(caller.sent[0][1].number, True))
     at(caller.cluster, 2000)
 
     assert (len(caller.sent), caller.replies) == (1, [])
@@ -199,16 +199,16 @@ def test_resource_sees_the_token_and_records_the_term() -> None:
         protocol={"name": "redlock", "ttl": "2s"}, workload={"name": "external-store", "rate": "10/s"}
     )
     seen: list[int] = []
-    cluster.trace.listen("effect", lambda resource, node, term, *rest: seen.append(term))
+    cluster.trace.listen("store_write", lambda resource, node, term, *rest: seen.append(term))
     tokens: list[int] = []
     handlers = cluster.nodes["r1"].handlers
-    inner = handlers[Effect]
+    inner = handlers[StoreWrite]
 
-    def spy(source: str, effect: Effect) -> None:
+    def spy(source: str, effect: StoreWrite) -> None:
         tokens.append(effect.term)
         inner(source, effect)
 
-    handlers[Effect] = spy
+    handlers[StoreWrite] = spy
     at(cluster, 2000)
 
     assert set(seen) == {1}

@@ -11,7 +11,7 @@ from protocols.api import MS
 from sim.cluster.cluster import Cluster
 from sim.trace.records import Led, Violated, WriteJudged
 from sim.workloads.external_store import Parameters, check
-from sim.workloads.resource import Effect, EffectReply
+from sim.workloads.resource import StoreReply, StoreWrite
 from tests.support.faults import at, of, world
 from tests.support.workload_bench import Bench
 
@@ -35,7 +35,7 @@ def test_write_is_stale_from_the_successors_first_read_on() -> None:
     """The new leader acts on what it has read; it would miss a later write by the old one."""
     bench = Bench("external-store", False)
     bench.effect(10, "n1", 1)
-    bench.inquire(20, "n2", 2)
+    bench.read(20, "n2", 2)
     bench.effect(30, "n1", 1)
 
     assert [record.property for record in of(bench.cluster, Violated)] == ["stale_write"]
@@ -48,10 +48,10 @@ def test_fenced_store_rejects_a_stale_write_and_says_so() -> None:
     answers = [bench.effect(time, "n1", term) for time, term in ((10, 1), (20, 2), (30, 1), (40, 2))]
 
     assert answers == [
-        EffectReply(1, True),
-        EffectReply(2, True),
-        EffectReply(3, False),
-        EffectReply(4, True),
+        StoreReply(1, True),
+        StoreReply(2, True),
+        StoreReply(3, False),
+        StoreReply(4, True),
     ]
     assert bench.judged == [(1, True), (2, True), (1, False), (2, True)]
     assert of(bench.cluster, Violated) == []
@@ -63,7 +63,7 @@ def test_fence_waits_for_the_disk_before_a_write_takes_effect() -> None:
     """A write under a new term takes effect when the term is durable, later ones in their order."""
     bench = Bench("external-store", True, fsync="20ms")
     for time, term in ((10, 5), (15, 5), (20, 4)):
-        bench.send(time, "n1", Effect, term)
+        bench.send(time, "n1", StoreWrite, term)
 
     assert at(bench.cluster, 29).writes_accepted == 0
     at(bench.cluster, 31)
@@ -84,8 +84,8 @@ def test_store_that_crashes_before_its_fsync_loses_write_and_term_together() -> 
     saving = {"event": "saving", "record": "admitted"}
     crash = {"when": saving, "crash": "that node", "restart_after": "10ms"}
     bench = Bench("external-store", True, crash, fsync="20ms")
-    bench.send(10, "n1", Effect, 5)
-    bench.send(50, "n1", Effect, 4)
+    bench.send(10, "n1", StoreWrite, 5)
+    bench.send(50, "n1", StoreWrite, 4)
     at(bench.cluster, 100)
 
     assert bench.judged == [(4, True)]
@@ -99,7 +99,7 @@ def effects(cluster: Cluster) -> list[tuple[int, str, int]]:
     """Collect (time in ms, node, term) of all that the store judges from now on."""
     found: list[tuple[int, str, int]] = []
     cluster.trace.listen(
-        "effect", lambda store, node, term, *rest: found.append((cluster.now // MS, node, term))
+        "store_write", lambda store, node, term, *rest: found.append((cluster.now // MS, node, term))
     )
     return found
 

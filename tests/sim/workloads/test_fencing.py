@@ -16,7 +16,7 @@ from sim.run import simulate
 from sim.trace.records import Followed, Led, WriteJudged
 from sim.workloads.application import Application
 from sim.workloads.fencing import Admitted, Claim, OwnerQuery, OwnerReply
-from sim.workloads.resource import Effect
+from sim.workloads.resource import StoreWrite
 from tests.support.faults import at, of, scenario, world
 
 FENCED = {"name": "external-store", "rate": "10/s", "fenced": True}
@@ -145,7 +145,7 @@ def test_subscribers_are_fenced_by_the_generation_of_the_registry() -> None:
     subscriber: Any = cluster.nodes["c1"].disk.image
     assert (registry.admitted.generation, subscriber.admitted.token) == (2, 2)
 
-    cluster.nodes["c1"].handlers[Effect](old.node, Effect(1, 99, (1, old.node, 1), claim=1))
+    cluster.nodes["c1"].handlers[StoreWrite](old.node, StoreWrite(1, 99, (1, old.node, 1), claim=1))
     refused = of(at(cluster, 6501), WriteJudged)[-1]
     assert (refused.resource, refused.node, refused.accepted) == ("c1", old.node, False)
     assert new.node != old.node

@@ -5,7 +5,7 @@ description: Figure 8 with messages lost, delayed and heavily reordered, and wit
 duration: 22s
 protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 # Two thirds of the messages may be held back for up to 2.2 s.
-network: {latency: {uniform: [0ms, 26ms]}, loss: 10%, reorder: {share: 20%, by: {uniform: [200ms, 2200ms]}}}
+network: {latency: {uniform: [0ms, 26ms]}, loss: 10%, reorder: {probability: 20%, by: {uniform: [200ms, 2200ms]}}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
-name: chaos-then-calm
+name: recovery-after-random-faults
 description: Random crashes, pauses, partitions and disk stalls for 15 s. Then all faults are healed and the cluster must recover.
 duration: 25s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, snapshot_entries: 100}
