@@ -46,10 +46,10 @@ etcd-cluster:
     - One AppendEntries is in flight for each follower, instead of up to 512. A membership change takes effect
       when it is appended, and not when it is applied.
   presets:
-    etcd-3.4: &etcd-3-4
+    etcd-3.4:
       compared_with: [real processes, real code]
       agreement: Median failover times are within 14 % of etcd 3.4.23, when its leader is killed, paused or stopped.
-    etcd-3.5 etcd-3.6: &etcd-3-5
+    etcd-3.5 etcd-3.6:
       compared_with: [real code]
       agreement: etcd's Raft library was run with these settings. No server of this release was measured.
 
@@ -147,33 +147,24 @@ nomad-cluster vault-cluster:
 raft:
   compared_with: [a paper, real processes]
   agreement: It reproduces the election times in Figure 16 of the Raft paper to within 5 %, with fitted disk
-    latencies. Real systems were compared only with its presets.
+    latencies. Of the real programs, only PySyncObj was compared with it, by its preset.
   deviations:
     - Servers exchange datagrams, as in the paper. The real programs use TCP, and lose their leader more often under
-      heavy packet loss. The presets also have the deviations of `etcd-cluster` and `hashicorp-raft`.
+      heavy packet loss. For etcd, use `etcd-cluster`; for the Go library, `hashicorp-raft`.
     - PySyncObj polls its timers, and its preset only adds the mean delay. If the range of election timeouts has
       only a few polls, the failover time can be off by a factor of two.
   presets:
-    etcd-3.4: *etcd-3-4
-    etcd-3.5 etcd-3.6: *etcd-3-5
-    hashicorp-raft-1.7:
-      compared_with: [real code]
-      agreement: These are the default settings of hashicorp-raft, which was compared with the library.
     pysyncobj-0.3:
       compared_with: [real processes]
       agreement: The median failover time after a kill is within 7 % of PySyncObj 0.3.17.
 
 zookeeper-ensemble:
   compared_with: [real processes]
-  agreement: Median failover times are within 2 % of ZooKeeper 3.8.0, when its leader is killed or paused. Network
-    partitions were not measured.
+  agreement: Median failover times are within 2 % of ZooKeeper 3.8.0, when its leader is killed or paused. The time that a
+    server takes to change its role was fitted to other trials. Network partitions were not measured.
   deviations:
     - A server has one thread, so a stalled disk also delays its pings.
     - There are no observers, no reconfiguration and no local sessions.
-  presets:
-    zookeeper-3.8:
-      compared_with: [real processes]
-      agreement: These are the settings that were measured.
 
 zookeeper-election:
   compared_with: [real processes]
@@ -184,16 +175,11 @@ zookeeper-election:
     - A disconnected client waits until a server tells it that its session has expired. Curator, and ZooKeeper's
       client since 3.9.3, give the session up by themselves.
   presets:
-    zookeeper-3.8:
-      compared_with: [real processes]
-      agreement: These are the server settings that were measured.
     curator-5: *read
 
 zk-create-watch zk-naive-create:
   agreement: These recipes run on the server model of zookeeper-election, but were not measured themselves.
   deviations: [*zookeeper-servers]
-  presets:
-    zookeeper-3.8: *read
 
 database-row:
   compared_with: [real processes]
@@ -203,10 +189,6 @@ database-row:
     - Replication uses datagrams instead of TCP, which overstates the effect of packet loss. The standby promotes
       itself.
     - Requests time out after `request_timeout`, whereas libpq has no timeout. Stopping the database kills it.
-  presets:
-    postgres-row:
-      compared_with: [real processes]
-      agreement: These are the settings that were measured.
 
 redis-sentinel:
   compared_with: [real processes]

@@ -177,6 +177,13 @@ def _entry_points() -> dict[str, str]:
     return {point.name: point.value for point in entry_points(group=GROUP)}
 
 
+def of_product(product: str) -> tuple[str, ...]:
+    """Return the built-in protocols that model a product, such as "etcd" or "consul"."""
+    if product in AMBIGUOUS:
+        return AMBIGUOUS[product]
+    return tuple(name for name in BUILT_IN if name.partition("-")[0] == product)
+
+
 def no_model(name: str) -> str:
     """Return a line that says that there is no model of the product of this name, or an empty string."""
     words = re.findall("[a-z]+", name.lower())

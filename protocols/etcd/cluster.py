@@ -7,13 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Any
 
-from protocols.api import MS, SECOND, Preset, parameter
+from protocols.api import MS, SECOND, Preset, Setting, parameter
 from protocols.etcd.streams import StreamingRaft
 from protocols.lease.base import seconds
 from protocols.raft import product_spec
-from protocols.raft.parameters import ETCD_3_5, ETCD_RELEASES, RaftParameters, check_features, inherited
+from protocols.raft.parameters import RaftParameters, check_features, inherited
 
 HEARTBEATS_MIN = 5
 """The fewest heartbeat intervals in an election timeout."""
@@ -51,17 +50,23 @@ class ClusterParameters:
     @property
     def raft(self) -> RaftParameters:
         """The settings of Raft that etcd derives from these."""
-        derived: dict[str, Any] = {
-            "nodes": self.nodes,
-            "tick": self.heartbeat_interval,
-            "election_ticks": election_ticks(self.heartbeat_interval, self.election_timeout),
-            "pre_vote": self.pre_vote,
-            "snapshot_entries": self.snapshot_count,
-            "membership": self.membership,
-            "voters": self.voters,
-            "learners": self.learners,
-        }
-        return RaftParameters(**ETCD_3_5.values() | derived)
+        return RaftParameters(
+            nodes=self.nodes,
+            tick=self.heartbeat_interval,
+            election_ticks=election_ticks(self.heartbeat_interval, self.election_timeout),
+            heartbeat_ticks=1,  # bootstrap.go, raft.Config: HeartbeatTick
+            pre_vote=self.pre_vote,
+            check_quorum=True,  # bootstrap.go, raft.Config: not configurable
+            voter_stickiness=True,  # raft.go, Step: comes with CheckQuorum (inLease)
+            reads="read_index",  # bootstrap.go, raft.Config: ReadOnlySafe
+            leadership_transfer=True,  # server.go, MoveLeader
+            on_stop="transfer_to_active",  # server.go, TryTransferLeadershipOnShutdown
+            announce_commits=True,  # raft.go: bcastAppend after maybeCommit
+            snapshot_entries=self.snapshot_count,
+            membership=self.membership,
+            voters=self.voters,
+            learners=self.learners,
+        )
 
     @property
     def longest_timer(self) -> int:
@@ -104,14 +109,18 @@ def _check(parameters: ClusterParameters) -> Iterator[str]:
     yield from check_features(parameters.raft)
 
 
-def _release(preset: Preset) -> Preset:
+def _release(version: str, summary: str, pre_vote: bool, snapshot_count: int) -> Preset:
     """Return the settings in which the releases differ."""
     settings = {
-        "pre_vote": preset.settings["pre_vote"],
-        "snapshot_count": preset.settings["snapshot_entries"],
+        "pre_vote": Setting(pre_vote, f"server/embed/config.go of release {version}: PreVote"),
+        "snapshot_count": Setting(snapshot_count, f"server.go of release {version}: DefaultSnapshotCount"),
     }
-    return Preset(preset.name, preset.summary, settings)
+    return Preset(f"etcd-{version}", f"etcd {version}: {summary}", settings)
 
+
+ETCD_3_4 = _release("3.4", "without pre-vote", pre_vote=False, snapshot_count=100_000)
+ETCD_3_5 = _release("3.5", "with pre-vote; the default", pre_vote=True, snapshot_count=100_000)
+ETCD_3_6 = _release("3.6", "as 3.5, with more frequent snapshots", pre_vote=True, snapshot_count=10_000)
 
 SPEC = product_spec(
     "etcd-cluster",
@@ -119,6 +128,6 @@ SPEC = product_spec(
     ClusterParameters,
     _check,
     lambda parameters: timer_notices(parameters.heartbeat_interval, parameters.election_timeout),
-    tuple(map(_release, ETCD_RELEASES)),
+    (ETCD_3_4, ETCD_3_5, ETCD_3_6),
     StreamingRaft,
 )

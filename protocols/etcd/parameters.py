@@ -1,18 +1,27 @@
-"""The parameters of etcd's members and clients, and presets for etcd releases."""
+"""The parameters of etcd's members and clients, and presets for etcd releases.
+
+Sources of the clients' defaults: `client/v3/concurrency/session.go` (defaultSessionTTL), `client/v3/client.go`
+(dialSetupOpts), grpc-go's `defaultClientKeepaliveTimeout`, and etcdctl's `--command-timeout`.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
 from protocols.api import MS, SECOND, Assumptions, Preset, Setting, parameter
-from protocols.etcd.cluster import ClusterParameters, check_timers, election_ticks, timer_notices
-from protocols.lease.base import check_rate_bound, one_of, seconds, shortened
-from protocols.raft.parameters import (
+from protocols.etcd.cluster import (
     ETCD_3_4,
     ETCD_3_5,
     ETCD_3_6,
+    ClusterParameters,
+    check_timers,
+    election_ticks,
+    timer_notices,
+)
+from protocols.lease.base import check_rate_bound, one_of, seconds, shortened
+from protocols.raft.parameters import (
     NO_RANGE,
     RaftParameters,
     check_features,
@@ -38,7 +47,7 @@ class EtcdParameters(RaftParameters):
 
     nodes: int = parameter(3, "count", "Number of contenders, which are etcd clients.", minimum=1)
     servers: int = parameter(3, "count", "Number of members of the etcd cluster.", minimum=1)
-    # Members, with the defaults of etcd 3.5. The preset of that name gives their sources.
+    # Members, with the defaults of etcd 3.5. `ClusterParameters.raft` gives their sources.
     heartbeat_interval: int = inherited("heartbeat_interval", of=ClusterParameters)
     election_timeout: int = inherited("election_timeout", of=ClusterParameters)  # type: ignore[assignment]
     # etcd derives Raft's other timers from these two. As class variables they are no longer settings.
@@ -253,26 +262,18 @@ def notices(parameters: EtcdParameters) -> Iterator[str]:
         yield "clientv3 may end a session later than etcd does, so two clients can lead at the same time"
 
 
-_CLIENT = {
-    "ttl": Setting(60 * SECOND, "etcd client/v3/concurrency/session.go: defaultSessionTTL 60"),
-    "recheck_key": Setting(
-        False, "etcd client/v3/concurrency/election.go: Campaign does not recheck its key"
-    ),
-    "deadline": Setting("reply", "etcd client/v3/lease.go, recvKeepAlive"),
-    "request_timeout": Setting(5 * SECOND, "etcdctl: --command-timeout 5s"),
-    "keep_alive_time": Setting(0, "etcd client/v3/client.go, dialSetupOpts: DialKeepAliveTime is 0"),
-    "keep_alive_timeout": Setting(20 * SECOND, "grpc-go internal/transport: defaultClientKeepaliveTimeout"),
-    "lease_checkpoint_interval": Setting(0, "etcd: --experimental-enable-lease-checkpoint false"),
-}
 _UNSURE = Setting(False, "etcd 15247, fixed in 3.4.28, after the measured releases")
 _SURE = Setting(True, "etcd 15247, fixed in 3.5.10 (PR 16822)")
 
 
-def _release(preset: Preset, ensure_leadership: Setting) -> Preset:
-    """Return a preset of Raft with the settings of the clients, and without the derived timers."""
-    names = {declared.name for declared in fields(EtcdParameters)}
-    members = {name: setting for name, setting in preset.settings.items() if name in names}
-    return Preset(preset.name, preset.summary, {**members, **_CLIENT, "ensure_leadership": ensure_leadership})
+def _release(cluster: Preset, ensure_leadership: Setting) -> Preset:
+    """Return a preset of `etcd-cluster` for a cluster that grants leases."""
+    settings = {
+        "pre_vote": cluster.settings["pre_vote"],
+        "snapshot_entries": cluster.settings["snapshot_count"],
+        "ensure_leadership": ensure_leadership,
+    }
+    return Preset(cluster.name, cluster.summary, settings)
 
 
 PRESETS = (_release(ETCD_3_4, _UNSURE), _release(ETCD_3_5, _SURE), _release(ETCD_3_6, _SURE))

@@ -21,9 +21,7 @@ from protocols.api import (
     Handler,
     Host,
     NodeId,
-    Preset,
     ProtocolSpec,
-    Setting,
     message,
     parameter,
     record,
@@ -646,19 +644,6 @@ class RowContender(TcpContender):
         return self.host.wall() if self.parameters.time == "client" else None
 
 
-_MEASURED = "measured failovers with 3 contenders on PostgreSQL (experiment pg in failover.csv)"
-
-POSTGRES_ROW = Preset(
-    "postgres-row",
-    "The settings of the row lease that was measured on PostgreSQL",
-    {
-        "nodes": Setting(3, _MEASURED),
-        "ttl": Setting(3 * SECOND, _MEASURED),
-        "renew_interval": Setting(SECOND, _MEASURED),
-        "poll_interval": Setting(250 * MS, _MEASURED),
-    },
-)
-
 SPEC = ProtocolSpec(
     name="database-row",
     summary="A lease in a database row (UPDATE ... WHERE expires_at < now), with a fencing token",
@@ -667,7 +652,6 @@ SPEC = ProtocolSpec(
     check=check,
     assume=assume,
     exclusive_leadership=True,
-    presets=(POSTGRES_ROW,),
     conditions=conditions,
     notices=notices,
     loss_notice=loss_notice,

@@ -14,7 +14,7 @@ from typing import Any
 from protocols.api import Group, Host, Preset, ProtocolSpec, Role
 from protocols.client_sessions import KeyValue, StateMachine, with_sessions
 from protocols.raft.log import RaftStorage
-from protocols.raft.parameters import PRESETS, RaftParameters, check, conditions, never_promoted
+from protocols.raft.parameters import PYSYNCOBJ_0_3, RaftParameters, check, conditions, never_promoted
 from protocols.raft.server import Raft
 from protocols.raft.service import Member, NoService, Service
 
@@ -59,7 +59,7 @@ def make_spec(
         roles=(server_role(machine, service, process=process),),
         check=check,
         term_name="term",
-        presets=PRESETS,
+        presets=(PYSYNCOBJ_0_3,),
         # Each of these switches imitates a product, whereas the paper's algorithm has no TCP to miss.
         loss_notice=lambda raft: WITHOUT_TCP if raft.tick or raft.polled_contact or raft.idle_timeout else "",
         guarantees=("term_origin", "answer_origin", "needless_truncation", "durable_acknowledgement"),

@@ -14,7 +14,7 @@ from typing import Any
 from protocols.api import MS, SECOND, ProtocolSpec, parameter
 from protocols.lease.base import seconds
 from protocols.raft import product_spec
-from protocols.raft.parameters import HASHICORP_1_7, RaftParameters, inherited
+from protocols.raft.parameters import RaftParameters, inherited
 
 TIMEOUT_MIN = 5 * MS
 MULTIPLIER_MAX = 10
@@ -60,16 +60,23 @@ class LibraryParameters:
     @property
     def raft(self) -> RaftParameters:
         """The settings of the model that behave like these."""
-        derived: dict[str, Any] = {
-            "nodes": self.nodes,
-            "election_timeout": (self.heartbeat_timeout, 2 * self.heartbeat_timeout),
-            "candidate_timeout": (self.election_timeout, 2 * self.election_timeout),
-            "heartbeat_interval": 3 * self.commit_timeout // 2,
-            "async_heartbeat_interval": self.heartbeat_timeout // 10,
-            "leader_lease_timeout": self.leader_lease_timeout,
-            "pre_vote": self.pre_vote,
-        }
-        return RaftParameters(**HASHICORP_1_7.values() | derived)
+        return RaftParameters(
+            nodes=self.nodes,
+            # util.go, randomTimeout: each timer is drawn from one to two times its setting.
+            election_timeout=(self.heartbeat_timeout, 2 * self.heartbeat_timeout),
+            candidate_timeout=(self.election_timeout, 2 * self.election_timeout),
+            heartbeat_interval=3 * self.commit_timeout // 2,  # replication.go, replicate: the mean
+            async_heartbeat_interval=self.heartbeat_timeout // 10,  # replication.go, heartbeat
+            polled_contact=True,  # raft.go, runFollower: LastContact is read when the timer fires
+            pre_vote=self.pre_vote,
+            check_quorum=True,  # raft.go, checkLeaderLease
+            leader_lease_timeout=self.leader_lease_timeout,
+            voter_stickiness=True,  # raft.go, requestVote: refused while a leader is known
+            leadership_transfer=True,  # api.go, LeadershipTransfer
+            on_stop="exit",  # api.go: Shutdown does not transfer the leadership
+            max_entries_per_message=64,  # config.go: MaxAppendEntries
+            snapshot_entries=8192,  # config.go: SnapshotThreshold
+        )
 
     @property
     def longest_timer(self) -> int:

@@ -14,8 +14,6 @@ from protocols.lease.base import EmptyStorage
 from protocols.zookeeper.history import ZooKeeperStorage
 from protocols.zookeeper.parameters import (
     CURATOR,
-    ENSEMBLE_PRESETS,
-    PRESETS,
     ZabParameters,
     ZooKeeperParameters,
     check,
@@ -38,7 +36,6 @@ ENSEMBLE = ProtocolSpec(
     roles=(Role("contender", "n", lambda parameters: parameters.nodes, _ENSEMBLE_SERVER, ZooKeeperStorage),),
     check=check_ensemble,
     quorum="to_serve",
-    presets=ENSEMBLE_PRESETS,
     guarantees=("primary_order", "step_down"),
     conditions=lambda parameters: ensemble_conditions(parameters, parameters.nodes),
 )
@@ -56,7 +53,6 @@ def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> 
         ),
         check=check,
         term_name="czxid",
-        presets=PRESETS,
         guarantees=("primary_order", "ephemeral_lifetime", "session_lifetime"),
         conditions=conditions,
         notices=notices,
@@ -69,7 +65,7 @@ SPEC = replace(
         "Leader election among ZooKeeper clients, using ephemeral sequential znodes",
         Contender,
     ),
-    presets=(*PRESETS, CURATOR),
+    presets=(CURATOR,),
 )
 
 

@@ -1,4 +1,10 @@
-"""The settings of a ZooKeeper ensemble and its clients, and the values that ZooKeeper 3.8 ships with."""
+"""The settings of a ZooKeeper ensemble and its clients.
+
+The defaults are those that were compared with ZooKeeper 3.8. Their sources: `conf/zoo_sample.cfg` (tickTime,
+initLimit and syncLimit), `FastLeaderElection.java` (finalizeWait and the notification intervals),
+`Learner.java` (LeaderConnector), `ZKDatabase.java` (DEFAULT_COMMIT_LOG_COUNT), `ClientCnxn.java`
+(startConnect) and kazoo's `KazooClient` (timeout). `warm_step` and `cold_step` were fitted to measurements.
+"""
 
 from __future__ import annotations
 
@@ -15,10 +21,10 @@ class EnsembleParameters:
     """The settings of the servers."""
 
     tick_time: int = parameter(
-        3000 * MS,
+        2000 * MS,
         "duration",
         "The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts "
-        "are multiples of it, and sessions expire only at ticks.",
+        "are multiples of it, and sessions expire only at ticks. The default is that of zoo_sample.cfg.",
         minimum=2,
         kind="tick",
     )
@@ -75,13 +81,15 @@ class EnsembleParameters:
         "snapshot (zookeeper.commitLogCount).",
         1,
     )
+    # failover.csv, zk_stop_tick2000: five steps add 25 to 40 ms to finalizeWait.
     warm_step: tuple[int, int] = parameter(
-        (0, 0),
+        (2 * MS, 8 * MS),
         "duration_range",
         "Processing time of each step of a role change (such as proposing an epoch), drawn from this range.",
     )
+    # failover.csv, zk_tick2000_b: 60 ms more than finalizeWait and one retry.
     cold_step: tuple[int, int] = parameter(
-        (0, 0),
+        (12 * MS, 32 * MS),
         "duration_range",
         "Replaces warm_step the first time that a process becomes the leader, when that code is still cold.",
     )
@@ -253,48 +261,10 @@ def check(parameters: ZooKeeperParameters) -> Iterator[str]:
         yield (f"reconnect_delay: the upper bound ({high} ns) is less than the lower bound ({low} ns)")
 
 
-# ZooKeeper 3.8 -----------------------------------------------------------------------------------
-
-_SERVERS = {
-    "tick_time": Setting(2000 * MS, "conf/zoo_sample.cfg: tickTime=2000"),
-    "init_limit": Setting(10, "conf/zoo_sample.cfg: initLimit=10"),
-    "sync_limit": Setting(5, "conf/zoo_sample.cfg: syncLimit=5"),
-    "finalize_wait": Setting(200 * MS, "FastLeaderElection.java: finalizeWait = 200"),
-    "notification_min": Setting(200 * MS, "FastLeaderElection.java: minNotificationInterval = finalizeWait"),
-    "notification_max": Setting(60_000 * MS, "FastLeaderElection.java: maxNotificationInterval = 60000"),
-    "connect_retry": Setting(100 * MS, "Learner.java: zookeeper.leaderConnectDelayDuringRetryMs = 100"),
-    "connect_tries": Setting(5, "Learner.java: LeaderConnector tries 5 times"),
-    "commit_log": Setting(500, "ZKDatabase.java: DEFAULT_COMMIT_LOG_COUNT = 500"),
-    "warm_step": Setting(
-        (2 * MS, 8 * MS),
-        "measured (failover.csv, zk_stop_tick2000): five steps add 25 to 40 ms to finalizeWait",
-    ),
-    "cold_step": Setting(
-        (12 * MS, 32 * MS),
-        "measured (failover.csv, zk_tick2000_b): 60 ms more than finalizeWait and one retry; a "
-        "server that was restarted has not run its leader's code before",
-    ),
-}
-
-_CLIENTS = {
-    "session_timeout": Setting(10_000 * MS, "kazoo/client.py: KazooClient(timeout=10.0)"),
-    "reconnect_delay": Setting((0, 1000 * MS), "ClientCnxn.java, startConnect: sleeps up to 1000 ms"),
-}
-
-ENSEMBLE_PRESETS = (Preset("zookeeper-3.8", "The sample configuration of ZooKeeper 3.8", _SERVERS),)
-PRESETS = (
-    Preset(
-        "zookeeper-3.8",
-        "The sample configuration of ZooKeeper 3.8, with client defaults",
-        _SERVERS | _CLIENTS,
-    ),
-)
 CURATOR = Preset(
     "curator-5",
-    "Curator's LeaderLatch with its defaults, on the sample configuration of ZooKeeper 3.8",
-    _SERVERS
-    | _CLIENTS
-    | {
+    "Curator's LeaderLatch with its defaults",
+    {
         "recipe": Setting("curator", "LeaderLatch.java"),
         "session_timeout": Setting(60 * SECOND, "CuratorFrameworkFactory.java: DEFAULT_SESSION_TIMEOUT_MS"),
     },

@@ -3,7 +3,7 @@ schema: 2
 name: etcd-cut-off-acknowledges-nothing
 description: etcd's leader is partitioned together with a client that keeps writing to it. No further write is acknowledged.
 duration: 20s
-protocol: {name: raft, preset: etcd-3.4, nodes: 3}
+protocol: {name: etcd-cluster, preset: etcd-3.4, nodes: 3}
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
 workload: {name: database-primary, clients: 1, rate: 20/s, arrival: steady}

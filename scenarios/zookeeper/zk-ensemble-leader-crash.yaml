@@ -3,7 +3,7 @@ schema: 2
 name: zk-ensemble-leader-crash
 description: The ensemble's leader is killed. Followers see the connection reset at once, so tickTime does not matter.
 duration: 40s
-protocol: {name: zookeeper-ensemble, preset: zookeeper-3.8}
+protocol: {name: zookeeper-ensemble}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: database-primary, rate: 20/s}

@@ -3,7 +3,7 @@ schema: 2
 name: zk-ensemble-leader-pause
 description: The ensemble's leader is paused, and followers wait syncLimit ticks. It resumes believing that it leads, but commits nothing.
 duration: 50s
-protocol: {name: zookeeper-ensemble, preset: zookeeper-3.8}
+protocol: {name: zookeeper-ensemble}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: database-primary, rate: 20/s}

@@ -3,7 +3,7 @@ schema: 2
 name: zk-naive-create-crash
 description: An election from tutorials, in which a client leads as soon as it sees the znode deleted. The leader crashes, and both watchers lead.
 duration: 30s
-protocol: {name: zk-naive-create, preset: zookeeper-3.8, session_timeout: 4s}
+protocol: {name: zk-naive-create, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 workload: {name: external-store, rate: 20/s}
 faults:

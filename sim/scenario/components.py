@@ -242,6 +242,10 @@ def _preset(spec: Any, name: Any) -> dict[str, Any]:
     if not isinstance(name, str):
         raise ValueError(f"found {describe(name)}, expected one of {', '.join(presets)}")
     if name not in presets:
+        product = name.partition("-")[0]
+        models = protocols.of_product(product)
+        if models and not spec.name.startswith(product):
+            raise ValueError(f"{spec.name} has no preset '{name}'; use the protocol {' or '.join(models)}")
         raise ValueError(f"unknown preset '{name}'{rename_hint('preset', name) or nearest(name, presets)}")
     return dict(presets[name].values())
 

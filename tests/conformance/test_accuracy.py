@@ -56,7 +56,7 @@ def test_the_claimed_agreement_is_the_one_that_is_tested(library: Library) -> No
         ("etcd-cluster", "Accuracy Compared with real processes and real code."),
         ("redlock -v", "Known deviations - It is the documented algorithm"),
         ("raft -v", "within 7 % of PySyncObj"),
-        ("postgres-row", "Compared with real processes."),
+        ("pysyncobj-0.3", "Compared with real processes."),
     ],
 )
 def test_show_prints_the_accuracy(arguments: str, phrase: str) -> None:

@@ -187,7 +187,7 @@ def row_on_postgres() -> Topology:
     """Return the settings that were measured, on a machine of its own."""
     return world_of(
         "database-row",
-        settings={"preset": "postgres-row"},
+        settings={"nodes": 3, "ttl": "3s", "renew_interval": "1s", "poll_interval": "250ms"},
         network={"latency": "100us"},
         disk={"fsync": "1ms"},
         faults=CRASH,

@@ -32,7 +32,6 @@ def change(recipe: str, contenders: int) -> tuple[int, int]:
         "duration": "25s",
         "protocol": {
             "name": "zookeeper-election",
-            "preset": "zookeeper-3.8",
             "nodes": contenders,
             "recipe": recipe,
         },
@@ -54,7 +53,7 @@ def split_brain(recipe: str, seed: int) -> Any:
         "name": "news",
         "description": "The news of the one who joins is the last thing that the leader hears.",
         "duration": "40s",
-        "protocol": {"name": "zookeeper-election", "preset": "zookeeper-3.8", "recipe": recipe},
+        "protocol": {"name": "zookeeper-election", "recipe": recipe},
         "network": {"latency": "1ms"},
         "faults": [
             {"at": "5s", "crash": "a follower", "restart_after": "19s"},

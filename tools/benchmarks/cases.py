@@ -223,7 +223,7 @@ def services(rounds: int) -> Iterator[Measurement]:
     protocols: dict[str, dict[str, Any]] = {
         "Raft": {"name": "raft", "heartbeat_interval": "100ms", "election_timeout": ["1s", "2s"]},
         "etcd": {"name": "etcd-election", "preset": "etcd-3.5", "servers": 3},
-        "ZooKeeper": {"name": "zookeeper-election", "preset": "zookeeper-3.8", "servers": 3},
+        "ZooKeeper": {"name": "zookeeper-election", "servers": 3},
     }
     network = {"latency": {"uniform": ["1ms", "5ms"]}}
     layouts = {

@@ -70,10 +70,10 @@ SCENARIOS: dict[str, dict[str, Any]] = {
             },
         ],
     },
-    "raft": {
+    "etcd-cluster": {
         **_COMMON,
-        "name": "raft",
-        "protocol": {"name": "raft", "preset": "etcd-3.5", "nodes": 3},
+        "name": "etcd-cluster",
+        "protocol": {"name": "etcd-cluster", "nodes": 3},
         "clocks": {"drift": {"uniform": ["-200ppm", "200ppm"]}},
         "faults": [
             _freezes("3/h", "0.2s", "20s"),

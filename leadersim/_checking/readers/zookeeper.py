@@ -13,7 +13,7 @@ from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail
 from leadersim._checking.readers.draft import Draft, unwritten
 from leadersim._checking.readers.processes import ASSIGNED, KEYED, Entry, Process, basename, in_file
 from protocols.api import MS
-from protocols.zookeeper.parameters import ENSEMBLE_PRESETS, ZooKeeperParameters, check
+from protocols.zookeeper.parameters import ZooKeeperParameters, check
 
 SETTINGS: dict[str, tuple[str, Unit]] = {
     "tick_time": ("tickTime", "ms"),
@@ -22,6 +22,10 @@ SETTINGS: dict[str, tuple[str, Unit]] = {
     "min_session_timeout": ("minSessionTimeout", "ms"),
     "max_session_timeout": ("maxSessionTimeout", "ms"),
 }
+BUILT_IN = {"tick_time": 3000 * MS}
+"""What a server uses if nothing sets it (`ZooKeeperServer.DEFAULT_TICK_TIME`). The limits have no default."""
+SAMPLE = {key: getattr(ZooKeeperParameters(), key) for key in ("tick_time", "init_limit", "sync_limit")}
+"""The values of `zoo_sample.cfg`, which are the model's defaults."""
 IMAGES = {
     r"bitnami\w*/zookeeper": (
         "ZOO_",
@@ -95,7 +99,7 @@ def _of_values(trail: Trail) -> Draft | None:
     if not entries.keys() & {"tick_time", "init_limit", "sync_limit"}:
         return None
     draft = Draft("zookeeper", dotted(trail), node.location, members=replicas(trail))
-    return _read(draft, entries, [UNKNOWN], _PROPERTIES, KEYED, ENSEMBLE_PRESETS[0].values(), is_known=False)
+    return _read(draft, entries, [UNKNOWN], _PROPERTIES, KEYED, SAMPLE, is_known=False)
 
 
 def _of_container(process: Process) -> Draft:
@@ -153,6 +157,7 @@ def _read(
     elsewhere: str = "",
 ) -> Draft:
     draft.program = "ZooKeeper"
+    defaults = BUILT_IN | defaults
     _count(draft, servers)
     for key, (_, unit) in SETTINGS.items():
         entry = entries.get(key)

@@ -62,7 +62,7 @@ class ZooKeeper(System):
         block = super().block()
         if of_service:
             servers = {key: value for key, value in block.items() if "session" not in key}
-            return servers | {"name": "zookeeper-ensemble", "preset": "zookeeper-3.8"}
+            return servers | {"name": "zookeeper-ensemble"}
         return block | {
             "preset": CURATOR.name,
             "nodes": CLIENTS,

@@ -19,7 +19,7 @@ from typing import Any, NoReturn
 from protocols.api import SECOND, Group, Host, NodeId, Process, message
 from protocols.etcd import messages as api
 from protocols.etcd.leases import NOT_PRIMARY, RETRY_INTERVAL
-from protocols.etcd.parameters import PRESETS, EtcdParameters
+from protocols.etcd.parameters import EtcdParameters
 from protocols.etcd.service import EtcdService
 from protocols.etcd.store import EtcdMachine
 from protocols.raft import server_role
@@ -506,5 +506,4 @@ ROLE = server_role(EtcdMachine, Gateway, contend=False)
 
 def serve(host: Host, servers: tuple[str, ...], storage: Any) -> Process:
     """Return a member of a cluster with the default settings of etcd 3.5."""
-    preset = next(preset for preset in PRESETS if preset.name == "etcd-3.5")
-    return ROLE.create(host, Group((), servers), EtcdParameters(**preset.values()), storage)
+    return ROLE.create(host, Group((), servers), EtcdParameters(), storage)

@@ -24,7 +24,7 @@ from protocols.zookeeper.messages import (
     Txn,
     WatchedEvent,
 )
-from protocols.zookeeper.parameters import PRESETS, ZooKeeperParameters
+from protocols.zookeeper.parameters import ZooKeeperParameters
 from protocols.zookeeper.server import QuorumPeer
 from protocols.zookeeper.service import ClientService
 from protocols.zookeeper.tree import Outcome
@@ -237,5 +237,4 @@ class Member(QuorumPeer):
 
 def serve(host: Host, servers: tuple[str, ...], storage: ZooKeeperStorage) -> Member:
     """Return a member of an ensemble with the default settings of ZooKeeper 3.8."""
-    parameters = ZooKeeperParameters(**PRESETS[0].values())
-    return Member(host, Group((), servers), parameters, storage, PortService)
+    return Member(host, Group((), servers), ZooKeeperParameters(), storage, PortService)

@@ -23,7 +23,7 @@ CAPPED = Path(__file__).parents[2] / "data" / "scenarios" / "regressions" / "zk-
 
 
 def zookeeper(**settings: Any) -> dict[str, Any]:
-    return {"name": "zookeeper-election", "preset": "zookeeper-3.8", **settings}
+    return {"name": "zookeeper-election", **settings}
 
 
 def test_a_capped_session_is_reported_and_the_cap_can_be_raised() -> None:

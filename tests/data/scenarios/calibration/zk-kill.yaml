@@ -3,7 +3,7 @@ schema: 2
 name: zk-kill
 description: The leader of a ZooKeeper ensemble is killed; three servers on one machine, as they were measured.
 duration: 150s
-protocol: {name: zookeeper-ensemble, preset: zookeeper-3.8, nodes: 3}
+protocol: {name: zookeeper-ensemble, nodes: 3}
 # Loopback and a local disk.
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}

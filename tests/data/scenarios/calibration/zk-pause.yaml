@@ -3,7 +3,7 @@ schema: 2
 name: zk-pause
 description: Successive leaders of a ZooKeeper ensemble are paused (SIGSTOP). Servers that have led before take over faster.
 duration: 200s
-protocol: {name: zookeeper-ensemble, preset: zookeeper-3.8, nodes: 3}
+protocol: {name: zookeeper-ensemble, nodes: 3}
 # Loopback and a local disk.
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
