@@ -93,7 +93,7 @@ class ConsulCluster(_Protocol):
         """
 
 class ConsulLock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, servers: int | None = None, session_ttl: str | None = None, lock_delay: str | None = None, serf_health: bool | None = None, suspicion_timeout: str | None = None, monitor_retries: int | None = None, monitor_retry_time: str | None = None, lock_wait_time: str | None = None, retry_interval: str | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, preset: Literal['consul-lock', 'vault'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, servers: int | None = None, session_ttl: str | None = None, lock_delay: str | None = None, serf_health: bool | None = None, suspicion_timeout: str | None = None, monitor_retries: int | None = None, monitor_retry_time: str | None = None, retry_interval: str | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, preset: Literal['consul-lock', 'vault'] | None = None) -> None:
         r"""A lock held by a Consul session, as `consul lock` and Vault on Consul storage use it
 
         Args:
@@ -105,7 +105,6 @@ class ConsulLock(_Protocol):
             suspicion_timeout: How long an agent is suspected before it counts as failed: gossip_lan.suspicion_mult seconds, times log10 of the number of agents if there are more than ten.
             monitor_retries: How often the holder repeats a failed query of the lock before it steps down.
             monitor_retry_time: The delay before each of those retries.
-            lock_wait_time: The length of a waiting contender's blocking query. It returns as soon as the lock changes, so this does not delay a failover.
             retry_interval: The delay after a failed attempt to acquire the lock. `consul lock` exits instead, and this is the time until its supervisor starts it again.
             raft_multiplier: performance.raft_multiplier: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. At most 10.
             raft_prevote_disabled: raft_prevote_disabled: elections have no pre-vote, and a failover takes about half as long again. true also simulates releases from before June 2024, which have neither pre-vote nor this setting.
@@ -115,7 +114,7 @@ class ConsulLock(_Protocol):
         """
 
 class DatabaseRow(_Protocol):
-    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_interval: str | None = None, poll_interval: str | None = None, request_timeout: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, clock_error: str | None = None, time: str | None = None, validity_from: str | None = None, method: str | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: str | None = None, promote_after: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, preset: Literal['postgres-row'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_interval: str | None = None, poll_interval: str | None = None, request_timeout: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, clock_error: str | None = None, time: str | None = None, validity_from: str | None = None, method: str | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: str | None = None, promote_after: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
         r"""A lease in a database row (UPDATE ... WHERE expires_at < now), with a fencing token
 
         Args:
@@ -137,7 +136,6 @@ class DatabaseRow(_Protocol):
             hold_for: How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
-            preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class Dynamodb(_Protocol):
@@ -176,47 +174,19 @@ class EtcdCluster(_Protocol):
         """
 
 class EtcdElection(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, max_entries_per_message: int | None = None, snapshot_entries: int | None = None, overlap_own_vote: bool | None = None, announce_commits: bool | None = None, async_heartbeat_interval: str | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, leader_lease_timeout: str | None = None, voter_stickiness: bool | None = None, priorities: str | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, on_stop: str | None = None, idle_timeout: str | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, pipeline: int | None = None, batch_delay: str | None = None, servers: int | None = None, ensure_leadership: bool | None = None, lease_checkpoint_interval: str | None = None, recipe: str | None = None, ttl: str | None = None, recheck_key: bool | None = None, obey_done: bool | None = None, deadline: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, hold_for: str | None = None, observe: bool | None = None, request_timeout: str | None = None, retry_interval: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: str | None = None, recipe: str | None = None, ttl: str | None = None, request_timeout: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""Leader election among etcd clients, using leases (concurrency.Election or Mutex)
 
         Args:
             nodes: Number of contenders, which are etcd clients.
             election_timeout: etcd's --election-timeout: a follower starts an election after a silence of one to two times this. At least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
             heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
-            max_entries_per_message: Maximum number of log entries in one AppendEntries message.
-            snapshot_entries: Take a snapshot and compact the log after this many applied entries. 0 disables snapshots.
-            overlap_own_vote: A candidate sends RequestVote while it is still writing its own vote to disk, which saves one disk write of delay per election.
-            announce_commits: The leader sends a new commit index to its followers immediately, as etcd does, instead of with its next message.
-            async_heartbeat_interval: The leader also sends heartbeats that wait for neither its own disk nor the follower's, at one to two times this interval, as in hashicorp/raft. A slow disk then starts no election. 0 sends none.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
-            check_quorum: The leader steps down if it has not heard from a majority during an election timeout.
-            leader_lease_timeout: The leader steps down if it has not heard from a majority for this long (hashicorp/raft uses 500ms). Requires check_quorum. Must be longer than two heartbeats and at most the minimum election timeout. 0 checks once per election timeout, as etcd does.
-            voter_stickiness: A server ignores vote requests if it has heard from a leader within the minimum election timeout, or with polled_contact, until it has forgotten the leader.
-            priorities: Election priority of each server, such as '3 1 1 0'; the default is 1. Only the order counts: each lower rank waits one minimum election timeout longer. A server with priority 0 never campaigns.
-            reads: How reads are served: log (as a log entry), read_index (after a heartbeat round), lease (locally during the leader's lease; requires voter_stickiness) or unsafe_lease (ReadOnlyLeaseBased of etcd's Raft library, which checks no clock and can be stale; requires check_quorum). The etcd server uses read_index.
-            clock_drift_bound: For reads: lease, the assumed maximum ratio between the rates of two clocks. The lease is shortened by this factor.
-            leadership_transfer: The leader hands leadership to a follower on an admin command, and as on_stop says.
-            on_stop: What a leader does on SIGTERM: transfer (to the follower with the longest log, even if that is down), transfer_to_active (to one that it has heard lately, as in etcd) or exit (at once).
-            idle_timeout: A connection that was idle for this long drops the next vote request and reconnects (PySyncObj uses 3.5s). 0 disables this.
-            membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
-            voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
-            learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
-            pipeline: Maximum number of unacknowledged AppendEntries messages per follower. 1 disables pipelining.
-            batch_delay: The leader collects commands for this long, and then writes and sends them together. 0 disables batching.
             servers: Number of members of the etcd cluster.
-            ensure_leadership: The etcd leader confirms its leadership with a read index before it renews or revokes leases, as etcd does since 3.4.28 and 3.5.10.
             lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
             recipe: The recipe that contenders use: Election.Campaign (election) or Mutex.Lock (mutex).
             ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
-            recheck_key: Make Campaign check that its own key still exists after waiting, as Lock does. etcd's Campaign does not.
-            obey_done: The leader steps down when its session ends (Session.Done). Disabling this is unsafe.
-            deadline: When the client considers its session expired: one TTL after the last keep-alive reply arrived (reply, as in etcd), or after that keep-alive was sent (request). Only request guarantees exclusive leadership.
-            rate_bound: Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). Used only with deadline: request.
-            pause_bound: Longest client pause to tolerate, which is subtracted from the session. Used only with deadline: request.
-            hold_for: How long a contender leads before it resigns. 0 means indefinitely.
-            observe: Contenders also watch who the leader is (Election.Observe).
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
-            retry_interval: Delay before a contender opens a new session after a failed attempt.
             keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
@@ -224,47 +194,18 @@ class EtcdElection(_Protocol):
         """
 
 class EtcdNaiveBlindPut(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, max_entries_per_message: int | None = None, snapshot_entries: int | None = None, overlap_own_vote: bool | None = None, announce_commits: bool | None = None, async_heartbeat_interval: str | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, leader_lease_timeout: str | None = None, voter_stickiness: bool | None = None, priorities: str | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, on_stop: str | None = None, idle_timeout: str | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, pipeline: int | None = None, batch_delay: str | None = None, servers: int | None = None, ensure_leadership: bool | None = None, lease_checkpoint_interval: str | None = None, recipe: str | None = None, ttl: str | None = None, recheck_key: bool | None = None, obey_done: bool | None = None, deadline: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, hold_for: str | None = None, observe: bool | None = None, request_timeout: str | None = None, retry_interval: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: str | None = None, ttl: str | None = None, request_timeout: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""UNSAFE, from tutorials: a node that finds no leader key in etcd puts it unconditionally
 
         Args:
             nodes: Number of contenders, which are etcd clients.
             election_timeout: etcd's --election-timeout: a follower starts an election after a silence of one to two times this. At least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
             heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
-            max_entries_per_message: Maximum number of log entries in one AppendEntries message.
-            snapshot_entries: Take a snapshot and compact the log after this many applied entries. 0 disables snapshots.
-            overlap_own_vote: A candidate sends RequestVote while it is still writing its own vote to disk, which saves one disk write of delay per election.
-            announce_commits: The leader sends a new commit index to its followers immediately, as etcd does, instead of with its next message.
-            async_heartbeat_interval: The leader also sends heartbeats that wait for neither its own disk nor the follower's, at one to two times this interval, as in hashicorp/raft. A slow disk then starts no election. 0 sends none.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
-            check_quorum: The leader steps down if it has not heard from a majority during an election timeout.
-            leader_lease_timeout: The leader steps down if it has not heard from a majority for this long (hashicorp/raft uses 500ms). Requires check_quorum. Must be longer than two heartbeats and at most the minimum election timeout. 0 checks once per election timeout, as etcd does.
-            voter_stickiness: A server ignores vote requests if it has heard from a leader within the minimum election timeout, or with polled_contact, until it has forgotten the leader.
-            priorities: Election priority of each server, such as '3 1 1 0'; the default is 1. Only the order counts: each lower rank waits one minimum election timeout longer. A server with priority 0 never campaigns.
-            reads: How reads are served: log (as a log entry), read_index (after a heartbeat round), lease (locally during the leader's lease; requires voter_stickiness) or unsafe_lease (ReadOnlyLeaseBased of etcd's Raft library, which checks no clock and can be stale; requires check_quorum). The etcd server uses read_index.
-            clock_drift_bound: For reads: lease, the assumed maximum ratio between the rates of two clocks. The lease is shortened by this factor.
-            leadership_transfer: The leader hands leadership to a follower on an admin command, and as on_stop says.
-            on_stop: What a leader does on SIGTERM: transfer (to the follower with the longest log, even if that is down), transfer_to_active (to one that it has heard lately, as in etcd) or exit (at once).
-            idle_timeout: A connection that was idle for this long drops the next vote request and reconnects (PySyncObj uses 3.5s). 0 disables this.
-            membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
-            voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
-            learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
-            pipeline: Maximum number of unacknowledged AppendEntries messages per follower. 1 disables pipelining.
-            batch_delay: The leader collects commands for this long, and then writes and sends them together. 0 disables batching.
             servers: Number of members of the etcd cluster.
-            ensure_leadership: The etcd leader confirms its leadership with a read index before it renews or revokes leases, as etcd does since 3.4.28 and 3.5.10.
             lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
-            recipe: The recipe that contenders use: Election.Campaign (election) or Mutex.Lock (mutex).
             ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
-            recheck_key: Make Campaign check that its own key still exists after waiting, as Lock does. etcd's Campaign does not.
-            obey_done: The leader steps down when its session ends (Session.Done). Disabling this is unsafe.
-            deadline: When the client considers its session expired: one TTL after the last keep-alive reply arrived (reply, as in etcd), or after that keep-alive was sent (request). Only request guarantees exclusive leadership.
-            rate_bound: Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). Used only with deadline: request.
-            pause_bound: Longest client pause to tolerate, which is subtracted from the session. Used only with deadline: request.
-            hold_for: How long a contender leads before it resigns. 0 means indefinitely.
-            observe: Contenders also watch who the leader is (Election.Observe).
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
-            retry_interval: Delay before a contender opens a new session after a failed attempt.
             keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
@@ -272,47 +213,18 @@ class EtcdNaiveBlindPut(_Protocol):
         """
 
 class EtcdNaiveKeyPerNode(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, max_entries_per_message: int | None = None, snapshot_entries: int | None = None, overlap_own_vote: bool | None = None, announce_commits: bool | None = None, async_heartbeat_interval: str | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, leader_lease_timeout: str | None = None, voter_stickiness: bool | None = None, priorities: str | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, on_stop: str | None = None, idle_timeout: str | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, pipeline: int | None = None, batch_delay: str | None = None, servers: int | None = None, ensure_leadership: bool | None = None, lease_checkpoint_interval: str | None = None, recipe: str | None = None, ttl: str | None = None, recheck_key: bool | None = None, obey_done: bool | None = None, deadline: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, hold_for: str | None = None, observe: bool | None = None, request_timeout: str | None = None, retry_interval: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: str | None = None, ttl: str | None = None, request_timeout: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""UNSAFE, from tutorials: each node puts its own key in etcd and leads if the key is new
 
         Args:
             nodes: Number of contenders, which are etcd clients.
             election_timeout: etcd's --election-timeout: a follower starts an election after a silence of one to two times this. At least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
             heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
-            max_entries_per_message: Maximum number of log entries in one AppendEntries message.
-            snapshot_entries: Take a snapshot and compact the log after this many applied entries. 0 disables snapshots.
-            overlap_own_vote: A candidate sends RequestVote while it is still writing its own vote to disk, which saves one disk write of delay per election.
-            announce_commits: The leader sends a new commit index to its followers immediately, as etcd does, instead of with its next message.
-            async_heartbeat_interval: The leader also sends heartbeats that wait for neither its own disk nor the follower's, at one to two times this interval, as in hashicorp/raft. A slow disk then starts no election. 0 sends none.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
-            check_quorum: The leader steps down if it has not heard from a majority during an election timeout.
-            leader_lease_timeout: The leader steps down if it has not heard from a majority for this long (hashicorp/raft uses 500ms). Requires check_quorum. Must be longer than two heartbeats and at most the minimum election timeout. 0 checks once per election timeout, as etcd does.
-            voter_stickiness: A server ignores vote requests if it has heard from a leader within the minimum election timeout, or with polled_contact, until it has forgotten the leader.
-            priorities: Election priority of each server, such as '3 1 1 0'; the default is 1. Only the order counts: each lower rank waits one minimum election timeout longer. A server with priority 0 never campaigns.
-            reads: How reads are served: log (as a log entry), read_index (after a heartbeat round), lease (locally during the leader's lease; requires voter_stickiness) or unsafe_lease (ReadOnlyLeaseBased of etcd's Raft library, which checks no clock and can be stale; requires check_quorum). The etcd server uses read_index.
-            clock_drift_bound: For reads: lease, the assumed maximum ratio between the rates of two clocks. The lease is shortened by this factor.
-            leadership_transfer: The leader hands leadership to a follower on an admin command, and as on_stop says.
-            on_stop: What a leader does on SIGTERM: transfer (to the follower with the longest log, even if that is down), transfer_to_active (to one that it has heard lately, as in etcd) or exit (at once).
-            idle_timeout: A connection that was idle for this long drops the next vote request and reconnects (PySyncObj uses 3.5s). 0 disables this.
-            membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
-            voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
-            learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
-            pipeline: Maximum number of unacknowledged AppendEntries messages per follower. 1 disables pipelining.
-            batch_delay: The leader collects commands for this long, and then writes and sends them together. 0 disables batching.
             servers: Number of members of the etcd cluster.
-            ensure_leadership: The etcd leader confirms its leadership with a read index before it renews or revokes leases, as etcd does since 3.4.28 and 3.5.10.
             lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
-            recipe: The recipe that contenders use: Election.Campaign (election) or Mutex.Lock (mutex).
             ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
-            recheck_key: Make Campaign check that its own key still exists after waiting, as Lock does. etcd's Campaign does not.
-            obey_done: The leader steps down when its session ends (Session.Done). Disabling this is unsafe.
-            deadline: When the client considers its session expired: one TTL after the last keep-alive reply arrived (reply, as in etcd), or after that keep-alive was sent (request). Only request guarantees exclusive leadership.
-            rate_bound: Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). Used only with deadline: request.
-            pause_bound: Longest client pause to tolerate, which is subtracted from the session. Used only with deadline: request.
-            hold_for: How long a contender leads before it resigns. 0 means indefinitely.
-            observe: Contenders also watch who the leader is (Election.Observe).
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
-            retry_interval: Delay before a contender opens a new session after a failed attempt.
             keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
@@ -320,7 +232,7 @@ class EtcdNaiveKeyPerNode(_Protocol):
         """
 
 class HashicorpRaft(_Protocol):
-    def __init__(self, *, nodes: int | None = None, heartbeat_timeout: str | None = None, election_timeout: str | None = None, leader_lease_timeout: str | None = None, commit_timeout: str | None = None, pre_vote: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, heartbeat_timeout: str | None = None, election_timeout: str | None = None, leader_lease_timeout: str | None = None, pre_vote: bool | None = None, unsafe: bool | None = None) -> None:
         r"""The Go library hashicorp/raft 1.7 and later, with the settings of raft.Config
 
         Args:
@@ -328,13 +240,12 @@ class HashicorpRaft(_Protocol):
             heartbeat_timeout: HeartbeatTimeout: a follower starts an election if its last contact with the leader is this old. It checks that at one to two times this interval. Heartbeats are ten times as frequent.
             election_timeout: ElectionTimeout: a candidate tries again after one to two times this. At least heartbeat_timeout.
             leader_lease_timeout: LeaderLeaseTimeout: the leader steps down if it has not heard from a majority for this long. At most heartbeat_timeout.
-            commit_timeout: CommitTimeout: an idle leader sends its commit index after one to two times this.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
 class Kubernetes(_Protocol):
-    def __init__(self, *, nodes: int | None = None, lease_duration: str | None = None, renew_deadline: str | None = None, retry_period: str | None = None, request_timeout: str | None = None, timeout_rule: str | None = None, http2: bool | None = None, release_on_cancel: bool | None = None, hold_for: str | None = None, identities: str | None = None, is_leader: str | None = None, clock: str | None = None, unsafe: bool | None = None, preset: Literal['controller-runtime', 'kube-controller-manager', 'kube-scheduler', 'client-go', 'openshift', 'openshift-single-node'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, lease_duration: str | None = None, renew_deadline: str | None = None, retry_period: str | None = None, request_timeout: str | None = None, timeout_rule: str | None = None, http2: bool | None = None, release_on_cancel: bool | None = None, identities: str | None = None, is_leader: str | None = None, unsafe: bool | None = None, preset: Literal['controller-runtime', 'kube-controller-manager', 'kube-scheduler', 'client-go', 'openshift', 'openshift-single-node'] | None = None) -> None:
         r"""Kubernetes client-go leaderelection: compare-and-swap on a Lease, timed by local clocks
 
         Args:
@@ -346,10 +257,8 @@ class Kubernetes(_Protocol):
             timeout_rule: How the program derives its request timeout: half of renew_deadline but at least 1 s, as Kubernetes' components and controller-runtime do (half-renew-deadline), all of it as OpenShift does (renew-deadline), or not at all, which leaves the API server's limit of 60 s (none).
             http2: Use HTTP/2, which keeps its connection after a request has timed out, until a ping fails. HTTP/1.1 (DISABLE_HTTP2) opens a new one.
             release_on_cancel: Release the Lease when the leader gets SIGTERM or fails to renew (ReleaseOnCancel), so that its successor need not wait for it to expire.
-            hold_for: How long a leader runs before its context is cancelled. 0 means indefinitely.
             identities: Comma-separated fixed identities of the contenders, which must be distinct. If empty, each process start generates a new identity.
             is_leader: How the application decides that it is the leader: between OnStartedLeading and OnStoppedLeading (callbacks), or by calling IsLeader(), which compares identities and ignores expiry (identity).
-            clock: The clock on which contenders measure the lease: monotonic, or wall (unsafe).
             unsafe: Allow parameters that fail the protocol's or workload's checks.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
@@ -461,44 +370,28 @@ class PaxosLease(_Protocol):
         """
 
 class Raft(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[str] | None = None, heartbeat_interval: str | None = None, max_entries_per_message: int | None = None, snapshot_entries: int | None = None, overlap_own_vote: bool | None = None, announce_commits: bool | None = None, candidate_timeout: Sequence[str] | None = None, tick: str | None = None, election_ticks: int | None = None, heartbeat_ticks: int | None = None, polled_contact: bool | None = None, async_heartbeat_interval: str | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, leader_lease_timeout: str | None = None, voter_stickiness: bool | None = None, priorities: str | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, on_stop: str | None = None, idle_timeout: str | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, pipeline: int | None = None, batch_delay: str | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6', 'hashicorp-raft-1.7', 'pysyncobj-0.3'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[str] | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, voter_stickiness: bool | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, preset: Literal['pysyncobj-0.3'] | None = None) -> None:
         r"""Raft: one leader per term, elected by a majority, replicates a log
 
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
-            election_timeout: A follower starts an election if it hears from no leader for this long. The timeout is drawn from this range at each reset. The paper suggests 150-300ms. Cannot be set together with tick.
-            heartbeat_interval: Interval between the leader's heartbeats. Must be shorter than the minimum election_timeout; a third to a tenth of it is typical. Cannot be set together with tick.
-            max_entries_per_message: Maximum number of log entries in one AppendEntries message.
-            snapshot_entries: Take a snapshot and compact the log after this many applied entries. 0 disables snapshots.
-            overlap_own_vote: A candidate sends RequestVote while it is still writing its own vote to disk, which saves one disk write of delay per election.
-            announce_commits: The leader sends a new commit index to its followers immediately, as etcd does, instead of with its next message.
-            candidate_timeout: Range of the time that a candidate waits for votes before it starts another election. 0 uses election_timeout. Cannot be set together with tick.
-            tick: Duration of a tick (etcd's --heartbeat-interval). If set, election_ticks and heartbeat_ticks replace election_timeout and heartbeat_interval. 0 uses continuous timers.
-            election_ticks: The election timeout is drawn from [n, 2n - 1] ticks. Requires tick. Must exceed heartbeat_ticks, and be at least 5 if that is 1. In etcd, n is --election-timeout divided by --heartbeat-interval.
-            heartbeat_ticks: Number of ticks between heartbeats. Requires tick. etcd uses 1.
-            polled_contact: Messages from the leader do not reset the election timer. Instead, the follower checks the time since the last one when the timer fires, and only then forgets the leader, as in hashicorp/raft. Cannot be set together with tick.
-            async_heartbeat_interval: The leader also sends heartbeats that wait for neither its own disk nor the follower's, at one to two times this interval, as in hashicorp/raft. A slow disk then starts no election. 0 sends none.
+            election_timeout: A follower starts an election if it hears from no leader for this long. The timeout is drawn from this range at each reset. The paper suggests 150-300ms.
+            heartbeat_interval: Interval between the leader's heartbeats. Must be shorter than the minimum election_timeout; a third to a tenth of it is typical.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             check_quorum: The leader steps down if it has not heard from a majority during an election timeout.
-            leader_lease_timeout: The leader steps down if it has not heard from a majority for this long (hashicorp/raft uses 500ms). Requires check_quorum. Must be longer than two heartbeats and at most the minimum election timeout. 0 checks once per election timeout, as etcd does.
-            voter_stickiness: A server ignores vote requests if it has heard from a leader within the minimum election timeout, or with polled_contact, until it has forgotten the leader.
-            priorities: Election priority of each server, such as '3 1 1 0'; the default is 1. Only the order counts: each lower rank waits one minimum election timeout longer. A server with priority 0 never campaigns.
+            voter_stickiness: A server ignores vote requests if it has heard from a leader within the minimum election timeout. This keeps a removed server from deposing the leader, and lease reads rely on it.
             reads: How reads are served: log (as a log entry), read_index (after a heartbeat round), lease (locally during the leader's lease; requires voter_stickiness) or unsafe_lease (ReadOnlyLeaseBased of etcd's Raft library, which checks no clock and can be stale; requires check_quorum). The etcd server uses read_index.
             clock_drift_bound: For reads: lease, the assumed maximum ratio between the rates of two clocks. The lease is shortened by this factor.
-            leadership_transfer: The leader hands leadership to a follower on an admin command, and as on_stop says.
-            on_stop: What a leader does on SIGTERM: transfer (to the follower with the longest log, even if that is down), transfer_to_active (to one that it has heard lately, as in etcd) or exit (at once).
-            idle_timeout: A connection that was idle for this long drops the next vote request and reconnects (PySyncObj uses 3.5s). 0 disables this.
+            leadership_transfer: The leader hands leadership to a follower on an admin command, and when it gets SIGTERM.
             membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
             voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
             learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
-            pipeline: Maximum number of unacknowledged AppendEntries messages per follower. 1 disables pipelining.
-            batch_delay: The leader collects commands for this long, and then writes and sends them together. 0 disables batching.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class RedisSentinel(_Protocol):
-    def __init__(self, *, sentinels: int | None = None, replicas: int | None = None, quorum: int | None = None, down_after_milliseconds: str | None = None, failover_timeout: str | None = None, parallel_syncs: int | None = None, master_reboot_down_after_period: str | None = None, min_replicas_to_write: int | None = None, min_replicas_max_lag: str | None = None, wait_replicas: int | None = None, replica_priority: str | None = None, persistence: str | None = None, load_time: str | None = None, repl_timeout: str | None = None, repl_diskless_sync_delay: str | None = None, repl_backlog_size: int | None = None, write_size: int | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, sentinels: int | None = None, replicas: int | None = None, quorum: int | None = None, down_after_milliseconds: str | None = None, failover_timeout: str | None = None, parallel_syncs: int | None = None, master_reboot_down_after_period: str | None = None, min_replicas_to_write: int | None = None, min_replicas_max_lag: str | None = None, wait_replicas: int | None = None, replica_priority: str | None = None, persistence: str | None = None, load_time: str | None = None, unsafe: bool | None = None) -> None:
         r"""A Redis master with asynchronous replicas, which Redis Sentinel fails over
 
         Args:
@@ -515,15 +408,11 @@ class RedisSentinel(_Protocol):
             replica_priority: The priority of each Redis server from n1 on, such as `100 10 0`. The replica with the lowest number is promoted, but never one with 0. By default all have 100.
             persistence: What a restarted server finds on its disk. rdb: the last snapshot, taken at the default `save` points and on SIGTERM. none: `save ""`. aof-everysec, aof-always: `appendonly yes` with that `appendfsync`.
             load_time: How long a server takes to load the data set, at a restart and in a full resynchronisation.
-            repl_timeout: Silence after which a master and a replica close their connection, in whole seconds.
-            repl_diskless_sync_delay: How long a master waits for more replicas before a full resynchronisation, in whole seconds.
-            repl_backlog_size: A replica that is more bytes behind than this needs a full resynchronisation.
-            write_size: Number of bytes that a write adds to the backlog.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
 class Redlock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, servers: int | None = None, ttl: str | None = None, node_timeout: str | None = None, drift_factor: float | str | None = None, count_elapsed: bool | None = None, quorum: int | None = None, retry_delay: str | None = None, renew_fraction: float | str | None = None, release_failed: bool | None = None, persistence: str | None = None, restart_wait: bool | None = None, client_clock: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, servers: int | None = None, ttl: str | None = None, node_timeout: str | None = None, drift_factor: float | str | None = None, retry_delay: str | None = None, renew_fraction: float | str | None = None, persistence: str | None = None, restart_wait: bool | None = None, client_clock: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
         r"""Redlock: a lock on a majority of independent Redis nodes, without fencing tokens
 
         Args:
@@ -532,11 +421,8 @@ class Redlock(_Protocol):
             ttl: Lock duration: each Redis node expires the key this long after it was set or extended.
             node_timeout: How long a client waits for each Redis node. servers x node_timeout must be shorter than ttl; Redis suggests 5 to 50 ms for a 10 s lock.
             drift_factor: Allowance for clock drift, as a fraction of ttl. The holder subtracts it from the lock's validity.
-            count_elapsed: Subtract the time spent acquiring the lock, and the drift allowance, from its validity. Disabling this is unsafe.
-            quorum: Number of Redis nodes that must grant the lock. Must be at least a majority; 0 means exactly a majority.
             retry_delay: Upper bound on the random delay before a client retries a failed acquisition.
             renew_fraction: Interval between extensions of the lock, as a fraction of ttl. Must be shorter than the lock's validity.
-            release_failed: After a failed acquisition, unlock all nodes. Otherwise partial locks can block every client indefinitely.
             persistence: What a Redis node persists across a restart: nothing (none), a snapshot on SIGTERM only, as stock Redis does (snapshot), or an append-only file with all but the last second (everysec) or with every write (always).
             restart_wait: After a restart, a Redis node ignores requests for ttl (delayed restart). Redis has no such setting, so the operator must arrange it. It is required for safety unless persistence is always.
             client_clock: The clock on which the holder measures the lock's validity: monotonic, or wall (unsafe).
@@ -546,38 +432,22 @@ class Redlock(_Protocol):
         """
 
 class ReplicatedLock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[str] | None = None, heartbeat_interval: str | None = None, max_entries_per_message: int | None = None, snapshot_entries: int | None = None, overlap_own_vote: bool | None = None, announce_commits: bool | None = None, candidate_timeout: Sequence[str] | None = None, tick: str | None = None, election_ticks: int | None = None, heartbeat_ticks: int | None = None, polled_contact: bool | None = None, async_heartbeat_interval: str | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, leader_lease_timeout: str | None = None, voter_stickiness: bool | None = None, priorities: str | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, on_stop: str | None = None, idle_timeout: str | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, pipeline: int | None = None, batch_delay: str | None = None, ttl: str | None = None, renew_fraction: float | str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, validity_from: str | None = None, client_clock: str | None = None, server_clock: str | None = None, request_timeout: str | None = None, poll_interval: str | None = None, waiters: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, servers: int | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[str] | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, voter_stickiness: bool | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, ttl: str | None = None, renew_fraction: float | str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, validity_from: str | None = None, client_clock: str | None = None, server_clock: str | None = None, request_timeout: str | None = None, poll_interval: str | None = None, waiters: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, servers: int | None = None) -> None:
         r"""A lock service replicated with Raft: leases and fencing tokens survive a server crash
 
         Args:
             nodes: Number of contenders.
-            election_timeout: A follower starts an election if it hears from no leader for this long. The timeout is drawn from this range at each reset. The paper suggests 150-300ms. Cannot be set together with tick.
-            heartbeat_interval: Interval between the leader's heartbeats. Must be shorter than the minimum election_timeout; a third to a tenth of it is typical. Cannot be set together with tick.
-            max_entries_per_message: Maximum number of log entries in one AppendEntries message.
-            snapshot_entries: Take a snapshot and compact the log after this many applied entries. 0 disables snapshots.
-            overlap_own_vote: A candidate sends RequestVote while it is still writing its own vote to disk, which saves one disk write of delay per election.
-            announce_commits: The leader sends a new commit index to its followers immediately, as etcd does, instead of with its next message.
-            candidate_timeout: Range of the time that a candidate waits for votes before it starts another election. 0 uses election_timeout. Cannot be set together with tick.
-            tick: Duration of a tick (etcd's --heartbeat-interval). If set, election_ticks and heartbeat_ticks replace election_timeout and heartbeat_interval. 0 uses continuous timers.
-            election_ticks: The election timeout is drawn from [n, 2n - 1] ticks. Requires tick. Must exceed heartbeat_ticks, and be at least 5 if that is 1. In etcd, n is --election-timeout divided by --heartbeat-interval.
-            heartbeat_ticks: Number of ticks between heartbeats. Requires tick. etcd uses 1.
-            polled_contact: Messages from the leader do not reset the election timer. Instead, the follower checks the time since the last one when the timer fires, and only then forgets the leader, as in hashicorp/raft. Cannot be set together with tick.
-            async_heartbeat_interval: The leader also sends heartbeats that wait for neither its own disk nor the follower's, at one to two times this interval, as in hashicorp/raft. A slow disk then starts no election. 0 sends none.
+            election_timeout: A follower starts an election if it hears from no leader for this long. The timeout is drawn from this range at each reset. The paper suggests 150-300ms.
+            heartbeat_interval: Interval between the leader's heartbeats. Must be shorter than the minimum election_timeout; a third to a tenth of it is typical.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             check_quorum: The leader steps down if it has not heard from a majority during an election timeout.
-            leader_lease_timeout: The leader steps down if it has not heard from a majority for this long (hashicorp/raft uses 500ms). Requires check_quorum. Must be longer than two heartbeats and at most the minimum election timeout. 0 checks once per election timeout, as etcd does.
-            voter_stickiness: A server ignores vote requests if it has heard from a leader within the minimum election timeout, or with polled_contact, until it has forgotten the leader.
-            priorities: Election priority of each server, such as '3 1 1 0'; the default is 1. Only the order counts: each lower rank waits one minimum election timeout longer. A server with priority 0 never campaigns.
+            voter_stickiness: A server ignores vote requests if it has heard from a leader within the minimum election timeout. This keeps a removed server from deposing the leader, and lease reads rely on it.
             reads: How reads are served: log (as a log entry), read_index (after a heartbeat round), lease (locally during the leader's lease; requires voter_stickiness) or unsafe_lease (ReadOnlyLeaseBased of etcd's Raft library, which checks no clock and can be stale; requires check_quorum). The etcd server uses read_index.
             clock_drift_bound: For reads: lease, the assumed maximum ratio between the rates of two clocks. The lease is shortened by this factor.
-            leadership_transfer: The leader hands leadership to a follower on an admin command, and as on_stop says.
-            on_stop: What a leader does on SIGTERM: transfer (to the follower with the longest log, even if that is down), transfer_to_active (to one that it has heard lately, as in etcd) or exit (at once).
-            idle_timeout: A connection that was idle for this long drops the next vote request and reconnects (PySyncObj uses 3.5s). 0 disables this.
+            leadership_transfer: The leader hands leadership to a follower on an admin command, and when it gets SIGTERM.
             membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
             voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
             learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
-            pipeline: Maximum number of unacknowledged AppendEntries messages per follower. 1 disables pipelining.
-            batch_delay: The leader collects commands for this long, and then writes and sends them together. 0 disables batching.
             ttl: Lease duration: the server frees the lock this long after the last grant or renewal.
             renew_fraction: Interval between renewals, as a fraction of ttl. Must be shorter than the lease minus its safety margins; 1/3 tolerates one missed renewal.
             rate_bound: Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder shortens its lease by about twice this fraction.
@@ -648,79 +518,47 @@ class ViewstampedReplication(_Protocol):
         """
 
 class ZkCreateWatch(_Protocol):
-    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, finalize_wait: str | None = None, notification_min: str | None = None, notification_max: str | None = None, connect_retry: str | None = None, connect_tries: int | None = None, commit_log: int | None = None, warm_step: Sequence[str] | None = None, cold_step: Sequence[str] | None = None, nodes: int | None = None, servers: int | None = None, recipe: str | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, sync_reads: bool | None = None, reconnect_delay: Sequence[str] | None = None, unsafe: bool | None = None, preset: Literal['zookeeper-3.8'] | None = None) -> None:
+    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
         r"""ZooKeeper clients race to create one ephemeral znode, and retry when it is deleted
 
         Args:
-            tick_time: The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts are multiples of it, and sessions expire only at ticks.
+            tick_time: The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts are multiples of it, and sessions expire only at ticks. The default is that of zoo_sample.cfg.
             init_limit: Number of ticks that followers have to connect to a new leader and synchronise with it (initLimit).
             sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit).
-            finalize_wait: How long a server waits for a better vote once a quorum agrees (finalizeWait). Must be shorter than notification_max and than init_limit ticks.
-            notification_min: Initial timeout after which a server that receives no votes resends its own. It doubles after each resend.
-            notification_max: Upper bound on the timeout for resending votes. Must be at least notification_min.
-            connect_retry: Delay before a follower reconnects to a leader that is not yet listening.
-            connect_tries: Number of attempts to connect to the leader before a follower starts a new election. The retries must span at least finalize_wait.
-            commit_log: Largest lag, in transactions, that a follower makes up from the log. Beyond it, the leader sends a snapshot (zookeeper.commitLogCount).
-            warm_step: Processing time of each step of a role change (such as proposing an epoch), drawn from this range.
-            cold_step: Replaces warm_step the first time that a process becomes the leader, when that code is still cold.
             nodes: Number of contenders, which are ZooKeeper clients.
             servers: Number of servers in the ensemble.
-            recipe: The election recipe: the documented one, in which each contender watches its predecessor (sequential); a variant in which all watch the whole list (herd); Curator's LeaderLatch (curator); or kazoo's Election, whose leader does not step down when its session is lost (kazoo).
             session_timeout: The session timeout that clients request. Servers clamp it to between min_session_timeout and max_session_timeout. A crashed leader is replaced when its session expires.
             min_session_timeout: The shortest session that servers grant (minSessionTimeout). 0 means 2 ticks.
             max_session_timeout: The longest session that servers grant (maxSessionTimeout). 0 means 20 ticks.
             close_on_stop: On SIGTERM the application closes its client, which deletes its znode at once. ZooKeeper's client, Curator and kazoo do not do that by themselves.
-            sync_reads: Contenders call sync before each read, so that a lagging server does not return stale data.
-            reconnect_delay: Delay before each attempt of a client to reconnect, drawn from this range. The upper bound is added once it has tried all servers. kazoo has its own exponential back-off instead.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
-            preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class ZkNaiveCreate(_Protocol):
-    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, finalize_wait: str | None = None, notification_min: str | None = None, notification_max: str | None = None, connect_retry: str | None = None, connect_tries: int | None = None, commit_log: int | None = None, warm_step: Sequence[str] | None = None, cold_step: Sequence[str] | None = None, nodes: int | None = None, servers: int | None = None, recipe: str | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, sync_reads: bool | None = None, reconnect_delay: Sequence[str] | None = None, unsafe: bool | None = None, preset: Literal['zookeeper-3.8'] | None = None) -> None:
+    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
         r"""UNSAFE: like zk-create-watch, but every client that sees the deletion leads
 
         Args:
-            tick_time: The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts are multiples of it, and sessions expire only at ticks.
+            tick_time: The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts are multiples of it, and sessions expire only at ticks. The default is that of zoo_sample.cfg.
             init_limit: Number of ticks that followers have to connect to a new leader and synchronise with it (initLimit).
             sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit).
-            finalize_wait: How long a server waits for a better vote once a quorum agrees (finalizeWait). Must be shorter than notification_max and than init_limit ticks.
-            notification_min: Initial timeout after which a server that receives no votes resends its own. It doubles after each resend.
-            notification_max: Upper bound on the timeout for resending votes. Must be at least notification_min.
-            connect_retry: Delay before a follower reconnects to a leader that is not yet listening.
-            connect_tries: Number of attempts to connect to the leader before a follower starts a new election. The retries must span at least finalize_wait.
-            commit_log: Largest lag, in transactions, that a follower makes up from the log. Beyond it, the leader sends a snapshot (zookeeper.commitLogCount).
-            warm_step: Processing time of each step of a role change (such as proposing an epoch), drawn from this range.
-            cold_step: Replaces warm_step the first time that a process becomes the leader, when that code is still cold.
             nodes: Number of contenders, which are ZooKeeper clients.
             servers: Number of servers in the ensemble.
-            recipe: The election recipe: the documented one, in which each contender watches its predecessor (sequential); a variant in which all watch the whole list (herd); Curator's LeaderLatch (curator); or kazoo's Election, whose leader does not step down when its session is lost (kazoo).
             session_timeout: The session timeout that clients request. Servers clamp it to between min_session_timeout and max_session_timeout. A crashed leader is replaced when its session expires.
             min_session_timeout: The shortest session that servers grant (minSessionTimeout). 0 means 2 ticks.
             max_session_timeout: The longest session that servers grant (maxSessionTimeout). 0 means 20 ticks.
             close_on_stop: On SIGTERM the application closes its client, which deletes its znode at once. ZooKeeper's client, Curator and kazoo do not do that by themselves.
-            sync_reads: Contenders call sync before each read, so that a lagging server does not return stale data.
-            reconnect_delay: Delay before each attempt of a client to reconnect, drawn from this range. The upper bound is added once it has tried all servers. kazoo has its own exponential back-off instead.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
-            preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class ZookeeperElection(_Protocol):
-    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, finalize_wait: str | None = None, notification_min: str | None = None, notification_max: str | None = None, connect_retry: str | None = None, connect_tries: int | None = None, commit_log: int | None = None, warm_step: Sequence[str] | None = None, cold_step: Sequence[str] | None = None, nodes: int | None = None, servers: int | None = None, recipe: str | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, sync_reads: bool | None = None, reconnect_delay: Sequence[str] | None = None, unsafe: bool | None = None, preset: Literal['zookeeper-3.8', 'curator-5'] | None = None) -> None:
+    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, recipe: str | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, preset: Literal['curator-5'] | None = None) -> None:
         r"""Leader election among ZooKeeper clients, using ephemeral sequential znodes
 
         Args:
-            tick_time: The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts are multiples of it, and sessions expire only at ticks.
+            tick_time: The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts are multiples of it, and sessions expire only at ticks. The default is that of zoo_sample.cfg.
             init_limit: Number of ticks that followers have to connect to a new leader and synchronise with it (initLimit).
             sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit).
-            finalize_wait: How long a server waits for a better vote once a quorum agrees (finalizeWait). Must be shorter than notification_max and than init_limit ticks.
-            notification_min: Initial timeout after which a server that receives no votes resends its own. It doubles after each resend.
-            notification_max: Upper bound on the timeout for resending votes. Must be at least notification_min.
-            connect_retry: Delay before a follower reconnects to a leader that is not yet listening.
-            connect_tries: Number of attempts to connect to the leader before a follower starts a new election. The retries must span at least finalize_wait.
-            commit_log: Largest lag, in transactions, that a follower makes up from the log. Beyond it, the leader sends a snapshot (zookeeper.commitLogCount).
-            warm_step: Processing time of each step of a role change (such as proposing an epoch), drawn from this range.
-            cold_step: Replaces warm_step the first time that a process becomes the leader, when that code is still cold.
             nodes: Number of contenders, which are ZooKeeper clients.
             servers: Number of servers in the ensemble.
             recipe: The election recipe: the documented one, in which each contender watches its predecessor (sequential); a variant in which all watch the whole list (herd); Curator's LeaderLatch (curator); or kazoo's Election, whose leader does not step down when its session is lost (kazoo).
@@ -728,31 +566,20 @@ class ZookeeperElection(_Protocol):
             min_session_timeout: The shortest session that servers grant (minSessionTimeout). 0 means 2 ticks.
             max_session_timeout: The longest session that servers grant (maxSessionTimeout). 0 means 20 ticks.
             close_on_stop: On SIGTERM the application closes its client, which deletes its znode at once. ZooKeeper's client, Curator and kazoo do not do that by themselves.
-            sync_reads: Contenders call sync before each read, so that a lagging server does not return stale data.
-            reconnect_delay: Delay before each attempt of a client to reconnect, drawn from this range. The upper bound is added once it has tried all servers. kazoo has its own exponential back-off instead.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class ZookeeperEnsemble(_Protocol):
-    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, finalize_wait: str | None = None, notification_min: str | None = None, notification_max: str | None = None, connect_retry: str | None = None, connect_tries: int | None = None, commit_log: int | None = None, warm_step: Sequence[str] | None = None, cold_step: Sequence[str] | None = None, nodes: int | None = None, unsafe: bool | None = None, preset: Literal['zookeeper-3.8'] | None = None) -> None:
+    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, unsafe: bool | None = None) -> None:
         r"""Leader election among ZooKeeper servers: fast leader election and Zab
 
         Args:
-            tick_time: The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts are multiples of it, and sessions expire only at ticks.
+            tick_time: The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts are multiples of it, and sessions expire only at ticks. The default is that of zoo_sample.cfg.
             init_limit: Number of ticks that followers have to connect to a new leader and synchronise with it (initLimit).
             sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit).
-            finalize_wait: How long a server waits for a better vote once a quorum agrees (finalizeWait). Must be shorter than notification_max and than init_limit ticks.
-            notification_min: Initial timeout after which a server that receives no votes resends its own. It doubles after each resend.
-            notification_max: Upper bound on the timeout for resending votes. Must be at least notification_min.
-            connect_retry: Delay before a follower reconnects to a leader that is not yet listening.
-            connect_tries: Number of attempts to connect to the leader before a follower starts a new election. The retries must span at least finalize_wait.
-            commit_log: Largest lag, in transactions, that a follower makes up from the log. Beyond it, the leader sends a snapshot (zookeeper.commitLogCount).
-            warm_step: Processing time of each step of a role change (such as proposing an epoch), drawn from this range.
-            cold_step: Replaces warm_step the first time that a process becomes the leader, when that code is still cold.
             nodes: Number of servers.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
-            preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class _Workload(dict[str, Any]): ...

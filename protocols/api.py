@@ -465,6 +465,7 @@ def parameter(
     kind: ParameterKind | None = None,
     mitigation: tuple[str | bool | int, str] | None = None,
     requires: str | None = None,
+    internal: bool = False,
 ) -> Any:
     """Declare a field of the parameters dataclass of a protocol or workload.
 
@@ -497,6 +498,8 @@ def parameter(
         requires: The name of another parameter. This one has no effect while that one is 0 or false, and
             a scenario that sets it then is refused. "name=value" requires a text to have that value, and
             "not " in front reverses the condition.
+        internal: Whether only tests, presets and the fuzzer need the parameter. A scenario can set it, but
+            `show` does not list it, and neither an editor nor an error message suggests it.
 
     Returns:
         A dataclass field whose metadata holds all arguments but `default`.
@@ -516,7 +519,7 @@ def parameter(
         raise ValueError(
             "`mitigation` is required for a flag or text with a `kind` or a safeguard, and only allowed there"
         )
-    metadata = {"unit": unit, "doc": doc, "minimum": minimum, "choices": tuple(choices)}
+    metadata = {"unit": unit, "doc": doc, "minimum": minimum, "choices": tuple(choices), "internal": internal}
     tuning = {"kind": kind, "mitigation": mitigation, "requires": requires}
     return field(default=default, metadata=metadata | tuning)
 
@@ -528,6 +531,11 @@ def has_effect(requires: str | None, value_of: Callable[[str], Any]) -> bool:
     name, _, wanted = requires.removeprefix("not ").partition("=")
     value = value_of(name)
     return (value == wanted if wanted else bool(value)) != requires.startswith("not ")
+
+
+def listed_fields(parameters: Any) -> list[Field[Any]]:
+    """Return the fields of a parameters dataclass that are meant for users: all but the internal ones."""
+    return [declared for declared in fields(parameters) if not declared.metadata["internal"]]
 
 
 def effective_fields(parameters: Any) -> list[Field[Any]]:

@@ -111,7 +111,8 @@ def config(schema: Schema) -> str:
         classes.append(f"\nclass _{key.title()}(dict[str, Any]): ...")
         types[key] = f"Literal{list(names)!r} | str | _{key.title()} | {MAPPING}"
         for component in keys[key]["anyOf"]:
-            properties = dict(component.get("properties", {}))
+            declared = component.get("properties", {})
+            properties = {key: value for key, value in declared.items() if not value.get("doNotSuggest")}
             if (name := properties.pop("name", {}).get("const")) in names:
                 class_name = by_name[key, name]
                 classes += stub.constructor(

@@ -1,7 +1,8 @@
 """The parameters of etcd's members and clients, and presets for etcd releases.
 
-Sources of the clients' defaults: `client/v3/concurrency/session.go` (defaultSessionTTL), `client/v3/client.go`
-(dialSetupOpts), grpc-go's `defaultClientKeepaliveTimeout`, and etcdctl's `--command-timeout`.
+Sources of the clients' defaults: `client/v3/concurrency/session.go` (defaultSessionTTL),
+`client/v3/client.go` (dialSetupOpts), grpc-go's `defaultClientKeepaliveTimeout`, and etcdctl's
+`--command-timeout`.
 """
 
 from __future__ import annotations
@@ -58,19 +59,24 @@ class EtcdParameters(RaftParameters):
     heartbeat_ticks: ClassVar[int] = 1  # type: ignore[misc]
     candidate_timeout: ClassVar[tuple[int, int]] = NO_RANGE  # type: ignore[misc]
     polled_contact: ClassVar[bool] = False  # type: ignore[misc]
-    check_quorum: bool = inherited("check_quorum", True)
-    voter_stickiness: bool = inherited("voter_stickiness", True)
+    check_quorum: bool = inherited("check_quorum", True, internal=True)
+    voter_stickiness: bool = inherited("voter_stickiness", True, internal=True)
     announce_commits: bool = inherited("announce_commits", True)
-    reads: str = inherited("reads", "read_index")
+    reads: str = inherited("reads", "read_index", internal=True)
     pre_vote: bool = inherited("pre_vote", True)
-    leadership_transfer: bool = inherited("leadership_transfer", True)
+    leadership_transfer: bool = inherited("leadership_transfer", True, internal=True)
     on_stop: str = inherited("on_stop", "transfer_to_active")
     snapshot_entries: int = inherited("snapshot_entries", 100_000)
+    clock_drift_bound: float = inherited("clock_drift_bound", internal=True)
+    membership: str = inherited("membership", internal=True)
+    voters: int = inherited("voters", internal=True)
+    learners: int = inherited("learners", internal=True)
     ensure_leadership: bool = parameter(
         True,
         "flag",
         "The etcd leader confirms its leadership with a read index before it renews or revokes leases, as "
         "etcd does since 3.4.28 and 3.5.10.",
+        internal=True,
     )
     lease_checkpoint_interval: int = parameter(
         0,
@@ -99,9 +105,13 @@ class EtcdParameters(RaftParameters):
         "flag",
         "Make Campaign check that its own key still exists after waiting, as Lock does. etcd's Campaign "
         "does not.",
+        internal=True,
     )
     obey_done: bool = parameter(
-        True, "flag", "The leader steps down when its session ends (Session.Done). Disabling this is unsafe."
+        True,
+        "flag",
+        "The leader steps down when its session ends (Session.Done). Disabling this is unsafe.",
+        internal=True,
     )
     deadline: str = parameter(
         "reply",
@@ -110,6 +120,7 @@ class EtcdParameters(RaftParameters):
         "(reply, as in etcd), or after that keep-alive was sent (request). Only request guarantees "
         "exclusive leadership.",
         choices=DEADLINES,
+        internal=True,
     )
     rate_bound: float = parameter(
         0.001,
@@ -118,6 +129,7 @@ class EtcdParameters(RaftParameters):
         "deadline: request.",
         minimum=0,
         requires="deadline=request",
+        internal=True,
     )
     pause_bound: int = parameter(
         0,
@@ -127,6 +139,7 @@ class EtcdParameters(RaftParameters):
         minimum=0,
         kind="pause_bound",
         requires="deadline=request",
+        internal=True,
     )
     hold_for: int = parameter(
         0,
@@ -134,8 +147,11 @@ class EtcdParameters(RaftParameters):
         "How long a contender leads before it resigns. 0 means indefinitely.",
         minimum=0,
         kind="hold_time",
+        internal=True,
     )
-    observe: bool = parameter(False, "flag", "Contenders also watch who the leader is (Election.Observe).")
+    observe: bool = parameter(
+        False, "flag", "Contenders also watch who the leader is (Election.Observe).", internal=True
+    )
     request_timeout: int = parameter(
         5 * SECOND,
         "duration",
@@ -147,6 +163,7 @@ class EtcdParameters(RaftParameters):
         "duration",
         "Delay before a contender opens a new session after a failed attempt.",
         minimum=1,
+        internal=True,
     )
     keep_alive_time: int = parameter(
         0,
@@ -195,6 +212,14 @@ class EtcdParameters(RaftParameters):
     def validity(self) -> int:
         """Return how long after a request a session lasts with `deadline: request`, in ns."""
         return shortened(self.granted(self.ttl), self.rate_bound) - self.pause_bound
+
+
+@dataclass(frozen=True, slots=True)
+class NaiveParameters(EtcdParameters):
+    """The parameters of the recipes from tutorials, which use neither Campaign nor Lock."""
+
+    recipe: ClassVar[str] = "election"  # type: ignore[misc]
+    recheck_key: ClassVar[bool] = False  # type: ignore[misc]
 
 
 def conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:

@@ -104,6 +104,7 @@ class ConsulLockParameters:
         "The length of a waiting contender's blocking query. It returns as soon as the lock changes, so this "
         "does not delay a failover.",
         1,
+        internal=True,
     )
     retry_interval: int = parameter(
         SECOND,

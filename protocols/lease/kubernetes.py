@@ -114,6 +114,7 @@ class KubernetesParameters:
         "How long a leader runs before its context is cancelled. 0 means indefinitely.",
         0,
         kind="hold_time",
+        internal=True,
     )
     identities: str = parameter(
         "",
@@ -135,6 +136,7 @@ class KubernetesParameters:
         "text",
         "The clock on which contenders measure the lease: monotonic, or wall (unsafe).",
         choices=CLOCKS,
+        internal=True,
     )
     unsafe: bool = unsafe_parameter()
 

@@ -82,6 +82,7 @@ class RedlockParameters:
         "flag",
         "Subtract the time spent acquiring the lock, and the drift allowance, from its validity. Disabling "
         "this is unsafe.",
+        internal=True,
     )
     quorum: int = parameter(
         0,
@@ -89,6 +90,7 @@ class RedlockParameters:
         "Number of Redis nodes that must grant the lock. Must be at least a majority; 0 means exactly a "
         "majority.",
         0,
+        internal=True,
     )
     retry_delay: int = parameter(
         200 * MS,
@@ -109,6 +111,7 @@ class RedlockParameters:
         "flag",
         "After a failed acquisition, unlock all nodes. Otherwise partial locks can block every client "
         "indefinitely.",
+        internal=True,
     )
     persistence: str = parameter(
         "snapshot",

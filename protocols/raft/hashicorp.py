@@ -54,6 +54,7 @@ class LibraryParameters:
         "duration",
         "CommitTimeout: an idle leader sends its commit index after one to two times this.",
         minimum=MS,
+        internal=True,
     )
     pre_vote: bool = inherited("pre_vote", True)
 

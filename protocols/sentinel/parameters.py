@@ -108,17 +108,25 @@ class SentinelParameters:
         "duration",
         "Silence after which a master and a replica close their connection, in whole seconds.",
         minimum=SECOND,
+        internal=True,
     )
     repl_diskless_sync_delay: int = parameter(
         5 * SECOND,
         "duration",
         "How long a master waits for more replicas before a full resynchronisation, in whole seconds.",
         minimum=0,
+        internal=True,
     )
     repl_backlog_size: int = parameter(
-        1 << 20, "count", "A replica that is more bytes behind than this needs a full resynchronisation.", 1
+        1 << 20,
+        "count",
+        "A replica that is more bytes behind than this needs a full resynchronisation.",
+        1,
+        internal=True,
     )
-    write_size: int = parameter(100, "count", "Number of bytes that a write adds to the backlog.", 1)
+    write_size: int = parameter(
+        100, "count", "Number of bytes that a write adds to the backlog.", 1, internal=True
+    )
 
     @property
     def longest_timer(self) -> int:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from typing import ClassVar
 
 from protocols.api import MS, SECOND, Assumptions, Preset, Setting, parameter
 
@@ -47,6 +48,7 @@ class EnsembleParameters:
         "How long a server waits for a better vote once a quorum agrees (finalizeWait). Must be shorter "
         "than notification_max and than init_limit ticks.",
         minimum=0,
+        internal=True,
     )
     notification_min: int = parameter(
         200 * MS,
@@ -54,18 +56,21 @@ class EnsembleParameters:
         "Initial timeout after which a server that receives no votes resends its own. It doubles after each "
         "resend.",
         minimum=1,
+        internal=True,
     )
     notification_max: int = parameter(
         60_000 * MS,
         "duration",
         "Upper bound on the timeout for resending votes. Must be at least notification_min.",
         minimum=1,
+        internal=True,
     )
     connect_retry: int = parameter(
         100 * MS,
         "duration",
         "Delay before a follower reconnects to a leader that is not yet listening.",
         minimum=1,
+        internal=True,
     )
     connect_tries: int = parameter(
         5,
@@ -73,6 +78,7 @@ class EnsembleParameters:
         "Number of attempts to connect to the leader before a follower starts a new election. The retries "
         "must span at least finalize_wait.",
         minimum=1,
+        internal=True,
     )
     commit_log: int = parameter(
         500,
@@ -80,18 +86,21 @@ class EnsembleParameters:
         "Largest lag, in transactions, that a follower makes up from the log. Beyond it, the leader sends a "
         "snapshot (zookeeper.commitLogCount).",
         1,
+        internal=True,
     )
     # failover.csv, zk_stop_tick2000: five steps add 25 to 40 ms to finalizeWait.
     warm_step: tuple[int, int] = parameter(
         (2 * MS, 8 * MS),
         "duration_range",
         "Processing time of each step of a role change (such as proposing an epoch), drawn from this range.",
+        internal=True,
     )
     # failover.csv, zk_tick2000_b: 60 ms more than finalizeWait and one retry.
     cold_step: tuple[int, int] = parameter(
         (12 * MS, 32 * MS),
         "duration_range",
         "Replaces warm_step the first time that a process becomes the leader, when that code is still cold.",
+        internal=True,
     )
 
     @property
@@ -145,14 +154,14 @@ class ZooKeeperParameters(EnsembleParameters):
         False,
         "flag",
         "Contenders call sync before each read, so that a lagging server does not return stale data.",
-        kind="safeguard",
-        mitigation=(True, "more messages in each election"),
+        internal=True,
     )
     reconnect_delay: tuple[int, int] = parameter(
         (0, 1000 * MS),
         "duration_range",
         "Delay before each attempt of a client to reconnect, drawn from this range. The upper bound is added "
         "once it has tried all servers. kazoo has its own exponential back-off instead.",
+        internal=True,
     )
 
     @property
@@ -164,6 +173,13 @@ class ZooKeeperParameters(EnsembleParameters):
         """Return the session timeout that a client gets (ZooKeeperServer.processConnectRequest), in ns."""
         shortest, longest = self.session_bounds
         return min(max(requested, shortest), longest)
+
+
+@dataclass(frozen=True, slots=True)
+class FixedRecipeParameters(ZooKeeperParameters):
+    """The settings of a protocol that has only one recipe."""
+
+    recipe: ClassVar[str] = "sequential"  # type: ignore[misc]
 
 
 def notices(parameters: ZooKeeperParameters) -> Iterator[str]:

@@ -297,12 +297,17 @@ def _schema(kind: str) -> dict[str, Any]:
     return {"anyOf": [*(_component_schema(specification(kind, name), name) for name in names), other, short]}
 
 
+def _parameter_schema(declared: Field[Any]) -> dict[str, Any]:
+    schema = {**_UNITS[declared.metadata["unit"]][1], "description": declared.metadata["doc"]}
+    if "true" in declared.metadata["choices"]:
+        schema["type"] = ["string", "boolean"]
+    if declared.metadata["internal"]:
+        schema["doNotSuggest"] = True  # editors accept the key, and leave it out of their completions
+    return schema
+
+
 def _component_schema(spec: Any, name: str) -> dict[str, Any]:
-    properties: dict[str, Any] = {
-        declared.name: {**_UNITS[declared.metadata["unit"]][1], "description": declared.metadata["doc"]}
-        | ({"type": ["string", "boolean"]} if "true" in declared.metadata["choices"] else {})
-        for declared in fields(spec.parameters)
-    }
+    properties = {declared.name: _parameter_schema(declared) for declared in fields(spec.parameters)}
     properties["unsafe"] = {
         "type": "boolean",
         "description": "Allow parameters that fail the protocol's or workload's checks.",

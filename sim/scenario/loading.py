@@ -13,6 +13,7 @@ from typing import Any, TypeVar
 from pydantic import TypeAdapter, ValidationError
 
 from protocols import registry as protocols
+from protocols.registry import BUILT_IN
 from sim.errors import Problem, ScenarioError
 from sim.files import read_file
 from sim.scenario.components import known_keys, specification
@@ -179,6 +180,10 @@ def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, 
     known = list(known_keys(spec))
     if "preset" in known and written.get("preset") not in [preset.name for preset in spec.presets]:
         known.remove("preset")  # it is a preset of the protocol that is replaced
+    if name in BUILT_IN and name != written.get("name"):
+        # What is a setting of one protocol can be internal in another: etcd has no switch for CheckQuorum.
+        internal = [field.name for field in fields(spec.parameters) if field.metadata["internal"]]
+        known = [key for key in known if key not in internal]
     kept = {key: value for key, value in written.items() if key in known}
     document.values["protocol"] = {**kept, "name": name}
     document.places[("protocol", "name")] = Place(1, 1, 1, 12, argument)

@@ -385,12 +385,13 @@ def read_fields(
         others: More keys to consider when suggesting a correction for an unknown one.
     """
     declared = {declaration.name: declaration for declaration in fields(cls)}
+    suggested = [name for name, each in declared.items() if not each.metadata.get("internal")]
     values = dict(given)
     with collect_errors() as at:
         for key, value in written.items():
             with at(key):
                 if key not in declared:
-                    raise ValueError(f"unknown key '{key}'{nearest(key, [*declared, *others])}")
+                    raise ValueError(f"unknown key '{key}'{nearest(key, [*suggested, *others])}")
                 values[key] = read(declared[key], value)
         for name in required_fields(cls):
             with at(name):

@@ -107,7 +107,7 @@ def _of_container(process: Process) -> Draft:
     image = next(
         (found for pattern, found in IMAGES.items() if re.search(pattern, process.image[:500])), None
     )
-    prefix, defaults = image or ("ZOO_", ENSEMBLE_PRESETS[0].values())
+    prefix, defaults = image or ("ZOO_", SAMPLE)
     names = {key: prefix + key.upper() for key in SETTINGS}
     entries = {
         key: entry for key, name in names.items() if (entry := process.flag(key) or process.variable(name))

@@ -9,7 +9,7 @@ from __future__ import annotations
 import sys
 import textwrap
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import MISSING, Field, fields
+from dataclasses import MISSING, Field
 from difflib import get_close_matches
 from inspect import cleandoc
 from pathlib import Path
@@ -19,7 +19,7 @@ import click
 
 from analysis.measures.metrics import METRICS, anomaly_metric
 from leadersim._cli.output.console import Exit, color_option, current_look, json_of, say
-from protocols.api import SECOND, ParameterKind, has_effect
+from protocols.api import SECOND, ParameterKind, has_effect, listed_fields
 from sim.errors import UserError
 from sim.renames import rename_hint
 from sim.trace.expectation import VIOLATION_PREFIX
@@ -270,7 +270,7 @@ def _workloads() -> list[Item]:
 
 
 def _component(spec: Any) -> Item:
-    parameters = [_parameter(field) for field in fields(spec.parameters)]
+    parameters = [_parameter(field) for field in listed_fields(spec.parameters)]
     return {"name": spec.name, "summary": _one_line(spec.summary), "parameters": parameters}
 
 
@@ -289,10 +289,11 @@ def _parameter(field: Field[Any]) -> Item:
 
 
 def _preset(spec: Any, preset: Any) -> Item:
-    units = {field.name: field.metadata["unit"] for field in fields(spec.parameters)}
+    units = {field.name: field.metadata["unit"] for field in listed_fields(spec.parameters)}
     settings = [
         {"name": name, "value": written(setting.value, units[name]), "source": setting.source}
         for name, setting in preset.settings.items()
+        if name in units
     ]
     return {"name": preset.name, "summary": preset.summary, "settings": settings}
 

@@ -1,0 +1,70 @@
+"""The specifications of the elections among etcd's clients."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from protocols.api import Assumptions, Process, ProtocolSpec, Role
+from protocols.etcd.election import BlindPut, Contender, KeyPerNode
+from protocols.etcd.parameters import (
+    PRESETS,
+    EtcdParameters,
+    NaiveParameters,
+    check,
+    conditions,
+    lessor_conditions,
+    notices,
+)
+from protocols.etcd.service import EtcdService
+from protocols.etcd.store import EtcdMachine
+from protocols.lease.base import EmptyStorage
+from protocols.raft import WITHOUT_TCP, server_role
+
+
+def _naive_conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
+    return {"token_order": None, **lessor_conditions(parameters)}
+
+
+def make_spec(
+    name: str = "etcd-election",
+    summary: str = ("Leader election among etcd clients, using leases (concurrency.Election or Mutex)"),
+    contender: Callable[..., Process] = Contender,
+    naive: bool = False,
+) -> ProtocolSpec:
+    """Return the specification of an etcd cluster whose clients are instances of `contender`.
+
+    With `naive`, the recipe is fixed and any split brain is a violation. Otherwise exclusive leadership is
+    checked only under `conditions`, because etcd's client may end a session later than the server does.
+    """
+    return ProtocolSpec(
+        name=name,
+        summary=summary,
+        parameters=NaiveParameters if naive else EtcdParameters,
+        roles=(
+            Role("contender", "n", lambda parameters: parameters.nodes, contender, EmptyStorage),
+            server_role(EtcdMachine, EtcdService, lambda parameters: parameters.servers, contend=False),
+        ),
+        check=check,
+        notices=notices,
+        loss_notice=lambda parameters: WITHOUT_TCP if parameters.servers > 1 else "",
+        term_name="revision",
+        exclusive_leadership=naive,
+        presets=PRESETS,
+        guarantees=("session_lifetime",),
+        conditions=_naive_conditions if naive else conditions,
+    )
+
+
+SPEC = make_spec()
+KEY_PER_NODE = make_spec(
+    "etcd-naive-key-per-node",
+    "UNSAFE, from tutorials: each node puts its own key in etcd and leads if the key is new",
+    contender=KeyPerNode,
+    naive=True,
+)
+BLIND_PUT = make_spec(
+    "etcd-naive-blind-put",
+    "UNSAFE, from tutorials: a node that finds no leader key in etcd puts it unconditionally",
+    contender=BlindPut,
+    naive=True,
+)

@@ -1,0 +1,108 @@
+"""The specification of Raft, and functions that build those of its variants and products."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from protocols.api import Group, Host, Preset, ProtocolSpec, Role
+from protocols.client_sessions import KeyValue, StateMachine, with_sessions
+from protocols.raft.log import RaftStorage
+from protocols.raft.parameters import PYSYNCOBJ_0_3, RaftParameters, check, conditions, never_promoted
+from protocols.raft.server import Raft
+from protocols.raft.service import Member, NoService, Service
+
+
+def _nodes(parameters: Any) -> int:
+    count: int = parameters.nodes
+    return count
+
+
+def server_role(
+    machine: Callable[[], StateMachine] | None = None,
+    service: Callable[[Member, Any], Service] = NoService,
+    count: Callable[[Any], int] = _nodes,
+    contend: bool = True,
+    process: Callable[..., Raft] = Raft,
+) -> Role:
+    """Return the role of Raft's servers: either the contenders n1, n2, ... or the servers s1, s2, ...
+
+    Args:
+        machine: Creates the state machine that each server replicates. None uses a key-value store.
+        service: Creates the service that runs next to it, given the server and the cluster's parameters.
+        count: Returns the number of servers, given the parameters (`RaftParameters` or a subclass).
+        contend: Whether the Raft leader is the leader that the scenario measures. Pass False if the protocol
+            has separate contenders.
+        process: Creates a server. It takes the same arguments as `Raft`.
+    """
+    create = partial(process, machine=with_sessions(machine) if machine else KeyValue, service=service)
+    return Role("contender" if contend else "server", "n" if contend else "s", count, create, RaftStorage)
+
+
+def make_spec(
+    name: str = "raft",
+    machine: Callable[[], StateMachine] | None = None,
+    service: Callable[[Member, Any], Service] = NoService,
+    process: Callable[..., Raft] = Raft,
+) -> ProtocolSpec:
+    """Return the specification of Raft, or of a variant with another state machine, service or process."""
+    return ProtocolSpec(
+        name=name,
+        summary="Raft: one leader per term, elected by a majority, replicates a log",
+        parameters=RaftParameters,
+        roles=(server_role(machine, service, process=process),),
+        check=check,
+        term_name="term",
+        presets=(PYSYNCOBJ_0_3,),
+        # Each of these switches imitates a product, whereas the paper's algorithm has no TCP to miss.
+        loss_notice=lambda raft: WITHOUT_TCP if raft.tick or raft.polled_contact or raft.idle_timeout else "",
+        guarantees=("term_origin", "answer_origin", "needless_truncation", "durable_acknowledgement"),
+        conditions=conditions,
+        never_promoted=never_promoted,
+    )
+
+
+WITHOUT_TCP = (
+    "the simulated Raft servers exchange datagrams and the real ones use TCP, where a lost packet delays "
+    "those behind it; under heavy packet loss the real servers lose their leader more often than these"
+)
+
+
+def product_spec(
+    name: str,
+    summary: str,
+    parameters: type,
+    check: Callable[[Any], Iterable[str]],
+    notices: Callable[[Any], Iterable[str]] = lambda parameters: (),
+    presets: tuple[Preset, ...] = (),
+    over_tcp: type[Raft] | None = None,
+) -> ProtocolSpec:
+    """Return the specification of a product that runs Raft, and has settings and rules of its own.
+
+    The dataclass `parameters` has a field `nodes`, and a property `raft` that returns the `RaftParameters`
+    which its settings amount to. `over_tcp` is the server for scenarios with packet loss or resets.
+    """
+
+    def role(server: type[Raft]) -> Role:
+        def create(host: Host, group: Group, settings: Any, storage: RaftStorage, **parts: Any) -> Raft:
+            return server(host, group, settings.raft, storage, **parts)
+
+        return server_role(process=create)
+
+    return replace(
+        make_spec(name),
+        roles=(replace(role(over_tcp), create_lossless=role(Raft).create) if over_tcp else role(Raft),),
+        summary=summary,
+        parameters=parameters,
+        check=check,
+        notices=notices,
+        loss_notice=lambda settings: "" if over_tcp else WITHOUT_TCP,
+        presets=presets,
+        conditions=lambda settings: conditions(settings.raft),
+        never_promoted=lambda settings: never_promoted(settings.raft),
+    )
+
+
+SPEC = make_spec()

@@ -1,0 +1,88 @@
+"""The specifications of ZooKeeper's own election, and of those among its clients."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+
+from protocols.api import Process, ProtocolSpec, Role
+from protocols.lease.base import EmptyStorage
+from protocols.zookeeper.history import ZooKeeperStorage
+from protocols.zookeeper.parameters import (
+    CURATOR,
+    FixedRecipeParameters,
+    ZabParameters,
+    ZooKeeperParameters,
+    check,
+    check_ensemble,
+    conditions,
+    ensemble_conditions,
+    notices,
+)
+from protocols.zookeeper.recipes import Contender, CreateWatch, NaiveCreate
+from protocols.zookeeper.server import QuorumPeer
+from protocols.zookeeper.service import ClientService, KeyValueService
+
+_ENSEMBLE_SERVER = partial(QuorumPeer, service=KeyValueService)
+_SERVER = partial(QuorumPeer, service=ClientService)
+
+ENSEMBLE = ProtocolSpec(
+    name="zookeeper-ensemble",
+    summary="Leader election among ZooKeeper servers: fast leader election and Zab",
+    parameters=ZabParameters,
+    roles=(Role("contender", "n", lambda parameters: parameters.nodes, _ENSEMBLE_SERVER, ZooKeeperStorage),),
+    check=check_ensemble,
+    quorum="to_serve",
+    guarantees=("primary_order", "step_down"),
+    conditions=lambda parameters: ensemble_conditions(parameters, parameters.nodes),
+)
+
+
+def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> ProtocolSpec:
+    """Return the specification of an ensemble whose clients are instances of `contender`."""
+    return ProtocolSpec(
+        name=name,
+        summary=summary,
+        parameters=ZooKeeperParameters,
+        roles=(
+            Role("contender", "n", lambda parameters: parameters.nodes, contender, EmptyStorage),
+            Role("server", "s", lambda parameters: parameters.servers, _SERVER, ZooKeeperStorage),
+        ),
+        check=check,
+        term_name="czxid",
+        guarantees=("primary_order", "ephemeral_lifetime", "session_lifetime"),
+        conditions=conditions,
+        notices=notices,
+    )
+
+
+SPEC = replace(
+    with_clients(
+        "zookeeper-election",
+        "Leader election among ZooKeeper clients, using ephemeral sequential znodes",
+        Contender,
+    ),
+    presets=(CURATOR,),
+)
+
+
+def _with_recipe(name: str, summary: str, recipe: type[CreateWatch]) -> ProtocolSpec:
+    """Return the specification of a protocol whose recipe is fixed, so that `recipe` cannot be set."""
+    spec = with_clients(name, summary, partial(Contender, recipe=recipe))
+    return replace(spec, parameters=FixedRecipeParameters)
+
+
+CREATE_WATCH = _with_recipe(
+    "zk-create-watch",
+    "ZooKeeper clients race to create one ephemeral znode, and retry when it is deleted",
+    CreateWatch,
+)
+NAIVE_CREATE = replace(
+    _with_recipe(
+        "zk-naive-create",
+        "UNSAFE: like zk-create-watch, but every client that sees the deletion leads",
+        NaiveCreate,
+    ),
+    conditions=lambda parameters: {"exclusive_leadership": None, "token_order": None},
+)
