@@ -170,7 +170,7 @@ def _component(kind: str, written: Any, context: Context) -> Component:
             parameters = read_fields(
                 spec.parameters, parameter_values, _parameter, preset_values, option_keys
             )
-    _check_effects(parameters, parameter_values, preset_values)
+    _check_effects(parameters, parameter_values)
     _check_intervals(parameters, context.duration_ns)
     # A component with its own `unsafe` parameter would skip its check, but the broken rules are needed here.
     checked = replace(parameters, unsafe=False) if getattr(parameters, "unsafe", False) else parameters
@@ -197,7 +197,7 @@ def _check_modelled(spec: Any, unknown: list[str]) -> None:
         raise validation_error(errors)
 
 
-def _check_effects(parameters: Any, written: Container[str], preset_values: Container[str]) -> None:
+def _check_effects(parameters: Any, written: Container[str]) -> None:
     """Reject settings that would be ignored. `unsafe: true` does not allow them.
 
     Switching off a feature that is off anyway is allowed, because the run then does what the scenario says.
@@ -212,8 +212,6 @@ def _check_effects(parameters: Any, written: Container[str], preset_values: Cont
             name, _, value = requires.removeprefix("not ").partition("=")
             reason = f"{'with' if requires.startswith('not ') else 'without'} {name}"
             reason += f": {value}" if value else ""
-            if requires.startswith("not ") and name in preset_values and name not in written:
-                reason += ", which the preset sets"
             instead = [other for other in effective if kind and other.metadata["kind"] == kind]
             advice = f"; set {instead[0].name} instead" if instead else ""
             with at(field.name):

@@ -185,6 +185,9 @@ TROUBLE: dict[str, Any] = {
         "notification_min": "50ms",
         "notification_max": "400ms",
         "connect_retry": "20ms",
+        # The measured processing times do not fit timers that are ten times shorter than the real ones.
+        "warm_step": ["0s", "0s"],
+        "cold_step": ["0s", "0s"],
     },
     "network": {"latency": {"uniform": ["1ms", "5ms"]}},
     "disk": {"fsync": {"uniform": ["1ms", "20ms"]}},

@@ -16,6 +16,9 @@ from protocols.zookeeper.parameters import ZabParameters, ZooKeeperParameters
 from protocols.zookeeper.recipes import ROOT, Contender
 from protocols.zookeeper.tree import DataTree
 
+NO_STEP_TIME: dict[str, Any] = {"warm_step": (0, 0), "cold_step": (0, 0)}
+"""Servers change their roles at once, so that a scripted test need not fire a timer for each step."""
+
 
 class Looking:
     """Server 2 of several, whose zxid is 10 in epoch 5, looking for a leader."""

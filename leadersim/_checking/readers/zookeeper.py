@@ -157,11 +157,10 @@ def _read(
     elsewhere: str = "",
 ) -> Draft:
     draft.program = "ZooKeeper"
-    defaults = BUILT_IN | defaults
     _count(draft, servers)
     for key, (_, unit) in SETTINGS.items():
         entry = entries.get(key)
-        stock = ZooKeeperParameters(**draft.values)
+        stock = ZooKeeperParameters(**BUILT_IN | draft.values)
         value = defaults.get(key) or getattr(stock, key) or stock.session_bounds[key.startswith("max")]
         is_missing = unit == "count" and key not in defaults and not entry  # the limits have no default
         if is_missing and len(servers) > 1:

@@ -232,7 +232,7 @@ def test_stale_write_of_the_readme_is_no_bug_in_raft() -> None:
 
 
 def test_tune_refuses_a_setting_without_effect() -> None:
-    """The preset counts ticks, so it ignores `election_timeout`."""
+    """These servers count ticks, so they ignore `election_timeout`."""
     values = "protocol.election_timeout=[150ms,300ms],[1s,2s]"
     screen = command("tune", case("tune-without-effect"), "--vary", values, may_refuse=True)
 

@@ -101,7 +101,7 @@ def test_a_pause_is_tolerated_as_far_as_the_lease_has_room() -> None:
 
 def test_a_setting_without_effect_is_not_offered() -> None:
     continuous = settings(mitigations(scenario(workload=False, name="raft")))
-    ticking = settings(mitigations(scenario(workload=False, name="raft", preset="etcd-3.5")))
+    ticking = settings(mitigations(scenario(workload=False, name="raft", tick="100ms")))
     assert not [each for each in continuous if "ticks" in each]
     assert "protocol.election_ticks=5" in ticking
     assert not [each for each in ticking if "election_timeout" in each]

@@ -21,11 +21,16 @@ def cluster_of(**settings: Any) -> Scenario:
     return from_dict({**CRASH, "protocol": {"name": "etcd-cluster", **settings}})
 
 
-@pytest.mark.parametrize("preset", ["", "etcd-3.4", "etcd-3.5", "etcd-3.6"])
-def test_it_behaves_as_raft_with_the_etcd_preset(preset: str) -> None:
+@pytest.mark.parametrize(("preset", "pre_vote"), [("", True), ("etcd-3.4", False), ("etcd-3.6", True)])
+def test_it_behaves_as_raft_with_the_features_of_etcd(preset: str, pre_vote: bool) -> None:
     """The scenario is pickled first, as it is for a worker process."""
     cluster = cluster_of(preset=preset) if preset else cluster_of()
-    raft = from_dict({**CRASH, "protocol": {"name": "raft", "nodes": 3, "preset": preset or "etcd-3.5"}})
+    features = {
+        "tick": "100ms", "pre_vote": pre_vote, "check_quorum": True, "voter_stickiness": True,
+        "reads": "read_index", "leadership_transfer": True, "on_stop": "transfer_to_active",
+        "announce_commits": True, "snapshot_entries": 10_000 if preset == "etcd-3.6" else 100_000,
+    }  # fmt: skip
+    raft = from_dict({**CRASH, "protocol": {"name": "raft", "nodes": 3, **features}})
 
     assert cluster.protocol.parameters.raft == raft.protocol.parameters
     assert dict(run(pickle.loads(pickle.dumps(cluster))).metrics) == dict(run(raft).metrics)

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import Any
 
 import pytest
 
 from leadersim._loading import from_dict
 from protocols.api import SECOND
+from protocols.etcd.cluster import ClusterParameters
 from protocols.etcd.parameters import EtcdParameters
-from protocols.raft.parameters import ETCD_3_5
 from sim.scenario import Scenario
 from tests.support.raft import measured
 
@@ -23,7 +24,10 @@ def scenario(*faults: dict[str, Any], duration: str = "20s", **settings: Any) ->
 
 def test_the_members_have_the_defaults_of_etcd() -> None:
     """A scenario need not name a preset to get pre-vote, for example."""
-    assert {name: getattr(EtcdParameters(), name) for name in ETCD_3_5.settings} == ETCD_3_5.values()
+    members = asdict(ClusterParameters().raft)
+    del members["election_timeout"], members["heartbeat_interval"]  # both count ticks instead
+
+    assert {name: getattr(EtcdParameters(), name) for name in members} == members
 
 
 def test_the_members_take_the_timers_of_etcd() -> None:

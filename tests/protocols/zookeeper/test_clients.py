@@ -17,6 +17,7 @@ from protocols.zookeeper.recipes import Contender
 from protocols.zookeeper.server import Leader, QuorumPeer
 from protocols.zookeeper.service import ClientService
 from sim.trace.records import Message
+from tests.support.zookeeper import NO_STEP_TIME
 
 TICK = 2_000 * MS
 SERVERS = ("s1", "s2", "s3")
@@ -26,7 +27,7 @@ class Service(Bench):
     """Three servers with a leader, s3, and a client that is connected to s1, s2 or s3."""
 
     def __init__(self, **parameters: Any) -> None:
-        super().__init__(SPEC, ZooKeeperParameters(nodes=1, tick_time=TICK, **parameters))
+        super().__init__(SPEC, ZooKeeperParameters(nodes=1, tick_time=TICK, **NO_STEP_TIME | parameters))
         self.settle()
         for node in SERVERS:
             self.fire(node, "finalize")

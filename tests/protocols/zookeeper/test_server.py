@@ -13,6 +13,7 @@ from protocols.zookeeper.history import AcceptedEpoch, CurrentEpoch, Logged, Zoo
 from protocols.zookeeper.messages import QUORUM, FollowerInfo, Txn, zxid_of
 from protocols.zookeeper.parameters import ZabParameters
 from protocols.zookeeper.server import Leader, QuorumPeer
+from tests.support.zookeeper import NO_STEP_TIME
 
 ALL = ("n1", "n2", "n3")
 COMMAND = Request("client", 1, 1, ("put", "x", 1))
@@ -22,7 +23,7 @@ class Ensemble(Bench):
     """Three servers, down at first."""
 
     def __init__(self, **parameters: Any) -> None:
-        super().__init__(ENSEMBLE, ZabParameters(nodes=3, **parameters))
+        super().__init__(ENSEMBLE, ZabParameters(nodes=3, **NO_STEP_TIME | parameters))
         self.drop()
         for node in ALL:
             self.crash(node)

@@ -7,11 +7,13 @@ from __future__ import annotations
 
 from itertools import pairwise
 from pathlib import Path
+from statistics import median
 from typing import Any
 
 import pytest
 
 import leadersim
+from leadersim import run
 from leadersim._cli import status
 from leadersim._loading import from_dict
 from leadersim.errors import ScenarioError
@@ -59,16 +61,20 @@ def test_notices(settings: dict[str, Any], part: str) -> None:
     assert part in notice
 
 
-@pytest.mark.parametrize(
-    ("settings", "problem"),
-    [
-        ({"max_session_timeout": "3s"}, r"min_session_timeout \(4s\) must not exceed"),
-        ({"name": "zk-create-watch", "recipe": "kazoo"}, "recipe has no effect"),
-    ],
-)
-def test_settings_that_cannot_work_are_refused(settings: dict[str, Any], problem: str) -> None:
-    with pytest.raises(ScenarioError, match=problem):
-        from_dict(scenario(protocol=zookeeper(**settings)))
+def test_session_bounds_that_cannot_work_are_refused() -> None:
+    with pytest.raises(ScenarioError, match=r"min_session_timeout \(4s\) must not exceed"):
+        from_dict(scenario(protocol=zookeeper(max_session_timeout="3s")))
+
+
+def test_the_defaults_give_the_measured_failover_time() -> None:
+    """ZooKeeper 3.8.0 took a median of 0.37 s after a kill. Its timers account for only 0.20 s."""
+    kill = {
+        "duration": "6s", "protocol": "zookeeper-ensemble", "network": {"latency": "150us"},
+        "faults": [{"at": "3s..5s", "crash": "leader"}],
+    }  # fmt: skip
+    times_s = [run(kill, seed=seed).metrics["failover_time"] or 0 for seed in range(15)]
+
+    assert median(times_s) == pytest.approx(0.37, rel=0.12)
 
 
 def reconnect_gaps_s(recipe: str) -> list[float]:

@@ -44,7 +44,7 @@ LOSS = {"network": {"loss": "1%"}}
             {"faults": [CRASH | {"restart_after": "1s"}]},
         ),
         ("kubernetes", "stays down", KUBELET | {"faults": [CRASH]}, {"nodes": {}}),
-        ({"name": "raft", "preset": "etcd-3.5"}, "use TCP", LOSS, {"protocol": "raft"}),
+        ({"name": "raft", "preset": "pysyncobj-0.3"}, "use TCP", LOSS, {"protocol": "raft"}),
         (
             {"name": "database-row", "replicas": 1, "synchronous": True},
             "TCP",

@@ -102,7 +102,20 @@ def test_presets_of_all_protocols_are_sound() -> None:
 
 def test_the_preset_of_a_replaced_protocol_is_dropped() -> None:
     """Like its other settings, even if the new protocol has presets of its own."""
-    values = {"duration": "1min", "protocol": {"name": "raft", "preset": "etcd-3.5"}}
+    values = {"duration": "1min", "protocol": {"name": "etcd-cluster", "preset": "etcd-3.5"}}
 
     assert from_dict(values, protocol="kubernetes").dropped == ("preset",)
     assert from_dict(values, protocol="etcd-election").dropped == ()
+
+
+@pytest.mark.parametrize(
+    ("preset", "advice"),
+    [
+        ("etcd-3.5", "use the protocol etcd-cluster or etcd-election"),
+        ("hashicorp-raft-1.7", "use the protocol hashicorp-raft"),
+        ("pysyncobj", "did you mean 'pysyncobj-0.3'?"),
+    ],
+)
+def test_a_product_that_has_a_protocol_is_no_preset_of_raft(preset: str, advice: str) -> None:
+    """Raft with etcd's timers lacks etcd's TCP streams, and gave another answer under packet loss."""
+    assert message(name="raft", preset=preset).endswith(advice)

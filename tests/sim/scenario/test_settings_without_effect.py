@@ -11,7 +11,7 @@ import leadersim
 from leadersim._loading import from_dict
 from sim.errors import ScenarioError
 
-ETCD = {"name": "raft", "preset": "etcd-3.5"}
+TICKS = {"name": "raft", "tick": "100ms"}
 
 
 @pytest.mark.parametrize("unsafe", [False, True])
@@ -19,18 +19,18 @@ ETCD = {"name": "raft", "preset": "etcd-3.5"}
     ("protocol", "key", "value", "reason"),
     [
         (
-            ETCD,
+            TICKS,
             "heartbeat_interval",
             "250ms",
-            "with tick, which the preset sets; set heartbeat_ticks instead",
+            "with tick; set heartbeat_ticks instead",
         ),
         (
-            ETCD,
+            TICKS,
             "election_timeout",
             ["150ms", "300ms"],
-            "with tick, which the preset sets; set election_ticks",
+            "with tick; set election_ticks",
         ),
-        (ETCD, "candidate_timeout", ["1s", "2s"], "with tick"),
+        (TICKS, "candidate_timeout", ["1s", "2s"], "with tick"),
         ({"name": "raft"}, "election_ticks", 20, "without tick; set election_timeout instead"),
         ({"name": "raft"}, "leader_lease_timeout", "120ms", "without check_quorum"),
         ({"name": "raft"}, "clock_drift_bound", 1.5, "without reads: lease"),
@@ -53,8 +53,8 @@ def test_a_feature_that_is_off_anyway_may_be_switched_off() -> None:
 
 def test_it_cannot_be_varied(tmp_path: Path) -> None:
     """Otherwise `tune` recommends one of several identical configurations."""
-    file = tmp_path / "etcd.yaml"
-    file.write_text("{schema: 2, duration: 5s, protocol: {name: raft, preset: etcd-3.5}}", "utf-8")
+    file = tmp_path / "ticks.yaml"
+    file.write_text("{schema: 2, duration: 5s, protocol: {name: raft, tick: 100ms}}", "utf-8")
 
     with pytest.raises(ScenarioError, match="no effect"):
         leadersim.sweep(
