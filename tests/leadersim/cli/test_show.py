@@ -242,9 +242,9 @@ def test_dry_run_names_good_and_bad_files(monkeypatch: pytest.MonkeyPatch, capsy
 
 
 def test_main_settings_start_with_the_lease_and_omit_what_has_no_effect(capsys: Capture) -> None:
-    """etcd's client inherits Raft's parameters. In Redis, the maximum lag needs `min_replicas_to_write`."""
+    """etcd's client inherits Raft's parameters. `synchronous` needs `replicas`, of which there are none."""
     etcd = [line.partition(":")[0] for line in shown("etcd-election", capsys)]
-    main, _, others = " ".join(shown("redis-sentinel", capsys)).partition("Other settings")
+    main, _, others = " ".join(shown("database-row", capsys)).partition("Other settings")
 
     assert etcd.index("ttl") < etcd.index("election_timeout")
-    assert ("min_replicas_max_lag:" in main, "min_replicas_max_lag:" in others) == (False, True)
+    assert ("synchronous:" in main, "synchronous:" in others) == (False, True)
