@@ -19,7 +19,6 @@ from leadersim._diagnosis.chain import Chain, causal_chain
 from leadersim._diagnosis.failure import FailureSignature, full_trace, signature_of, signature_of_exception
 from leadersim._diagnosis.injected import injected_faults
 from leadersim._diagnosis.narration import format_time
-from leadersim._fuzzing import to_yaml
 from leadersim._fuzzing.shrink import SIZES
 from leadersim._loading import from_dict, load
 from leadersim._runner.single import run
@@ -32,6 +31,7 @@ from sim.invariants import PROPERTIES
 from sim.run import attempt_twice
 from sim.scenario.expectations import SAFETY
 from sim.schema.trust import Trusted
+from sim.schema.yaml_document import to_yaml
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -1,7 +1,4 @@
-"""Redis Sentinel 7.0: a master with asynchronous replicas, and the sentinels that fail it over.
-
-README.md in this folder maps each rule to its source, function and test.
-"""
+"""The specification of the protocol `redis-sentinel`."""
 
 from __future__ import annotations
 

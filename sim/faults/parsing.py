@@ -1,8 +1,4 @@
-"""The faults of a scenario, and the parsing of the entries of `faults:`.
-
-To add a fault, write a subclass of `Fault` in one of the modules that `FAULTS` scans, or in a new module that
-you add there. The class declares its keys, its wording, its category and how the fuzzer draws it.
-"""
+"""Parses and validates the entries of `faults:`."""
 
 from __future__ import annotations
 
@@ -13,24 +9,11 @@ from pydantic import GetCoreSchemaHandler, GetJsonSchemaHandler
 from pydantic_core import CoreSchema, core_schema
 
 from protocols.api import Group
-from protocols.registry import imported
-from sim.faults import admin, disk_and_clock, network, process
-from sim.faults.base import TIMING_OPTIONS, TIMINGS
-from sim.faults.base import Fault as Fault
+from sim.faults.base import TIMING_OPTIONS, TIMINGS, Fault
+from sim.faults.registry import FAULTS, NAME, imported_fault
 from sim.schema.base import SHARED, Context, ErrorAt, nearest, validation_error
 from sim.schema.quantities import DURATION_MAX_NS, describe, written_duration
 from sim.schema.selectors import EACH, words_of
-
-FAULTS: dict[str, type[Fault]] = {
-    kind.name: kind
-    for module in (process, admin, network, disk_and_clock)
-    for kind in vars(module).values()
-    if isinstance(kind, type) and issubclass(kind, Fault) and kind.begin is not Fault.begin
-}
-"""The built-in faults, by their key in `faults:`."""
-
-NAME = "name"
-"""The key that names a user-defined fault: `name: my_faults:RollingRestart`."""
 
 OCCURRENCES_MAX = 1_000_000
 """The limit on scheduled occurrences of all faults in a run. Each adds records to the trace."""
@@ -58,19 +41,6 @@ class _Entry:
 
 
 FaultField = Annotated[Fault, _Entry()]
-
-
-def fault_type(entry: Mapping[str, Any]) -> type[Fault]:
-    """Return the class of an entry of `faults:`.
-
-    The entry must come from a validated scenario: a user-defined class is imported without a trust check.
-    """
-    return _imported(entry[NAME]) if NAME in entry else next(FAULTS[key] for key in entry if key in FAULTS)
-
-
-def _imported(target: str) -> type[Fault]:
-    kind: type[Fault] = imported(target, "a Fault", lambda it: isinstance(it, type) and issubclass(it, Fault))
-    return kind
 
 
 def _read(value: Any, context: Context) -> Fault:
@@ -107,7 +77,7 @@ def _named(target: Any, context: Context) -> type[Fault]:
     except ValueError as error:
         raise validation_error([((NAME,), str(error))]) from None
     try:
-        kind = _imported(target)
+        kind = imported_fault(target)
     except (LookupError, ImportError) as error:
         raise validation_error([((NAME,), f"unknown fault '{target}': {error.args[0]}")]) from None
     common = {name: info for name, info in Fault.model_fields.items() if name != "for_"}

@@ -1,13 +1,4 @@
-"""Run the user's unmodified service on simulated clocks, network and faults (see docs/service.md).
-
-`fork_server` runs each simulation in a fresh process. In it, `process` adapts a program to the protocol
-interface, `scheduler` runs its threads, `isolation` keeps it apart from the others, `uncaught` records its
-exceptions, `writes` counts its writes, and `waiting` finds where it is stuck. `stdlib_patches`, `threads`,
-`signals`, `sockets` (on `network`), `tls` and `files` replace parts of the standard library.
-
-The rule for all of them is to behave as CPython on Linux does, or to refuse the call. The tests compare
-programs that run both as a real process and hosted.
-"""
+"""The public functions for hosted services: `service`, and those that a service calls while it runs."""
 
 from __future__ import annotations
 
@@ -17,13 +8,12 @@ import sys
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import astuple, dataclass, make_dataclass
 from importlib import import_module
-from importlib.util import find_spec
 from inspect import signature
 from itertools import islice
 from typing import TYPE_CHECKING, Any, cast
 
 from protocols.api import SECOND, Group, Process, ProtocolSpec, Role, parameter
-from sim.errors import NotSimulated, UserError, install_command
+from sim.errors import NotSimulated, UserError
 from sim.hosted import fork_server
 from sim.hosted.servers import Ensemble
 from sim.workloads.hosted_writes import OWN_WRITES
@@ -130,7 +120,7 @@ def service(
         Then run `leadersim run killed-and-cut-off --protocol my_service:SPEC`.
     """
     if not fork_server.inside:  # where each node calls this again
-        check_platform()
+        fork_server.check_platform()
     for function in (
         main,
         *(server for server in (servers or {}).values() if not isinstance(server, Ensemble)),
@@ -181,14 +171,6 @@ def service(
         workload=OWN_WRITES if writes else None,
         runner=None if fork_server.inside else fork_server.call,
     )
-
-
-def check_platform() -> None:
-    """Raise UserError unless programs can be hosted here."""
-    if sys.platform != "linux" or not hasattr(os, "fork") or not all(map(find_spec, ("fcntl", "resource"))):
-        raise UserError("hosted services need Linux; on Windows use WSL 2, on macOS a container")
-    if find_spec("greenlet") is None:
-        raise UserError(f"services need greenlet, which is not installed: {install_command('services')}")
 
 
 def _refuse_monkey_patching(main: Main) -> None:

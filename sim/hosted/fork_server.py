@@ -21,6 +21,7 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from importlib import import_module
 from importlib.machinery import SourceFileLoader
+from importlib.util import find_spec
 from multiprocessing.connection import Connection, Pipe
 from pathlib import Path
 from threading import Lock
@@ -29,7 +30,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from protocols import registry
 from protocols.api import ProtocolSpec
 from sim.engine import run_limits
-from sim.errors import BusyLoop, NotSimulated, SimulatorError, UserError
+from sim.errors import BusyLoop, NotSimulated, SimulatorError, UserError, install_command
 
 if TYPE_CHECKING:
     from sim.scenario import Scenario
@@ -63,6 +64,14 @@ _ERRORS = {"invalid": UserError, "refused": NotSimulated, "looped": BusyLoop, "f
 
 
 # Client side ----------------------------------------------------------------------------------------
+
+
+def check_platform() -> None:
+    """Raise UserError unless programs can be hosted here."""
+    if sys.platform != "linux" or not hasattr(os, "fork") or not all(map(find_spec, ("fcntl", "resource"))):
+        raise UserError("hosted services need Linux; on Windows use WSL 2, on macOS a container")
+    if find_spec("greenlet") is None:
+        raise UserError(f"services need greenlet, which is not installed: {install_command('services')}")
 
 
 class ForkServer:

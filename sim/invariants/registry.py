@@ -1,4 +1,4 @@
-"""The invariants that are checked during a run.
+"""The list of invariants, and their subscription to the events of a run.
 
 Those in `GENERIC` apply to every protocol; the log invariants among them never fire if a protocol reports no
 log events. Those in `OPT_IN` apply only to protocols that list them among their guarantees (`ProtocolSpec`).
@@ -12,18 +12,6 @@ from typing import Any
 from protocols.api import ProtocolSpec
 from sim.invariants import leadership, log, programs, sessions
 from sim.invariants.base import FILTERED_KINDS, Handler, History, Invariant, Report, View, handlers
-
-__all__ = [
-    "GENERIC",
-    "OPT_IN",
-    "PROPERTIES",
-    "Invariant",
-    "Report",
-    "View",
-    "applicable",
-    "attach",
-    "attach_classes",
-]
 
 Listen = Callable[[str, Handler], None]
 

@@ -34,7 +34,7 @@ TABLES = ("runs", "elections", "incidents", "outages")
 # However fast the machine is, workers run all but the first few seeds, in many small parts.
 SMALL_PARTS = """\
 import leadersim._sweeps
-leadersim._sweeps.PROBE_S = 0.01
+leadersim._sweeps.planning.PROBE_S = 0.01
 leadersim._sweeps.pools.SERIAL_S = 0.0
 leadersim._sweeps.dispatch.TARGET_S = 0.05
 """

@@ -19,7 +19,6 @@ import pandas as pd
 import pytest
 
 import leadersim
-from leadersim import _sweeps as sweeps
 from leadersim._sweeps import SweepPlan, dispatch, plan, run_sweep
 from sim.errors import UserError
 
@@ -70,7 +69,7 @@ def test_kills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Whoever is killed: the sweep, a worker, the server that forks them, a second writer."""
     monkeypatch.setattr(dispatch, "TARGET_S", 0.02)  # small parts, so that there are many moments
     monkeypatch.setattr(dispatch, "LEAST_S", 0.01)
-    monkeypatch.setattr(sweeps, "PROBE_S", 0.01)
+    monkeypatch.setattr("leadersim._sweeps.planning.PROBE_S", 0.01)
     monkeypatch.setattr("leadersim._sweeps.pools.SERIAL_S", 0.0)
     made = plan(TOY, seeds=range(60))
     list(run_sweep(made, made.store(tmp_path / "whole", resume=False), jobs=1))

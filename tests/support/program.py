@@ -28,7 +28,9 @@ def script(folder: Path, code: str) -> Path:
     return path
 
 
-ALWAYS_WORKERS = "import leadersim._sweeps\nleadersim.sweeps.pools.SERIAL_S = leadersim._sweeps.PROBE_S = 0\n"
+ALWAYS_WORKERS = (
+    "import leadersim._sweeps\nleadersim._sweeps.pools.SERIAL_S = leadersim._sweeps.planning.PROBE_S = 0\n"
+)
 """Code after which even the shortest sweep starts worker processes."""
 COMMAND = f"{ALWAYS_WORKERS}from leadersim._cli import main\nmain()\n"
 """What the installed command `leadersim` does."""

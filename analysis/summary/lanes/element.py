@@ -11,7 +11,7 @@ from typing import Any
 
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import nodes_of, started
-from analysis.summary.lanes import NOBODY, STALE, drawing
+from analysis.summary.lanes.data import NOBODY, STALE, drawing
 from analysis.summary.lanes.messages import HIDDEN, messages
 from sim.trace.records import Message, Record, Violated
 from sim.trace.run_data import Run

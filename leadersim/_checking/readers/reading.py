@@ -1,8 +1,4 @@
-"""Readers of the configuration files of real systems.
-
-`documents` parses the syntax and `processes` finds the programs that the files start. Each module in
-`READERS` then finds the elections of its systems in both. No file is opened unless the user has named it.
-"""
+"""Reads the files that the user names, and passes them to the reader of each system."""
 
 from __future__ import annotations
 

@@ -146,7 +146,8 @@ class Patroni(Database):
 
     def unavailable(self) -> str:
         """Return how to get Patroni, or why this platform cannot run it."""
-        from sim.hosted import check_platform, patroni
+        from sim.hosted import patroni
+        from sim.hosted.fork_server import check_platform
 
         try:
             check_platform()

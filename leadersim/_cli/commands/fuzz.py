@@ -90,7 +90,8 @@ def fuzz(
 
     The first counterexample is shrunk and saved as a scenario on which `leadersim run` fails.
     """
-    from leadersim._fuzzing import FuzzResult, fuzz_target, search_into
+    from leadersim._fuzzing import FuzzResult
+    from leadersim._fuzzing.fuzzer import fuzz_target, search_into
     from leadersim._fuzzing.search import SearchLimits, first_case
     from leadersim.errors import SweepLost
     from sim.schema.trust import modules

@@ -15,7 +15,6 @@ from click.core import ParameterSource
 
 import leadersim
 from analysis.measures.metrics import format_metric
-from leadersim._cli import report_exception
 from leadersim._cli.options import Request, need_paths, request_options, say_skipped
 from leadersim._cli.output.console import (
     OF_VERDICT,
@@ -29,6 +28,7 @@ from leadersim._cli.output.console import (
     worst,
 )
 from leadersim._cli.output.progress import Progress
+from leadersim._cli.program import report_exception
 from leadersim._runner import replay_command as replay
 from sim.errors import OUT_OF_MEMORY, Problem, ScenarioError, UserError
 

@@ -1,15 +1,4 @@
-"""The protocol `patroni`: the installed Patroni, unmodified, above a model of PostgreSQL (docs/patroni.md).
-
-Patroni's classes change from release to release, whereas what it asks of PostgreSQL and Linux hardly does.
-The simulation therefore calls only `patroni.__main__.main`, and replaces what is below it:
-
-- `parameters` and `config` declare the settings, and read them from a patroni.yml.
-- `machine` is a node with Patroni, PostgreSQL and a watchdog, and `daemon` one process of Patroni.
-- `postgres` and `streaming` model the server, `sql` stands for psycopg2, and `programs` for pg_ctl and the
-  other programs.
-
-Only the first two are imported outside the fork server, so this package can be listed without Patroni.
-"""
+"""The specification of the protocol `patroni`, and the start of its runs in the fork server."""
 
 from __future__ import annotations
 
@@ -21,7 +10,7 @@ from typing import Any
 from protocols.api import SECOND, Daemon, Group, ProtocolSpec, Role, Stop, TransferLeadership
 from protocols.lease.base import EmptyStorage
 from sim.errors import UserError, install_command
-from sim.hosted import check_platform, fork_server, servers
+from sim.hosted import fork_server, servers
 from sim.hosted.patroni.config import read_config
 from sim.hosted.patroni.parameters import PatroniParameters, check, never_promoted, notices
 
@@ -36,8 +25,8 @@ def is_installed() -> bool:
 def _run(function: Callable[..., Any], scenario: Any, /, *arguments: Any, **keywords: Any) -> Any:
     if not is_installed():
         raise UserError(f"this protocol runs Patroni, which is not installed: {install_command('patroni')}")
-    check_platform()
-    return fork_server.call_in(f"{__name__}.daemon", function, scenario, *arguments, **keywords)
+    fork_server.check_platform()
+    return fork_server.call_in(f"{__package__}.daemon", function, scenario, *arguments, **keywords)
 
 
 def _member(host: Any, group: Group, parameters: PatroniParameters, image: Any) -> Any:

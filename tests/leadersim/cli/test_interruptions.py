@@ -13,10 +13,9 @@ from typing import Any, NoReturn
 import pytest
 
 from analysis.result import Result
-from leadersim import _fuzzing as fuzzing
 from leadersim._annual import Year
 from leadersim._diagnosis import explanation
-from leadersim._fuzzing import search
+from leadersim._fuzzing import fuzzer, search
 from leadersim._sweeps import SweepPlan, run_sweep
 from leadersim.errors import SweepLost
 from protocols import registry
@@ -67,7 +66,7 @@ def test_an_interruption_while_shrinking_keeps_the_counterexample(
 ) -> None:
     """The file fails as it is, and the printed command finds the same case again."""
     with monkeypatch.context() as patch:
-        patch.setattr(fuzzing, "minimize", raising(KeyboardInterrupt()))
+        patch.setattr(fuzzer, "minimize", raising(KeyboardInterrupt()))
         done = leadersim("fuzz", NOT_FINISHED.name, "--jobs", "1", "-o", "found.yaml", folder=tmp_path)
     again = shlex.split(done.stdout.partition("Shrink: leadersim")[2])
 

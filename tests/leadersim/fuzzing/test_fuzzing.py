@@ -11,9 +11,8 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim import _fuzzing as fuzzing
 from leadersim._cli import status
-from leadersim._fuzzing import search
+from leadersim._fuzzing import fuzzer, search
 from leadersim._fuzzing.generate import CaseGenerator
 from leadersim._fuzzing.oracle import Finding, check_case, judge, step_budget, with_extended_deadline
 from leadersim._fuzzing.probe import probe
@@ -68,7 +67,7 @@ def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(tmp_path: Path) ->
 def test_counterexample_is_judged_only_by_guarantees(violated: str, fault: dict[str, Any]) -> None:
     """Once the bug is fixed it must pass, although it has split brain or ends without a leader."""
     case = {"duration": "70s", "protocol": "kubernetes", "faults": [{"at": "20s", **fault}]}
-    expect = fuzzing.annotate(case, violated, "")["expect"]
+    expect = fuzzer.annotate(case, violated, "")["expect"]
 
     assert leadersim.run(case).verdict.status != "pass"
     assert leadersim.run(case | {"expect": expect}).verdict.status == "pass"
@@ -337,9 +336,9 @@ def test_a_counterexample_that_stays_large_is_replaced_by_a_smaller_one(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Every test case of this protocol fails, and here only the second one shrinks."""
-    sizes = iter([fuzzing.LARGE, 1])
+    sizes = iter([fuzzer.LARGE, 1])
     monkeypatch.setattr(
-        fuzzing, "minimize", lambda found: {"seed": found.case["seed"], "faults": [0] * next(sizes)}
+        fuzzer, "minimize", lambda found: {"seed": found.case["seed"], "faults": [0] * next(sizes)}
     )
 
     assert leadersim.fuzz(NOT_FINISHED.name, cases=1, jobs=1).scenario == {"seed": 1, "faults": [0]}
@@ -488,14 +487,14 @@ def test_an_unconfirmed_shrink_that_does_not_fail_is_dropped(monkeypatch: pytest
     """Without its fault this case only seems to fail: with a longer deadline it recovers."""
     fault, slow = {"at": "1s", "crash": "leader"}, Finding("convergence", "no leader", duration("7s"))
     case = scenario([fault], seed=1, liveness={"heal_at": "3s", "within": "4s"})
-    monkeypatch.setattr(fuzzing, "check_case", lambda case, steps, ignore: slow)
+    monkeypatch.setattr(fuzzer, "check_case", lambda case, steps, ignore: slow)
 
     def judged(case: dict[str, Any], confirm: bool, steps: int, ignore: Any) -> Finding | None:
         return slow if not confirm or (case["faults"] and "liveness" in case) else None
 
-    monkeypatch.setattr(fuzzing, "judge", judged)
+    monkeypatch.setattr(fuzzer, "judge", judged)
 
-    assert fuzzing.minimize(search.Counterexample(1, case, slow))["faults"] == [fault]
+    assert fuzzer.minimize(search.Counterexample(1, case, slow))["faults"] == [fault]
 
 
 def test_the_cheap_check_ignores_a_case_that_fails_without_faults() -> None:

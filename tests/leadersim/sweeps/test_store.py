@@ -37,7 +37,7 @@ TOY: dict[str, Any] = {
 @pytest.fixture(autouse=True)
 def _patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Leave the first runs in one part, however slow the machine is."""
-    monkeypatch.setattr("leadersim._sweeps.PROBE_S", 60.0)
+    monkeypatch.setattr("leadersim._sweeps.planning.PROBE_S", 60.0)
 
 
 def same(one: Any, other: Any) -> bool:

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from leadersim._fuzzing import minimize
+from leadersim._fuzzing.fuzzer import minimize
 from leadersim._fuzzing.oracle import Finding, check_case
 from leadersim._fuzzing.search import Counterexample
 from leadersim._loading import from_dict

@@ -69,7 +69,7 @@ def test_a_function_within_a_function_is_refused() -> None:
 
 def test_without_greenlet_it_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
     """A plain install has no greenlet, and needs none for anything else."""
-    monkeypatch.setattr("sim.hosted.find_spec", lambda name: name != "greenlet" or None)
+    monkeypatch.setattr("sim.hosted.fork_server.find_spec", lambda name: name != "greenlet" or None)
     assert importlib.util.find_spec("greenlet")
 
     with pytest.raises(UserError, match=r'pip install "PATH_OF_THE_CHECKOUT\[services\]"'):

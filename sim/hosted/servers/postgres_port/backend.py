@@ -1,8 +1,6 @@
-"""PostgreSQL on port 5432, with advisory locks and without tables.
+"""Version 3 of PostgreSQL's frontend/backend protocol (chapter 55 of the manual of PostgreSQL 15).
 
-This module speaks version 3 of the frontend/backend protocol (chapter 55 of the manual of PostgreSQL 15),
-with one thread for each connection. Every user is trusted. `session` runs the statements, `select` compiles
-queries, and `locks` grants locks. `tools/servers` compares the answers with those of PostgreSQL 15.
+Each connection has a thread of its own, and every user is trusted.
 """
 
 from __future__ import annotations

@@ -16,7 +16,6 @@ from leadersim._diagnosis.mitigations import mitigations
 from leadersim._loading import from_dict, loads
 from leadersim.errors import ScenarioError, UserError
 from protocols.api import SECOND
-from sim.hosted import patroni
 from sim.hosted.patroni.config import read_config
 from sim.hosted.patroni.parameters import TIMERS, PatroniParameters, never_promoted
 from sim.scenario import Scenario
@@ -232,7 +231,7 @@ def test_the_process_of_a_fault_is_validated(protocol: str, fault: dict[str, str
 
 
 def test_without_patroni_one_line_says_how_to_install_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(patroni, "find_spec", lambda name: None)
+    monkeypatch.setattr("sim.hosted.patroni.spec.find_spec", lambda name: None)
 
     with pytest.raises(UserError, match=r"^[^\n]*pip install \S*\[patroni\]\S*$"):
         run(scenario())

@@ -1,0 +1,45 @@
+"""Selects a plot by its name on the command line."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from inspect import signature
+from typing import Any
+
+from matplotlib.axes import Axes
+
+from analysis.plots.failovers import failover_cdf, failover_phases, failover_tail
+from analysis.plots.leadership import lanes
+from analysis.plots.messages import latency_matrix, message_cost
+from analysis.plots.metrics import comparison_forest, heat_map
+from analysis.plots.over_time import availability_over_time, split_brain
+from sim.errors import UserError
+
+KINDS: dict[str, Callable[..., Axes]] = {
+    "lanes": lanes,
+    "cdf": failover_cdf,
+    "tail": failover_tail,
+    "phases": failover_phases,
+    "availability": availability_over_time,
+    "split-brain": split_brain,
+    "messages": message_cost,
+    "heatmap": heat_map,
+    "forest": comparison_forest,
+    "latency": latency_matrix,
+}
+"""The plots by their names in `leadersim report --kind`."""
+
+
+def draw(name: str, source: Any, **options: Any) -> Axes:
+    """Draw the plot that has this name in `KINDS`. Options that are None keep their defaults.
+
+    Raises:
+        UserError: The plot has no such option, or it shows one run and `source` has several.
+    """
+    parameters = signature(KINDS[name]).parameters
+    known = [f"--{option}" for option in parameters if option not in ("source", "ax")]
+    given = {option: value for option, value in options.items() if value is not None}
+    unknown = next((option for option in given if f"--{option}" not in known), None)
+    if unknown is not None:
+        raise UserError(f"{name} takes {', '.join(known) or 'no options'}, not --{unknown}")
+    return KINDS[name](source, **given)

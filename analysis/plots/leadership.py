@@ -1,0 +1,118 @@
+"""The plot of one run: the state of each node over time."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from matplotlib.axes import Axes
+from matplotlib.lines import Line2D
+
+from analysis.measures.state_history import nodes_of
+from analysis.plots.style import (
+    ANOMALY,
+    FAINT,
+    HUES,
+    INK,
+    QUIET,
+    SOFT,
+    axes_or_new,
+    draw_faults,
+    label_rows,
+    legend_below,
+    styled,
+    swatch,
+    title,
+    truncated,
+)
+from analysis.summary.lanes import LOST_WRITES, first_anomalies, outages, parts, roles, strikes
+from analysis.tables.per_run import Source, sweeps
+from sim.errors import UserError
+
+CONDITIONS: dict[str, str] = {"partitioned": "////", "paused": "||||", "crashed": "xxx"}
+"""The hatch pattern for each node condition."""
+_ROLES = {
+    # The name in the legend, and the height of the bar.
+    "leads": ("leader", 0.7), "serves": ("leader of the servers", 0.3), "follows": ("follower", 0.14),
+    "campaigns": ("candidate", 0.14), "none": ("", 0.3),
+}  # fmt: skip
+
+
+@styled
+def lanes(source: Source, ax: Axes | None = None) -> Axes:
+    """Plot the state of each node over one run, with time in seconds on the x axis.
+
+    Each leadership has its own colour: the leader's bar is thick, and its followers' bars are thin. Hatching
+    marks a node that is partitioned, paused or crashed, and faults are grey bands. The top row shows the
+    outages, split brain and stale writes, and the first lost write, other anomaly or violation of each kind.
+
+    Args:
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these. Of several runs of one
+            configuration, the worst is shown.
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        UserError: The source has several configurations, or its worst run cannot be repeated.
+
+    Example:
+        >>> from leadersim import examples, plots
+        >>> ax = plots.lanes(examples.split_brain())
+        >>> [label.get_text() for label in ax.get_yticklabels()]
+        ['cluster', 'n1', 'n2', 'n3']
+    """
+    found = sweeps(source)
+    if [len(sweep.summaries) for sweep in found] != [1]:
+        raise UserError("lanes shows one run: pass a single run, or the runs of one configuration")
+    run = found[0].result()
+    rows, facts = ["cluster", *nodes_of(run.records)], run.metrics.facts
+    ax = axes_or_new(ax, 1.9 + 0.3 * len(rows))
+    legend: dict[str, Any] = dict.fromkeys(("leader", "follower", "candidate"))
+
+    def span(row: float, interval: Any, height: float, fill: str, hatch: str = "") -> None:
+        # A short outage must stay visible in a long run.
+        width_ns = max(interval.to_ns - interval.from_ns, facts.duration_ns / 400 * (row < 1))
+        style: Any = {"color": fill, "hatch": hatch, "edgecolor": "white", "linewidth": 0, "zorder": 2}
+        ax.barh(row, width_ns / 1e9, height, left=interval.from_ns / 1e9, **style)
+
+    for part in (part for part in parts(run.records) if part.condition != "not started"):
+        (name, height), hatch = _ROLES[part.role], CONDITIONS.get(part.condition, "")
+        color = (
+            INK
+            if part.role == "campaigns"
+            else QUIET
+            if part.leadership < 0
+            else HUES[part.leadership % len(HUES)]
+        )
+        span(rows.index(part.node), part, height, color, hatch)
+        name = "not leading" if part.role == "follows" and part.leadership < 0 else name
+        legend[name] = Line2D([], [], color=color, linewidth=12 * height, solid_capstyle="butt")
+        legend[part.condition] = swatch("", QUIET, hatch)
+    for outage in outages(facts):
+        hatch = "" if outage.length else "\\\\\\"
+        span(-0.17, outage, 0.3, SOFT, hatch)
+        legend["outage" if outage.length else outage.what] = swatch("", SOFT, hatch)
+    for incident in facts.split_brain:
+        span(0.17, incident, 0.3, INK)
+        legend["split brain"] = swatch("", INK)
+    anomalies = list(first_anomalies(run.records))
+    for name, marker, times_ns in (
+        ("stale write", "|", [record.at_ns for record in facts.stale_writes]),
+        (LOST_WRITES, ">", [at_ns for at_ns, what in anomalies if what == LOST_WRITES]),
+        ("anomaly or violation", "x", [at_ns for at_ns, what in anomalies if what != LOST_WRITES]),
+    ):
+        if times_s := [at_ns / 1e9 for at_ns in times_ns]:
+            (legend[name],) = ax.plot(times_s, [0.17] * len(times_s), marker, color=ANOMALY, markersize=5)
+    legend["fault"] = swatch("", FAINT) if strikes(run.records) else None
+    legend = {name: handle for name, handle in legend.items() if name and handle}
+    for name, handle in legend.items():
+        handle.set_label(name)
+    label_rows(ax, [truncated(row) for row in rows])
+    legend_below(
+        ax, list(legend.values()), 4, ", ".join(roles(run.records)) + ". Each leadership has its own colour."
+    )
+    draw_faults(ax, run.records)
+    ax.set_title(title(run.records), pad=16)
+    ax.set(xlim=(0, max(1, facts.duration_ns) / 1e9), xlabel="time (s)")
+    return ax

@@ -1,0 +1,152 @@
+"""Plots that compare the metrics of several configurations."""
+
+from __future__ import annotations
+
+import numpy as np
+import pandas as pd
+from matplotlib.axes import Axes
+
+from analysis import tables
+from analysis.formatting import format_duration
+from analysis.measures.columns import AT_LEAST
+from analysis.measures.metrics import METRICS
+from analysis.plots.style import (
+    INK,
+    annotate_row,
+    axes_or_new,
+    draw_heat_map,
+    label_rows,
+    line_style,
+    placeholder,
+    rows_of,
+    styled,
+)
+from analysis.tables.across_runs import configuration_columns
+from analysis.tables.per_run import Source, require
+
+LINEAR_PERCENT = 10
+"""The axis of differences is linear up to this percentage and logarithmic beyond it."""
+
+
+@styled
+def comparison_forest(source: Source, by: str | None = None, ax: Axes | None = None) -> Axes:
+    """Plot the paired differences from a baseline as a forest plot, with a row for each metric and group.
+
+    A marker shows the mean difference as a percentage of the baseline's mean, and a line shows its 95%
+    confidence interval, if `differences` gives one. The axis is linear within 10% and logarithmic beyond. The
+    text on the right is the difference in the metric's own unit, and the number of pairs. If the baseline's
+    mean is 0 and the other is not, or a run did not recover, the row has only this text.
+
+    Args:
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these. It may also be a table from
+            `runs` or from `differences`.
+        by: The column whose values are compared. The first value is the baseline. See `differences`.
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> import pandas as pd
+        >>> runs = pd.DataFrame({"scenario": "s", "protocol": ["raft", "zab"] * 2, "seed": [1, 1, 2, 2]})
+        >>> runs["downtime"] = [1.0, 1.5, 2.0, 2.6]
+        >>> ax = leadersim.plots.comparison_forest(leadersim.differences(runs, metrics=["downtime"]))
+        >>> ax.get_yticklabels()[0].get_text()
+        'downtime: zab'
+    """
+    is_table = isinstance(source, pd.DataFrame) and "lower_fraction" in source.columns
+    table = source if isinstance(source, pd.DataFrame) and is_table else tables.differences(source, by=by)
+    require(table, tables.differences([]).columns)
+    table = table[(table["pairs"] > 0) | (table["censored"] > 0)]
+    ax = axes_or_new(ax, 1.2 + 0.4 * max(2, len(table)))
+    if not len(table):
+        return placeholder(ax, "nothing to compare: one configuration, or no common seeds")
+    others = list(dict.fromkeys(table["other"]))
+    order = list(dict.fromkeys(table["metric"]))
+    rows = sorted(rows_of(table), key=lambda row: order.index(row["metric"]))
+    for y, row in enumerate(rows):
+        text = f"{'+' * (row['difference'] > 0)}{_format_difference(row['difference'], row['unit'])}"
+        is_from_zero = row["baseline_mean"] == 0 != row["difference"]
+        text += f"{' from 0' * is_from_zero} (n = {row['pairs']:,})"
+        annotate_row(ax, y, f"not recovered in {row['censored']:,} pairs" if row["censored"] else text)
+        if not is_from_zero:
+            number, percent = others.index(row["other"]), row["baseline_mean"] and 100 / row["baseline_mean"]
+            color = line_style(number)["color"]
+            ax.plot([percent * row["low"], percent * row["high"]], [y, y], color=color, linewidth=2)
+            ax.plot(percent * row["difference"], y, marker="osD^v"[number % 5], color=color)
+    ax.axvline(0, color=INK, linewidth=0.8)
+    ax.set_xscale("symlog", linthresh=LINEAR_PERCENT, linscale=0.8)  # keeps outliers in check
+    ax.xaxis.set_major_formatter(lambda value, _: f"{value:+,.0f}" if value else "0")
+    names = [f"{row['metric'].replace('_', ' ')}: {row['other']}, {row['within']}" for row in rows]
+    label_rows(ax, [name.removesuffix(", ") for name in names])
+    ax.margins(x=0.1)
+    baseline = table["baseline"].iloc[0]
+    interval = ", with 95% confidence interval" * bool(table["low"].notna().any())
+    ax.set_xlabel(f"difference from {baseline} (%){interval}")
+    return ax
+
+
+def _format_difference(value: float, unit: str) -> str:
+    if unit == "seconds" and not np.isnan(value):
+        return format_duration(value * 1e9)
+    return f"{100 * value:.2f} points" if unit == "fraction" else f"{value:.4g}"
+
+
+@styled
+def heat_map(
+    source: Source,
+    metric: str = "failover_time",
+    x: str | None = None,
+    y: str | None = None,
+    ax: Axes | None = None,
+) -> Axes:
+    """Plot the mean of a metric over two settings of a sweep, such as a timeout and a latency.
+
+    A cell shows "-" if none of its runs has a value for the metric, and "not recovered" if any run ended
+    before the measured duration did.
+
+    Args:
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these. It may also be a table from
+            `runs`.
+        metric: The name of a metric, as listed by `leadersim show metrics`.
+        x: The column of the `runs` table for the x axis. The default is the first of `vary.*`, `protocol` and
+            `scenario` that has several values.
+        y: The column for the y axis. The default is the next such column.
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        UserError: The `runs` table has no such column or metric.
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> from leadersim import examples, plots
+        >>> ax = plots.heat_map(examples.three_elections(), "downtime", x="seed", y="protocol")
+        >>> ax.get_xlabel(), ax.get_ylabel()
+        ('seed', 'protocol')
+    """
+    table = tables.runs(source)
+    if not len(table):
+        return placeholder(axes_or_new(ax), "no runs")
+    varied = sorted(configuration_columns(table), key=lambda name: not name.startswith("vary."))
+    free = [name for name in dict.fromkeys((*varied, "protocol", "scenario")) if name not in (x, y)]
+    x = free.pop(0) if x is None else x
+    y = free.pop(0) if y is None else y
+    require(table, (x, y, metric))
+    require(table.select_dtypes("number"), [metric])
+    censored = table.filter([metric + AT_LEAST]).notna().any(axis=1)
+    values = table[metric].astype("float64").mask(censored, np.inf)
+    cells = pd.crosstab(
+        table[y], table[x], values, aggfunc=lambda cell: cell.dropna().sum() / (cell.count() or np.nan)
+    )
+    cells = cells.reindex(index=table[y].dropna().unique(), columns=table[x].dropna().unique())
+    ax = axes_or_new(ax, 1.6 + 0.42 * len(cells))
+    draw_heat_map(ax, cells, METRICS[metric].unit if metric in METRICS else "count", "mean over runs")
+    ax.set(xlabel=x.removeprefix("vary."), ylabel=y.removeprefix("vary."), title=metric.replace("_", " "))
+    return ax

@@ -1,0 +1,132 @@
+"""Plots of the fraction of runs that have a leader, or split brain, at each time."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import pandas as pd
+from matplotlib.axes import Axes
+from matplotlib.ticker import PercentFormatter
+
+from analysis import tables
+from analysis.formatting import format_duration
+from analysis.plots.style import (
+    axes_or_new,
+    draw_faults,
+    label,
+    legend_below,
+    line_style,
+    placeholder,
+    styled,
+)
+from analysis.result import Result
+from analysis.tables.across_runs import By, group_columns, grouped
+from analysis.tables.per_run import Source, run_columns, sweeps
+
+
+@styled
+def availability_over_time(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
+    """Plot the percentage of runs that had an effective leader at each time, up to the scenario's `duration`.
+
+    Args:
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
+        by: The column or columns that group the runs. By default each configuration gets a curve.
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        UserError: There is no such column, or the source is a DataFrame.
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> from leadersim import examples, plots
+        >>> ax = plots.availability_over_time(examples.three_elections())
+        >>> ax.get_legend().get_texts()[0].get_text()
+        'raft: downtime 5.3 s per run (n = 1)'
+    """
+    loaded = sweeps(source)
+    runs, down = tables.runs(loaded).dropna(subset="availability"), tables.outages(loaded)
+    led = runs[(runs["availability"] > 0) | (runs["outages"] > 0)]
+    ended = down[down["recovered"] & (down["downtime_s"] == down["duration_s"])]
+    up = pd.concat([led.assign(at_s=led["startup_time"]), ended.assign(at_s=ended["to_s"])])
+    changes = pd.concat([up.assign(step=1), down.assign(at_s=down["from_s"], step=-1)])
+    end_s = max([*runs["period_s"], *(led["startup_time"] + led["period_s"])], default=0)
+
+    def remark(rows: pd.DataFrame) -> str:
+        return f"downtime {format_duration(rows['downtime'].mean() * 1e9)} per run (n = {len(rows):,})"
+
+    return _over_time(source, runs, changes, by, remark, end_s, "runs with an effective leader", ax)
+
+
+@styled
+def split_brain(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
+    """Plot the percentage of runs that had split brain at each time. The legend also counts stale writes.
+
+    Args:
+        source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
+        by: The column or columns that group the runs. By default each configuration gets a curve.
+        ax: The axes to draw on. By default a new figure is created.
+
+    Returns:
+        The axes.
+
+    Raises:
+        UserError: There is no such column, or the source is a DataFrame.
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> from leadersim import examples, plots
+        >>> ax = plots.split_brain(examples.split_brain())
+        >>> ax.get_legend().get_texts()[0].get_text()
+        'raft: split brain in 1 of 1 runs, stale writes in 1'
+    """
+    loaded = sweeps(source)
+    runs, rows = tables.runs(loaded).dropna(subset="split_brain_time"), tables.split_brain(loaded)
+    changes = pd.concat([rows.assign(at_s=rows["from_s"], step=1), rows.assign(at_s=rows["to_s"], step=-1)])
+
+    def remark(rows: pd.DataFrame) -> str:
+        split, stale = ((rows[name] > 0).sum() for name in ("split_brain_time", "stale_writes"))
+        writes = f"in {stale:,}" if rows["stale_writes"].notna().any() else "not measured"
+        return f"split brain in {split:,} of {len(rows):,} runs, stale writes {writes}"
+
+    return _over_time(source, runs, changes, by, remark, runs["duration_s"].max(), "runs in split brain", ax)
+
+
+def _over_time(
+    source: Source,
+    runs: pd.DataFrame,
+    changes: pd.DataFrame,
+    by: By,
+    remark: Callable[[pd.DataFrame], str],
+    end_s: float,
+    quantity: str,
+    ax: Axes | None,
+) -> Axes:
+    """Draw the fraction of runs in some state, which a run enters and leaves at `at_s` by a `step` of ±1."""
+    if not len(runs):
+        return placeholder(axes_or_new(ax), "no runs")
+    keys, of_run = group_columns(runs, by), run_columns(changes)
+    groups = list(grouped(runs, keys))
+    ax = axes_or_new(ax, 3.0 + 0.3 * len(groups))
+    for number, (key, rows) in enumerate(groups):
+        steps = (
+            changes[[*of_run, "at_s", "step"]].merge(rows[run_columns(rows)]).groupby("at_s")["step"].sum()
+        )
+        steps = steps[steps.index < end_s]
+        fractions = [0, *(steps.cumsum() / len(rows))]
+        name = f"{label(keys, key)}: {remark(rows)}"
+        ax.step(
+            [0, *steps.index, end_s],
+            [*fractions, fractions[-1]],
+            where="post",
+            label=name,
+            **line_style(number),
+        )
+    legend_below(ax, list(ax.get_lines()))
+    if isinstance(source, Result):
+        draw_faults(ax, source.records)
+    ax.yaxis.set_major_formatter(PercentFormatter(1))
+    ax.set(xlim=(0, end_s or 1), ylim=(-0.03, 1.03), xlabel="time (s)", ylabel=quantity)
+    return ax

@@ -1,0 +1,28 @@
+"""The lanes: one row per node over time.
+
+`data` computes what is drawn, `messages` adds the messages of a close-up, and `element` renders both as HTML.
+"""
+
+from analysis.summary.lanes.data import (
+    LOST_WRITES,
+    NOBODY,
+    Part,
+    drawing,
+    first_anomalies,
+    outages,
+    parts,
+    roles,
+    strikes,
+)
+
+__all__ = [
+    "LOST_WRITES",
+    "NOBODY",
+    "Part",
+    "drawing",
+    "first_anomalies",
+    "outages",
+    "parts",
+    "roles",
+    "strikes",
+]

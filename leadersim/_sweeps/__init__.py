@@ -1,0 +1,12 @@
+"""Sweeps: every combination of scenarios, protocols and varied settings, run with the same seeds.
+
+`api` has the public functions, and `planning` the steps that they share with the command line.
+`grid` builds the configurations. `dispatch` cuts their seeds into chunks and submits them to one of the
+`pools`, where `worker` runs them. `store` writes the resulting rows to Parquet files, and `baseline`
+compares them with earlier ones.
+"""
+
+from leadersim._sweeps.api import WITHOUT_CONDITIONS, compare, sweep, tune
+from leadersim._sweeps.planning import SweepPlan, plan, run_sweep
+
+__all__ = ["WITHOUT_CONDITIONS", "SweepPlan", "compare", "plan", "run_sweep", "sweep", "tune"]

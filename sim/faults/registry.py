@@ -1,0 +1,37 @@
+"""Finds the class of a fault: a built-in one by its key, and a user-defined one by its name."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from protocols.registry import imported
+from sim.faults import admin, disk_and_clock, network, process
+from sim.faults.base import Fault
+
+FAULTS: dict[str, type[Fault]] = {
+    kind.name: kind
+    for module in (process, admin, network, disk_and_clock)
+    for kind in vars(module).values()
+    if isinstance(kind, type) and issubclass(kind, Fault) and kind.begin is not Fault.begin
+}
+"""The built-in faults, by their key in `faults:`."""
+
+NAME = "name"
+"""The key that names a user-defined fault: `name: my_faults:RollingRestart`."""
+
+
+def fault_type(entry: Mapping[str, Any]) -> type[Fault]:
+    """Return the class of an entry of `faults:`.
+
+    The entry must come from a validated scenario: a user-defined class is imported without a trust check.
+    """
+    return (
+        imported_fault(entry[NAME]) if NAME in entry else next(FAULTS[key] for key in entry if key in FAULTS)
+    )
+
+
+def imported_fault(target: str) -> type[Fault]:
+    """Import the class that `module:Class` names. Raise LookupError if there is no such fault."""
+    kind: type[Fault] = imported(target, "a Fault", lambda it: isinstance(it, type) and issubclass(it, Fault))
+    return kind

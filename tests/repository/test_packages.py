@@ -1,0 +1,52 @@
+"""An `__init__.py` holds a docstring and exports, so the tree shows where each piece of code is."""
+
+from __future__ import annotations
+
+import ast
+
+import pytest
+
+from sim.errors import OURS
+from tests.support.repository_rules import sources
+
+LAZY_EXPORTS = "leadersim/__init__.py"
+"""It needs functions, which import each public name on first use."""
+
+
+def is_export(statement: ast.stmt) -> bool:
+    """Return whether a statement only documents, imports or declares names."""
+    match statement:
+        case ast.Import() | ast.ImportFrom() | ast.Expr(value=ast.Constant()) | ast.AnnAssign(value=None):
+            return True
+        case ast.Assign(targets=[ast.Name(id="__all__")], value=ast.List()):
+            return True
+        case ast.Assign(targets=[ast.Name(id="__getattr__")], value=ast.Name()):
+            return True
+        case ast.If(test=ast.Name(id="TYPE_CHECKING")):
+            return all(map(is_export, [*statement.body, *statement.orelse]))
+    return False
+
+
+def test_init_files_hold_only_exports() -> None:
+    offenders = [
+        source.path
+        for source in sources(*OURS)
+        if source.path.endswith("/__init__.py") and not all(map(is_export, source.tree.body))
+    ]
+
+    assert offenders == [LAZY_EXPORTS]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "def f(): ...",
+        "class A: ...",
+        "SPEC = make()",
+        "SIZE: int = 1",
+        "install()",
+        "if TYPE_CHECKING: A = int",
+    ],
+)
+def test_implementation_is_no_export(text: str) -> None:
+    assert not is_export(ast.parse(text).body[0])
