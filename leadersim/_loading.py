@@ -13,7 +13,7 @@ from typing import Any
 
 from analysis.measures.metrics import METRICS
 from leadersim._arguments import Overrides, Source, checked, settings
-from leadersim._runner.replay_command import shortest
+from leadersim._replay_command import shortest
 from leadersim.config import Scenario
 from sim.errors import Problem, ScenarioError
 from sim.scenario import model

@@ -20,7 +20,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._runner import replay_command
+from leadersim import _replay_command as replay_command
 
 SNIFFED = 1 << 20
 """The number of characters that are searched for scenario keys. No valid scenario is longer."""

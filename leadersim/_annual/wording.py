@@ -14,7 +14,7 @@ from leadersim._annual.estimator import Change, Yearly
 from leadersim._annual.mitigation import ELIMINATED, Trial, helpful
 from leadersim._annual.strata import Incidents
 from leadersim._conclusions import Conclusions
-from leadersim._runner.replay_command import origin, quoted
+from leadersim._replay_command import origin, quoted
 from leadersim._sweeps.store import Row
 from leadersim._wording import wrapped
 from sim.run import topology_of

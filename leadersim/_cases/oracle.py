@@ -14,21 +14,21 @@ finishes its last instant, and a healed cluster without a leader gets extra step
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from analysis.linearizability import Budget
 from analysis.linearizability.of_run import PROPERTY, find_violation
+from leadersim._cases.editing import Case
 from leadersim._loading import from_dict
 from protocols.tcp import Connection, Connections
 from sim.cluster.cluster import Cluster
 from sim.cluster.end_of_run import longest_timer
 from sim.engine.kernel import Livelock
 from sim.engine.run_limits import EVENTS_MAX
-from sim.run import EXCEPTION as EXCEPTION
-from sim.run import Attempt, attempt, attempt_twice, not_deterministic
+from sim.run import EXCEPTION, Attempt, attempt, attempt_twice, not_deterministic
 from sim.schema.quantities import duration, written_duration
 from sim.trace.records import Violated
 
@@ -49,8 +49,6 @@ LINEARIZABILITY_BUDGET = Budget(configurations=1_000)
 
 Violations have appeared within 200 configurations. A larger budget would cost half as much as the runs do.
 """
-
-Case = Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)

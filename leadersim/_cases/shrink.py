@@ -30,20 +30,19 @@ to fail under other seeds.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import combinations, islice
 from typing import Any
 
+from leadersim._cases.editing import Case, put, walk, without, without_faults
 from leadersim._loading import from_dict
 from protocols.registry import get as protocol_named
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
 from sim.schema.quantities import duration, written_duration
 
-Case = dict[str, Any]
-Path = tuple[str | int, ...]
 Fails = Callable[[Case], int | None]
 """The predicate: the time in nanoseconds at which a case shows the failure of interest, or None."""
 Pass = Callable[[Case], Iterator[Case]]
@@ -176,19 +175,6 @@ def _sizes(case: Case) -> dict[str, int]:
     return {key: size for key, size in sizes.items() if isinstance(size, int)}
 
 
-def without_faults(case: Case, *faults: int) -> Case:
-    """Return the case without the faults at these indices.
-
-    A fault's index selects its random stream. Faults that move get an explicit `stream`, to keep their draws.
-    """
-    kept = [(index, fault) for index, fault in enumerate(case["faults"]) if index not in faults]
-    moved = [
-        fault if new == old or "stream" in fault else {**fault, "stream": old}
-        for new, (old, fault) in enumerate(kept)
-    ]
-    return {**case, "faults": moved}
-
-
 # Shrink passes --------------------------------------------------------------------------------------
 
 
@@ -306,42 +292,3 @@ def _rounder(value: str) -> Iterator[str]:
         shrink_pass = 10 ** (len(match[1]) - 1)
         if int(match[1]) % shrink_pass:
             yield f"{round(int(match[1]) / shrink_pass) * shrink_pass}{match[2]}"
-
-
-# Access to nested values ----------------------------------------------------------------------------
-
-
-def walk(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
-    """Yield the path and value of everything nested in `value`, parents before their children."""
-    parts: Iterable[tuple[str | int, Any]] = ()
-    if isinstance(value, Mapping):
-        parts = value.items()
-    elif isinstance(value, list | tuple):
-        parts = enumerate(value)
-    for key, inner in parts:
-        yield (*path, key), inner
-        yield from walk(inner, (*path, key))
-
-
-def put(case: Any, path: Path, value: Any) -> Any:
-    """Return a copy of `case` with `value` at `path`."""
-    if not path:
-        return value
-    if isinstance(case, Mapping):
-        return {**case, path[0]: put(case.get(path[0]), path[1:], value)}
-    return [put(part, path[1:], value) if at == path[0] else part for at, part in enumerate(case)]
-
-
-def without(case: Case, path: Path) -> Case:
-    """Return a copy of `case` without the entry at `path`."""
-    inner: Any = case
-    key: Any
-    for key in path[:-1]:
-        inner = inner[key]
-    remaining: Any
-    if isinstance(inner, Mapping):
-        remaining = {key: value for key, value in inner.items() if key != path[-1]}
-    else:
-        remaining = [value for at, value in enumerate(inner) if at != path[-1]]
-    changed: Case = put(case, path[:-1], remaining)
-    return changed

@@ -204,7 +204,7 @@ def report_exception(replay: str = "") -> Exit:
     """
     import traceback
 
-    from leadersim._runner.replay_command import explaining, shortest
+    from leadersim._replay_command import explaining, shortest
     from leadersim._runner.user_traceback import user_traceback
 
     error = sys.exception()

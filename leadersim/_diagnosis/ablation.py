@@ -14,18 +14,19 @@ from itertools import chain, count, islice
 from math import comb, inf
 
 from analysis.confidence import is_rarer
+from leadersim._cases.editing import Case, put
+from leadersim._cases.shrink import shrink
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim._diagnosis.fault_classes import FAULT_CLASSES, FaultClass
 from leadersim._diagnosis.injected import injected_faults, without_injected
 from leadersim._diagnosis.mitigations import Mitigation, mitigations
 from leadersim._diagnosis.occurrences import with_fewer_occurrences
-from leadersim._fuzzing.oracle import EXCEPTION
-from leadersim._fuzzing.shrink import Case, put, shrink
 from leadersim._loading import from_dict
 from leadersim._runner.single import run
 from leadersim._sweeps.pools import Pool
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
+from sim.run import EXCEPTION
 
 FAILURES_WANTED = 12
 """The search for failing seeds stops when it has found this many."""

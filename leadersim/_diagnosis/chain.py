@@ -26,10 +26,10 @@ from typing import Any
 
 from analysis.formatting import format_duration
 from analysis.measures.state_history import started
+from leadersim._cases.editing import Case
 from leadersim._diagnosis import narration
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim._diagnosis.injected import liveness_faults
-from leadersim._fuzzing.oracle import Case
 from leadersim._loading import from_dict
 from protocols.api import MS
 from protocols.registry import BUILT_IN

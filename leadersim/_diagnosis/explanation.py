@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING, Any
 from analysis.result import Result
 from analysis.summary.summary import Summary
 from leadersim._arguments import Overrides, Source, checked
+from leadersim._cases.shrink import SIZES
 from leadersim._diagnosis.ablation import Ablation, Diagnosis, diagnose
 from leadersim._diagnosis.chain import Chain, causal_chain
 from leadersim._diagnosis.failure import FailureSignature, full_trace, signature_of, signature_of_exception
 from leadersim._diagnosis.injected import injected_faults
 from leadersim._diagnosis.narration import format_time
-from leadersim._fuzzing.shrink import SIZES
 from leadersim._loading import from_dict, load
 from leadersim._runner.single import run
 from leadersim._sweeps.pools import pool_for

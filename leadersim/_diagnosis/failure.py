@@ -11,13 +11,13 @@ from analysis.measures.metrics import Metrics
 from analysis.measures.verdict import outcome_of
 from analysis.result import Result
 from analysis.summary.findings import ANOMALY_NOUNS
-from leadersim._fuzzing.oracle import EXCEPTION, Finding, first_finding, run_case
+from leadersim._cases.oracle import Finding, first_finding, run_case
 from leadersim._loading import from_dict
 from leadersim._runner.single import simulate
 from sim.errors import BusyLoop
 from sim.faults import NAME
 from sim.invariants import PROPERTIES
-from sim.run import Attempt
+from sim.run import EXCEPTION, Attempt
 from sim.scenario import Scenario
 from sim.trace.expectation import VIOLATION_PREFIX, Condition
 from sim.trace.records import Violated

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from leadersim._fuzzing.shrink import Case, Path, put, walk, without, without_faults
+from leadersim._cases.editing import Case, Path, put, walk, without, without_faults
 from sim.faults import Fault, fault_type
 from sim.schema.quantities import duration, written_duration
 

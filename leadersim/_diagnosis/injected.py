@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from leadersim._fuzzing.shrink import Case, without, without_faults
+from leadersim._cases.editing import Case, without, without_faults
 from leadersim._wording import phrase
 from sim.schema.quantities import duration, written_duration
 

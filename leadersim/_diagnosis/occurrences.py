@@ -9,9 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from leadersim._cases.editing import Case, without_faults
+from leadersim._cases.oracle import run_case
+from leadersim._cases.shrink import shrink
 from leadersim._diagnosis.failure import FailureSignature
-from leadersim._fuzzing.oracle import run_case
-from leadersim._fuzzing.shrink import Case, shrink, without_faults
 from sim.faults import Fault, fault_type
 from sim.invariants import PROPERTIES
 from sim.schema.quantities import written_duration

@@ -8,7 +8,8 @@
    branches of the protocol it takes. `search` does this on several cores, and feeds the corpus.
 3. Shrinking. `shrink` reduces the first counterexample; `fuzzer.minimize` supplies its predicate.
 
-docs/corpus.md measures which bugs it finds. `leadersim._diagnosis` explains why a counterexample fails.
+`oracle` and `shrink` are in `leadersim._cases`, because `leadersim._diagnosis`, which explains why a
+counterexample fails, needs them too. docs/corpus.md measures which bugs the fuzzer finds.
 """
 
 from leadersim._fuzzing.fuzzer import fuzz

@@ -16,8 +16,9 @@ from hashlib import blake2b
 from pathlib import Path
 from typing import Any
 
+from leadersim._cases.editing import Case
+from leadersim._cases.oracle import DEADLINE_FACTOR, STEPS, Trial, step_budget
 from leadersim._fuzzing.branches import Hits
-from leadersim._fuzzing.oracle import DEADLINE_FACTOR, STEPS, Case, Trial, step_budget
 from leadersim._loading import from_dict
 from protocols import registry
 from sim.errors import ScenarioError, UserError

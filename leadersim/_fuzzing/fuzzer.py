@@ -9,12 +9,10 @@ from typing import Any
 
 from analysis.linearizability.of_run import METRIC, PROPERTY
 from leadersim._arguments import checked
-from leadersim._fuzzing import shrink
-from leadersim._fuzzing.corpus import Seeds
-from leadersim._fuzzing.generate import CaseGenerator, case_name
-from leadersim._fuzzing.oracle import (
+from leadersim._cases import shrink
+from leadersim._cases.editing import walk
+from leadersim._cases.oracle import (
     DEADLINE_FACTOR,
-    EXCEPTION,
     Trial,
     check_case,
     check_replay,
@@ -23,6 +21,8 @@ from leadersim._fuzzing.oracle import (
     step_budget,
     with_extended_deadline,
 )
+from leadersim._fuzzing.corpus import Seeds
+from leadersim._fuzzing.generate import CaseGenerator, case_name
 from leadersim._fuzzing.result import FuzzResult
 from leadersim._fuzzing.search import (
     Counterexample,
@@ -37,6 +37,7 @@ from sim.engine.run_limits import work_s
 from sim.errors import UserError
 from sim.files import check_writable
 from sim.invariants import PROPERTIES
+from sim.run import EXCEPTION
 from sim.scenario.expectations import SAFETY, SAFETY_CONDITIONS
 from sim.schema.base import nearest
 from sim.trace.expectation import VIOLATION_PREFIX
@@ -150,7 +151,7 @@ def search_into(result: FuzzResult, limits: SearchLimits, jobs: int | None, sche
 
 def _size(case: dict[str, Any]) -> int:
     """Return the number of values in a scenario, apart from its expectations."""
-    return sum(not isinstance(value, dict | list) for _, value in shrink.walk(case | {"expect": []}))
+    return sum(not isinstance(value, dict | list) for _, value in walk(case | {"expect": []}))
 
 
 def _another(target: FuzzTarget, found: Counterexample) -> Counterexample | None:

@@ -23,7 +23,7 @@ from dataclasses import dataclass, fields, replace
 from functools import lru_cache
 from typing import Any
 
-from leadersim._fuzzing.oracle import STEPS
+from leadersim._cases.oracle import STEPS
 from leadersim._fuzzing.probe import EventProfile, ProbeResult, probe, profile_events
 from leadersim._fuzzing.random_faults import Entry, FaultContext, log_uniform, random_faults, us
 from leadersim._fuzzing.random_parameters import ParameterSampler, timeouts_of

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from leadersim._fuzzing.oracle import run_case
+from leadersim._cases.oracle import run_case
 from leadersim._fuzzing.random_faults import us
 from leadersim._loading import from_dict
 from protocols.api import ChangeMembers, TransferLeadership

@@ -10,24 +10,21 @@ from typing import TYPE_CHECKING, Any
 
 from analysis.summary.findings import Finding
 from analysis.summary.summary import Summary
+from leadersim._cases.oracle import DEADLINE_FACTOR, check_case
 from leadersim._conclusions import Conclusions, preformatted
 from leadersim._fuzzing.branches import Branch, branches_of
-from leadersim._fuzzing.oracle import (
-    DEADLINE_FACTOR,
-    EXCEPTION,
-    check_case,
-)
 from leadersim._fuzzing.search import (
     Counterexample,
     FuzzStats,
     FuzzTarget,
 )
-from leadersim._runner.replay_command import quoted
+from leadersim._replay_command import quoted
 from leadersim._runner.single import run
 from protocols import registry
 from sim.errors import UserError
 from sim.files import write_text
 from sim.invariants import PROPERTIES
+from sim.run import EXCEPTION
 from sim.schema.yaml_document import to_yaml
 
 if TYPE_CHECKING:

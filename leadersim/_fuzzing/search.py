@@ -22,18 +22,10 @@ from pathlib import Path
 from typing import Any
 
 from analysis.formatting import format_duration
+from leadersim._cases.oracle import STEPS, Finding, Trial, confirmed, liveness_end_ns, run_trial, step_budget
 from leadersim._fuzzing.branches import Branches, Hits, branches_of
 from leadersim._fuzzing.corpus import Corpus, Seeds
 from leadersim._fuzzing.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
-from leadersim._fuzzing.oracle import (
-    STEPS,
-    Finding,
-    Trial,
-    confirmed,
-    liveness_end_ns,
-    run_trial,
-    step_budget,
-)
 from leadersim._sweeps.pools import Pool
 from sim.engine.run_limits import RunLimits, events
 from sim.errors import UserError

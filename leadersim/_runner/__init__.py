@@ -1,1 +1,1 @@
-"""Runs one scenario with one seed, and builds the command that replays it."""
+"""Runs one scenario with one seed, and shows its progress and its tracebacks."""

@@ -9,9 +9,9 @@ from typing import Any
 
 from analysis.linearizability import of_run
 from analysis.result import Result
+from leadersim import _replay_command as replay_command
 from leadersim._arguments import Overrides, Source, checked
 from leadersim._loading import load
-from leadersim._runner import replay_command
 from leadersim._runner.notebook_progress import progress
 from sim import run as simulation
 from sim.engine.recorder import Level

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis.summary.summary import Summary
+from leadersim import _replay_command as replay
 from leadersim._arguments import Source
-from leadersim._runner import replay_command as replay
 from sim.errors import Problem, ScenarioError, UserError
 from sim.files import read_file
 from sim.schema.trust import Trusted

@@ -13,7 +13,7 @@ from subprocess import PIPE, CompletedProcess, Popen
 
 import pytest
 
-from leadersim._runner import replay_command
+from leadersim import _replay_command as replay_command
 from tests.support.program import COMMAND, leadersim, python, script
 
 WITHOUT_POSIX = """\

@@ -152,6 +152,9 @@ CONTRACTS = PYPROJECT["tool"]["importlinter"]["contracts"]
 # A contract, and a file with its text that breaks this contract and no other.
 OFFENCES = [
     ("packages", "protocols/api.py", "import sim.errors"),
+    ("leadersim", "leadersim/_diagnosis/ablation.py", "import leadersim._fuzzing.search"),
+    ("leadersim", "leadersim/_fuzzing/search.py", "def f():\n    import leadersim._checking.battery"),
+    ("leadersim", "leadersim/_unlisted.py", ""),
     ("sim", "sim/faults/nemesis.py", "import sim.cluster.liveness"),
     ("sim", "sim/workloads/client.py", "if TYPE_CHECKING:\n    import sim.cluster.cluster"),
     ("sim", "sim/unlisted.py", ""),

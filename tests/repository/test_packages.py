@@ -1,11 +1,14 @@
-"""An `__init__.py` holds a docstring and exports, so the tree shows where each piece of code is."""
+"""The tree shows where each piece of code is, and which modules are public."""
 
 from __future__ import annotations
 
 import ast
+import pkgutil
+import re
 
 import pytest
 
+import leadersim
 from sim.errors import OURS
 from tests.support.repository_rules import sources
 
@@ -50,3 +53,11 @@ def test_init_files_hold_only_exports() -> None:
 )
 def test_implementation_is_no_export(text: str) -> None:
     assert not is_export(ast.parse(text).body[0])
+
+
+def test_modules_without_an_underscore_are_the_documented_public_ones() -> None:
+    found = {module.name for module in pkgutil.iter_modules(leadersim.__path__)}
+    public = {name for name in found if not name.startswith("_")}
+    documented = re.findall(r"^- `leadersim\.(\w+)`", leadersim.__doc__ or "", re.MULTILINE)
+
+    assert public == set(documented) == set(leadersim._SUBMODULES)

@@ -10,7 +10,7 @@ import argparse
 import re
 from pathlib import Path
 
-from leadersim._fuzzing.oracle import judge
+from leadersim._cases.oracle import judge
 from leadersim._fuzzing.search import FuzzStats, FuzzTarget, Search, SearchLimits, first_case
 from leadersim._sweeps.pools import Pool
 from tools.corpus.mutants import KEEP, WHY_NOT, CorpusEntry, corpus

@@ -9,10 +9,10 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
+from leadersim import _replay_command as replay_command
 from leadersim._cli.options import Request
 from leadersim._cli.output.console import Exit, json_of, say, warn, worst
 from leadersim._cli.sweep_runner import Sweep
-from leadersim._runner import replay_command
 from leadersim._sweeps import baseline as baselines
 from leadersim._sweeps.baseline import Collected, Outcome, Recorded
 from sim.errors import UserError

@@ -15,6 +15,7 @@ from click.core import ParameterSource
 
 import leadersim
 from analysis.measures.metrics import format_metric
+from leadersim import _replay_command as replay
 from leadersim._cli.options import Request, need_paths, request_options, say_skipped
 from leadersim._cli.output.console import (
     OF_VERDICT,
@@ -29,7 +30,6 @@ from leadersim._cli.output.console import (
 )
 from leadersim._cli.output.progress import Progress
 from leadersim._cli.program import report_exception
-from leadersim._runner import replay_command as replay
 from sim.errors import OUT_OF_MEMORY, Problem, ScenarioError, UserError
 
 if TYPE_CHECKING:

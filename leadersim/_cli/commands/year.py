@@ -22,7 +22,7 @@ from leadersim._cli.output.console import (
     warn,
 )
 from leadersim._cli.output.progress import Progress
-from leadersim._runner.replay_command import quoted
+from leadersim._replay_command import quoted
 from sim.errors import SweepLost, UserError
 from sim.files import check_writable, write_text
 

@@ -34,7 +34,7 @@ from leadersim._cli.output.lanes import (
     time_axis,
     violations,
 )
-from leadersim._runner.replay_command import explaining, shortest
+from leadersim._replay_command import explaining, shortest
 from leadersim._wording import FENCE_IT, UNTIL_WHEN
 from sim.trace.expectation import DETAIL
 from sim.trace.records import FaultStarted

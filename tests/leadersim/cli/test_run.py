@@ -11,10 +11,10 @@ import pytest
 
 from analysis.measures.metrics import METRICS
 from leadersim import Result, find
+from leadersim import _replay_command as replay_command
 from leadersim._cli import status
 from leadersim._cli.commands.run import TRACE_LEVELS
 from leadersim._cli.output.console import json_of
-from leadersim._runner import replay_command
 from sim.engine.recorder import LEVELS
 from tests.support.cli_fakes import FakeScenario, failing, inconclusive, install, passing, toys, words
 

@@ -12,12 +12,12 @@ from typing import Any
 import pytest
 
 import leadersim
+from leadersim._cases.oracle import Trial, judge, run_trial, with_extended_deadline
 from leadersim._cli import status
 from leadersim._fuzzing import search
 from leadersim._fuzzing.branches import branches_of
 from leadersim._fuzzing.corpus import Corpus, Seeds
 from leadersim._fuzzing.generate import CaseGenerator
-from leadersim._fuzzing.oracle import Trial, judge, run_trial, with_extended_deadline
 from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.schema.yaml_document import to_yaml

@@ -11,13 +11,14 @@ from typing import Any
 import pytest
 
 import leadersim
+from leadersim._cases.editing import put, walk, without, without_faults
+from leadersim._cases.oracle import Finding, check_case, judge, step_budget, with_extended_deadline
+from leadersim._cases.shrink import shrink
 from leadersim._cli import status
 from leadersim._fuzzing import fuzzer, search
 from leadersim._fuzzing.generate import CaseGenerator
-from leadersim._fuzzing.oracle import Finding, check_case, judge, step_budget, with_extended_deadline
 from leadersim._fuzzing.probe import probe
 from leadersim._fuzzing.random_parameters import timeouts_of
-from leadersim._fuzzing.shrink import put, shrink, walk, without, without_faults
 from leadersim._loading import from_dict
 from protocols import registry
 from protocols.lease import lock_server

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from leadersim import run
+from leadersim._cases.oracle import Finding, check_case
 from leadersim._fuzzing.fuzzer import minimize
-from leadersim._fuzzing.oracle import Finding, check_case
 from leadersim._fuzzing.search import Counterexample
 from leadersim._loading import from_dict
 from protocols import registry

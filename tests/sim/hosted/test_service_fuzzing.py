@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 
 import leadersim
+from leadersim._cases.oracle import check_case
+from leadersim._cases.shrink import shrink
 from leadersim._cli.output.console import find_modules_here
 from leadersim._diagnosis.ablation import diagnose
 from leadersim._diagnosis.failure import FailureSignature
-from leadersim._fuzzing.oracle import check_case
 from leadersim._fuzzing.search import FuzzStats, FuzzTarget, Search, SearchLimits
-from leadersim._fuzzing.shrink import shrink
 from leadersim._sweeps.pools import Pool
 from sim.engine.run_limits import RunLimits, work_s
 from sim.errors import UserError

@@ -1,0 +1,60 @@
+"""The type of a test case, and functions that return edited copies of one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+Case = dict[str, Any]
+"""A scenario as a mapping, with the keys of a file and a `seed`."""
+Path = tuple[str | int, ...]
+"""The keys and indices that lead to a nested value."""
+
+
+def walk(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
+    """Yield the path and value of everything nested in `value`, parents before their children."""
+    parts: Iterable[tuple[str | int, Any]] = ()
+    if isinstance(value, Mapping):
+        parts = value.items()
+    elif isinstance(value, list | tuple):
+        parts = enumerate(value)
+    for key, inner in parts:
+        yield (*path, key), inner
+        yield from walk(inner, (*path, key))
+
+
+def put(case: Any, path: Path, value: Any) -> Any:
+    """Return a copy of `case` with `value` at `path`."""
+    if not path:
+        return value
+    if isinstance(case, Mapping):
+        return {**case, path[0]: put(case.get(path[0]), path[1:], value)}
+    return [put(part, path[1:], value) if at == path[0] else part for at, part in enumerate(case)]
+
+
+def without(case: Case, path: Path) -> Case:
+    """Return a copy of `case` without the entry at `path`."""
+    inner: Any = case
+    key: Any
+    for key in path[:-1]:
+        inner = inner[key]
+    remaining: Any
+    if isinstance(inner, Mapping):
+        remaining = {key: value for key, value in inner.items() if key != path[-1]}
+    else:
+        remaining = [value for at, value in enumerate(inner) if at != path[-1]]
+    changed: Case = put(case, path[:-1], remaining)
+    return changed
+
+
+def without_faults(case: Case, *faults: int) -> Case:
+    """Return the case without the faults at these indices.
+
+    A fault's index selects its random stream. Faults that move get an explicit `stream`, to keep their draws.
+    """
+    kept = [(index, fault) for index, fault in enumerate(case["faults"]) if index not in faults]
+    moved = [
+        fault if new == old or "stream" in fault else {**fault, "stream": old}
+        for new, (old, fault) in enumerate(kept)
+    ]
+    return {**case, "faults": moved}
