@@ -18,9 +18,7 @@ from functools import partial
 from typing import (
     Any,
     ClassVar,
-    Concatenate,
     Literal,
-    ParamSpec,
     Protocol,
     TypeVar,
     dataclass_transform,
@@ -35,7 +33,6 @@ SECOND = 1000 * MS
 NodeId = str
 Handler = Callable[[NodeId, Any], None]
 T = TypeVar("T")
-P = ParamSpec("P")
 
 # Frozen dataclasses cost a third of a run's time, so they are used only under `python -X dev`. The tests run
 # every scenario once in that mode, to show that no code mutates a message.
@@ -633,19 +630,11 @@ class Workload(Protocol):
         """Connect the workload to the simulation that is being built, and return its nodes by name."""
 
 
-class Runner(Protocol):
-    """Executes a run in another operating-system process."""
+class Hosting(Protocol):
+    """Executes the runs of a hosted program, which need an operating-system process of their own."""
 
-    def __call__(
-        self,
-        function: Callable[Concatenate[Any, int, P], T],
-        scenario: Any,
-        seed: int,
-        /,
-        *args: P.args,
-        **kwargs: P.kwargs,
-    ) -> T:
-        """Call `function(scenario, seed, *args, **kwargs)` in the other process, and return its result."""
+    def __call__(self, run: Callable[[Any, int], T], scenario: Any, seed: int, echo: bool, /) -> T:
+        """Return `run(scenario, seed)`, called in such a process. `echo` shows the program's output."""
 
 
 Quorum = Literal["to_serve", "to_elect", "none"]
@@ -698,7 +687,7 @@ class ProtocolSpec:
             invariant is no longer checked once the run exceeds those assumptions.
         workload: For a protocol that issues its own writes, the workload that checks them. It replaces the
             scenario's workload, and its parameters are None.
-        runner: Executes runs in another process, as hosted services require. None runs them in this one.
+        hosting: Executes the runs of a hosted program; `service` sets it. None for a state machine.
         notices: A function from the parameters to what the user should know about them: one line for each
             value that the real program derives, rounds or caps, and for each default that is unsafe.
         loss_notice: A function from the parameters to what the user should know if the scenario has packet
@@ -737,11 +726,16 @@ class ProtocolSpec:
     guarantees: tuple[str, ...] = ()
     conditions: Callable[[Any], Mapping[str, Assumptions | None]] = lambda parameters: {}
     workload: Workload | None = None
-    runner: Runner | None = None
+    hosting: Hosting | None = None
     notices: Callable[[Any], Iterable[str]] = lambda parameters: ()
     loss_notice: Callable[[Any], str] = lambda parameters: ""
     not_modelled: tuple[tuple[str, str], ...] = ()
     restart: RestartPolicy = "systemd"
+
+    @property
+    def is_hosted(self) -> bool:
+        """Whether the protocol is a real program, whose code, timers and messages only its runs can see."""
+        return self.hosting is not None
 
     def assumed(self, parameters: Any) -> Assumptions:
         """Return the protocol's assumptions for an instance of its parameters dataclass.

@@ -49,7 +49,11 @@ BUILT_IN = {
     "zookeeper-election": ".zookeeper:SPEC",
     "zookeeper-ensemble": ".zookeeper:ENSEMBLE",
 }
-"""Modules below this package or, with two dots, beside it, and the specification in each."""
+"""The module below this package, and the specification in it, of each protocol.
+
+Patroni is the exception: as a hosted program it belongs to a higher layer, which the two dots lead to. This
+entry is the only place where a lower layer loads a higher one, and the import contracts cannot see it.
+"""
 
 AMBIGUOUS = {
     "etcd": ("etcd-cluster", "etcd-election"),

@@ -106,7 +106,7 @@ def causal_chain(case: Case, signature: FailureSignature, budget_s: float = 2.0)
     names = [fault_type(entry).describe(entry) for entry in case.get("faults", ())]
     run = partial(replay, scenario, case["seed"], signature.name)
     violation, fixed, ranked = run((from_ns, at_ns), partial(_candidates, names))
-    is_hosted = scenario.protocol.spec.runner is not None
+    is_hosted = scenario.protocol.spec.is_hosted
     end_s = work_s() + budget_s
     shown: list[_Candidate] = []
     for candidate in ranked:

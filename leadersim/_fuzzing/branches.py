@@ -178,7 +178,7 @@ def _functions(namespace: ModuleType | type) -> Iterator[FunctionType]:
 def _modules_of(protocol: str) -> list[ModuleType]:
     """Return the modules that define a protocol's processes, and those of the same project that they use."""
     spec = registry.get(protocol)
-    if spec.runner is not None:  # its code runs in another process
+    if spec.is_hosted:  # its code runs in another process
         return []
     roots = [name for role in spec.roles for name in _defined_in(role.create)]
     names = [protocol.partition(":")[0]] if ":" in protocol else []

@@ -212,7 +212,7 @@ def _blames_the_protocol(scenario: Scenario) -> bool:
     if workload.name == "database-primary":
         return (keeps_log(spec) or spec.replication) and not workload.parameters.external
     is_generated = workload.name in ("external-store", "distributed-lock")
-    return is_generated and (workload.parameters.fenced or spec.runner is not None)
+    return is_generated and (workload.parameters.fenced or spec.is_hosted)
 
 
 def _is_quiescent(case: Case) -> bool:

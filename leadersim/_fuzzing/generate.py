@@ -201,7 +201,7 @@ class CaseGenerator:
         return config
 
     def _probe(self, rng: Stream, parameters: Any, latency: float) -> ProbeResult:
-        if self.spec.runner is not None:
+        if self.spec.is_hosted:
             return ProbeResult()
         protocol = {"name": self.name, **self.sampler.to_settings(parameters)}
         return probe(protocol, latency, 50 * sum(timeouts_of(self.spec, parameters)), rng.chance(0.6))
@@ -360,7 +360,7 @@ class CaseGenerator:
         if self.spec.replication:
             return {"name": "database-primary", "rate": rate, "loyal": loyal}
         if not self._log:
-            has_tokens = self.spec.runner is None
+            has_tokens = not self.spec.is_hosted
             # Releasing the lock after each job gives about seven times as many leaderships.
             if has_tokens and not quiescent and rng.chance(0.3):
                 held, long = us(gap_ns), us(2 * gap_ns)

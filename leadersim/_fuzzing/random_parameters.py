@@ -36,7 +36,7 @@ class ParameterSampler:
         self.spec = spec
         self.default = spec.parameters()
         self._fields = [field for field in fields(self.default) if field.name not in (*keep, *NEVER_SAMPLED)]
-        if spec.runner is not None:  # a service declares no rules for valid combinations of arguments
+        if spec.is_hosted:  # a service declares no rules for valid combinations of arguments
             self._fields = [field for field in self._fields if self._is_node_count(field)]
         self.sizes = [field.name for field in self._fields if self._is_node_count(field)]
         """Settings that change the number of nodes."""

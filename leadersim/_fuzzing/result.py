@@ -195,7 +195,7 @@ class FuzzResult:
         hidden = ("schema", "name", "description", "expect") if file else ()
         shown = {key: value for key, value in self.scenario.items() if key not in hidden}
         name = quoted([str(file)]) if file else "FILE"
-        is_hosted = registry.get(self.protocol).runner is not None
+        is_hosted = registry.get(self.protocol).is_hosted
         details = [f.detail.rstrip() for f in self.summary.findings if f.detail] if is_hosted else []
         origin = self.counterexample.source or f"test case {self.counterexample.number}"
         return (

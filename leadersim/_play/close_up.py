@@ -37,7 +37,7 @@ def close_up(scenario: Scenario, seed: int, from_us: int, to_us: int) -> dict[st
     """
     topology = Topology(scenario)
     nodes = {*topology.group.contenders, *topology.group.servers, *topology.group.resources}
-    if topology.protocol.runner is not None:  # a hosted program runs in another process, with its own timers
+    if topology.protocol.is_hosted:  # a hosted program runs in another process, with its own timers
         details = excerpt(scenario, seed, from_us * 1000, to_us * 1000)
         return {"from": from_us, "messages": messages(details, nodes), "terms": [], "timers": []}
     width_us = to_us - from_us

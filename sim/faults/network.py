@@ -314,7 +314,7 @@ class ResetConnections(Fault):
             protocol: The protocol of the scenario.
             parameters: An instance of its parameters dataclass.
         """
-        if protocol.runner is not None:
+        if protocol.is_hosted:
             return True
         from protocols.testing import group_of, samples
 

@@ -168,7 +168,7 @@ class Stop(ProcessFault):
 
     def notices(self, protocol: api.ProtocolSpec, parameters: Any) -> Iterator[str]:
         """Yield a line for each kind of target that does nothing on SIGTERM."""
-        if protocol.runner is not None:  # a hosted program sets its signal handlers while it runs
+        if protocol.is_hosted:  # a hosted program sets its signal handlers while it runs
             return
         from protocols.testing import group_of, samples
 

@@ -169,7 +169,7 @@ def service(
         times_ns=(SECOND // 10, 10 * SECOND),
         restart="kubelet",
         workload=OWN_WRITES if writes else None,
-        runner=None if fork_server.inside else fork_server.call,
+        hosting=fork_server.run_service,
     )
 
 

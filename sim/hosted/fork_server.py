@@ -18,6 +18,7 @@ import sys
 import time  # noqa: TID251  measures the CPU cost of a run; never affects the run itself
 import traceback
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from functools import partial
 from importlib import import_module
 from importlib.machinery import SourceFileLoader
@@ -25,16 +26,16 @@ from importlib.util import find_spec
 from multiprocessing.connection import Connection, Pipe
 from pathlib import Path
 from threading import Lock
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, Generic, NoReturn, TypeVar, cast
 
 from protocols import registry
 from protocols.api import ProtocolSpec
 from sim.engine import run_limits
-from sim.errors import BusyLoop, NotSimulated, SimulatorError, UserError, install_command
+from sim.errors import BusyLoop, NotSimulated, SimulatorError, UserError, install_command, is_our_module
+from sim.run import simulate
+from sim.scenario import Scenario
 
-if TYPE_CHECKING:
-    from sim.scenario import Scenario
-
+T = TypeVar("T")
 FIXED_ADDRESSES = 0x0040000
 """ADDR_NO_RANDOMIZE of personality(2), since functions hash by address. Some containers forbid it."""
 inside = False
@@ -63,6 +64,30 @@ IDLE_CPU_S = 0.001
 _ERRORS = {"invalid": UserError, "refused": NotSimulated, "looped": BusyLoop, "failed": SimulatorError}
 
 
+@dataclass(frozen=True, slots=True)
+class Program:
+    """What a fork server loads before it forks.
+
+    Attributes:
+        module: The module that defines the protocol's specification.
+        prepare: For a program that leadersim ships, a function that imports and adapts it. None for a user's
+            service, which is `module` itself, and which each node imports afresh.
+    """
+
+    module: str
+    prepare: Callable[[], None] | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class _Request(Generic[T]):
+    """The arguments of `call` for one run."""
+
+    run: Callable[[Scenario, int], T]
+    scenario: Scenario
+    seed: int
+    echo: bool
+
+
 # Client side ----------------------------------------------------------------------------------------
 
 
@@ -77,7 +102,7 @@ def check_platform() -> None:
 class ForkServer:
     """The client's handle on the fork server of one service."""
 
-    def __init__(self, module: str) -> None:
+    def __init__(self, program: Program, scenario_class: type[Scenario]) -> None:
         self._lock = Lock()
         self._channel, child_end = Pipe()
         root = Path(__file__).parents[__name__.count(".")]
@@ -96,13 +121,15 @@ class ForkServer:
         )
         child_end.close()
         atexit.register(self.close)
-        self._channel.send((module, sys.path, dict(os.environ)))
+        self._channel.send(next(cls for cls in scenario_class.__mro__ if is_our_module(cls.__module__)))
+        self._channel.send((sys.path, dict(os.environ)))
+        self._channel.send(program)
         kind, reason = self._channel.recv()
         if kind in _ERRORS:
             self.close()
             raise _ERRORS[kind](reason)
 
-    def run(self, request: partial[Any]) -> Any:
+    def run(self, request: _Request[T]) -> T:
         """Execute one run in a fork, add its cost to this process's totals, and return its result."""
         with self._lock:
             self._channel.send(request)
@@ -116,7 +143,7 @@ class ForkServer:
         run_limits.add(*work)
         if kind in _ERRORS:
             raise _ERRORS[kind](result)
-        return result
+        return cast(T, result)
 
     def close(self) -> None:
         """Kill the server, abandoning any run in progress."""
@@ -129,36 +156,34 @@ _servers: dict[tuple[int, str], ForkServer] = {}
 _servers_lock = Lock()
 
 
-def call(function: Callable[..., Any], scenario: Scenario, /, *arguments: Any, **kwargs: Any) -> Any:
-    """Call a function of `sim.run` on a scenario with a hosted service, in that service's fork server."""
-    return call_in(scenario.protocol.name.partition(":")[0], function, scenario, *arguments, **kwargs)
+def run_service(run: Callable[[Scenario, int], T], scenario: Scenario, seed: int, echo: bool) -> T:
+    """Execute a run of a user's service, whose module the scenario names. This is its `Hosting`."""
+    return call(Program(scenario.protocol.name.partition(":")[0]), run, scenario, seed, echo)
 
 
-def call_in(
-    module: str, function: Callable[..., Any], scenario: Scenario, /, *arguments: Any, **kwargs: Any
-) -> Any:
-    """Call it in the fork server of `module`. A module of the simulator must have a function `prepare`."""
+def call(program: Program, run: Callable[[Scenario, int], T], scenario: Scenario, seed: int, echo: bool) -> T:
+    """Return `run(scenario, seed)`, called in a fork of the program's server."""
+    if inside:
+        return run(scenario, seed)
     with _servers_lock:
-        key = os.getpid(), module
+        key = os.getpid(), program.module
         if key not in _servers or _servers[key]._process.poll() is not None:
-            _servers[key] = ForkServer(module)
+            _servers[key] = ForkServer(program, type(scenario))
         server = _servers[key] = _servers.pop(key)
         while len(_servers) > MAX_SERVERS:
             _servers.pop(next(iter(_servers))).close()
     try:
-        return server.run(partial(function, scenario, *arguments, **kwargs))
+        return server.run(_Request(run, scenario, seed, echo))
     except NotSimulated as refusal:
         if not str(refusal).startswith("servers."):
             raise
-        raise _located(refusal, server, scenario, seed=arguments[0]) from None
+        raise _located(refusal, server, scenario, seed) from None
 
 
 def _located(refusal: NotSimulated, server: ForkServer, scenario: Scenario, seed: int) -> NotSimulated:
     """Return a server's refusal with the client's source line, which only a full trace records."""
-    from sim.run import simulate
-
     try:
-        server.run(partial(simulate, scenario, seed, "full"))
+        server.run(_Request(partial(simulate, trace="full"), scenario, seed, echo=False))
     except NotSimulated as located:
         return located
     except UserError:  # the full trace is too large
@@ -197,10 +222,12 @@ def serve() -> None:
 
 
 def _import(channel: Connection) -> None:
-    """Import the engine, patch the standard library, and import the service."""
+    """Import the engine, patch the standard library, and import the program.
+
+    Unpickling imports modules, so the client sends three messages, and each is read at the right moment.
+    """
     import psutil  # noqa: F401  for the memory limit; each fork would import it again
 
-    import sim.run
     import sim.workloads.external_store  # noqa: F401
     from sim.hosted import (
         files,
@@ -215,8 +242,8 @@ def _import(channel: Connection) -> None:
         uncaught,
     )
 
-    import_module("leadersim.config")  # unpickling a scenario needs it, and would import it in each fork
-    module, sys.path[:], environment = channel.recv()
+    channel.recv()  # the class of the scenarios, which each fork would otherwise import again
+    sys.path[:], environment = channel.recv()
     os.environ.update(environment | FIXED_ENVIRONMENT)
     for part in (stdlib_patches, threads, signals, sockets, tls, libpq, files, uncaught, process, isolation):
         part.install()
@@ -225,15 +252,15 @@ def _import(channel: Connection) -> None:
     )
     # This copy of the service only provides its specification. What it configures is discarded with it.
     initial, loaded = isolation.Namespace.active, isolation.Namespace({"HOSTNAME": "import"})
-    if is_built_in := module.startswith(f"{__package__}."):
-        import_module(module)
-    else:
+    program: Program = channel.recv()
+    module = program.module
+    if program.prepare is None:
         isolation.isolate([module])
     loaded.activate()
     with stdlib_patches.running(stdlib_patches.ImportContext()):
         import_module(module)
-        if is_built_in:
-            sys.modules[module].prepare()
+        if program.prepare is not None:
+            program.prepare()
     for name, value in vars(sys.modules[module]).items():
         if type(value) is ProtocolSpec:  # so that looking it up does not import the module again
             registry.register(value, f"{module}:{name}")
@@ -268,18 +295,18 @@ def _run_once(channel: Connection) -> NoReturn:
         os._exit(code)
 
 
-def _outcome(request: partial[Any]) -> tuple[str, Any]:
+def _outcome(request: _Request[Any]) -> tuple[str, Any]:
     from sim.hosted import stdlib_patches
     from sim.hosted.process import Service
 
     sys.dont_write_bytecode = True
-    scenario = request.args[0]
-    stdlib_patches.ServiceOutput.shown = "full" in request.args and request.keywords.get("echo", False)
+    scenario = request.scenario
+    stdlib_patches.ServiceOutput.shown = request.echo
     Service.fenced = getattr(getattr(scenario.workload, "parameters", None), "fenced", False)
     _start_watchdog()
     gc.disable()  # else a killed program's `finally` blocks could run during another program's turn
     try:
-        return "done", request()
+        return "done", request.run(scenario, request.seed)
     except Exception as error:
         if stdlib_patches.refusals:
             return "refused", stdlib_patches.refusals[0]

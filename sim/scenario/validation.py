@@ -34,7 +34,7 @@ def check_class_names(named: dict[Any, str], protocol: ProtocolSpec) -> None:
     Raises:
         ValidationError: With the path of each unknown name.
     """
-    if protocol.runner is not None:  # its classes are loaded in another process
+    if protocol.is_hosted:  # its classes are loaded in another process
         return
     errors = [(place, name) for place, name in named.items() if not _exists(name)]
     if errors:

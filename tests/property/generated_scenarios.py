@@ -28,7 +28,9 @@ Entry = dict[str, Any]
 Written = dict[str, Any]
 """A scenario with the keys of a file."""
 
-PROTOCOLS = tuple(name for name in registry.BUILT_IN if not registry.get(name).runner)  # hosted ones are slow
+PROTOCOLS = tuple(
+    name for name in registry.BUILT_IN if not registry.get(name).is_hosted
+)  # hosted ones are slow
 WORKLOADS = (None, *workloads.BUILT_IN)
 WRITE_INTERVAL_S = 0.1
 CLIENT_TIMEOUT_S = 1.0

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from protocols.registry import BUILT_IN
 from tests.support.paths import ROOT
 from tests.support.repository_rules import Source, parse, sources
 
@@ -214,6 +215,11 @@ def test_downward_imports_keep_every_import_contract(tmp_path: Path) -> None:
     build(tmp_path, allowed)
 
     assert set(contracts_of(tmp_path).values()) == {"KEPT"}
+
+
+def test_only_patroni_is_registered_from_a_higher_layer() -> None:
+    """The registry imports by name, which no contract can see."""
+    assert [name for name, target in BUILT_IN.items() if target.startswith("..")] == ["patroni"]
 
 
 def circles(imports: dict[str, set[str]]) -> list[list[str]]:

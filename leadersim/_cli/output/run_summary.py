@@ -222,7 +222,7 @@ def _verdict(result: Result, replay: str, verbose: bool) -> Iterator[Text]:
     if len(verdict.reasons) > REASONS_MAX:
         yield Text(f"  and {len(verdict.reasons) - REASONS_MAX} more")
     if result.metrics["stale_writes"] and not started(result.records).fenced:
-        is_service = result.scenario is not None and result.scenario.protocol.spec.runner is not None
+        is_service = result.scenario is not None and result.scenario.protocol.spec.is_hosted
         yield Text(UNTIL_WHEN if is_service else FENCE_IT)
     yield from (Text(note, "dim") for note in summary.notes)
     if verbose:

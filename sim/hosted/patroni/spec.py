@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from importlib.util import find_spec
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, TypeVar
 
 from protocols.api import SECOND, Daemon, Group, ProtocolSpec, Role, Stop, TransferLeadership
 from protocols.lease.base import EmptyStorage
@@ -14,6 +14,7 @@ from sim.hosted import fork_server, servers
 from sim.hosted.patroni.config import read_config
 from sim.hosted.patroni.parameters import PatroniParameters, check, never_promoted, notices
 
+T = TypeVar("T")
 _MODULES = ("greenlet", "h11", "patroni", "etcd", "kazoo")
 
 
@@ -22,11 +23,24 @@ def is_installed() -> bool:
     return all(map(find_spec, _MODULES))
 
 
-def _run(function: Callable[..., Any], scenario: Any, /, *arguments: Any, **keywords: Any) -> Any:
-    if not is_installed():
-        raise UserError(f"this protocol runs Patroni, which is not installed: {install_command('patroni')}")
-    fork_server.check_platform()
-    return fork_server.call_in(f"{__package__}.daemon", function, scenario, *arguments, **keywords)
+def _prepare() -> None:
+    from sim.hosted import stdlib_patches
+
+    with stdlib_patches.running(None):
+        from sim.hosted.patroni import daemon
+    daemon.prepare()
+
+
+PROGRAM = fork_server.Program(__name__, _prepare)
+
+
+def _run(run: Callable[[Any, int], T], scenario: Any, seed: int, echo: bool) -> T:
+    if not fork_server.inside:
+        if not is_installed():
+            command = install_command("patroni")
+            raise UserError(f"this protocol runs Patroni, which is not installed: {command}")
+        fork_server.check_platform()
+    return fork_server.call(PROGRAM, run, scenario, seed, echo)
 
 
 def _member(host: Any, group: Group, parameters: PatroniParameters, image: Any) -> Any:
@@ -62,6 +76,6 @@ SPEC = ProtocolSpec(
     daemons=(Daemon("patroni", "Patroni"), Daemon("postgres", "PostgreSQL", restarted_by="Patroni")),
     read_config=read_config,
     times_ns=(SECOND, 20 * SECOND),
-    runner=None if fork_server.inside else _run,
+    hosting=_run,
     notices=notices,
 )

@@ -27,7 +27,7 @@ def hit(action: str, protocol: dict[str, Any]) -> tuple[list[str], Any]:
     return [line for line in case.notices if line.startswith("stop:")], leadersim.run(case)
 
 
-@pytest.mark.parametrize("name", [name for name in registry.BUILT_IN if not registry.get(name).runner])
+@pytest.mark.parametrize("name", [name for name in registry.BUILT_IN if not registry.get(name).is_hosted])
 def test_a_stop_hands_over_or_says_that_it_does_not(name: str) -> None:
     protocol: dict[str, Any] = {"name": name}
     notices, stopped = hit("stop", protocol)

@@ -9,6 +9,8 @@ from typing import Any
 import pytest
 
 import leadersim
+from sim.hosted import fork_server
+from sim.scenario import Scenario
 from sim.trace.records import Followed, Led
 
 STORE = {"name": "external-store", "rate": "20/s", "work": "10ms"}
@@ -106,3 +108,15 @@ def test_a_leak_is_named_with_the_line_that_made_the_first_difference() -> None:
     assert divergence.first is not None
     assert "redis/connection.py" in divergence.first["fields"]["line"]
     assert "for tests/sim/hosted/lock.py" in divergence.first["fields"]["line"]
+
+
+def is_hosted(scenario: Scenario, seed: int) -> tuple[bool, bool]:
+    """Return whether this is the fork server, and whether the protocol counts as hosted in it."""
+    return fork_server.inside, scenario.protocol.spec.is_hosted
+
+
+def test_a_service_is_hosted_inside_the_fork_server_too() -> None:
+    loaded = leadersim.load(scenario("THREAD", []))
+
+    assert is_hosted(loaded, 1) == (False, True)
+    assert fork_server.run_service(is_hosted, loaded, 1, echo=False) == (True, True)

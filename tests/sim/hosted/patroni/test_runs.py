@@ -13,6 +13,7 @@ import pytest
 from leadersim import run
 from leadersim.errors import NotSimulated
 from sim.hosted import fork_server
+from sim.hosted.patroni.spec import PROGRAM
 from sim.run import simulate
 from sim.scenario import Scenario
 from sim.trace.records import Crashed, FaultStarted, Followed, LeaderKnown, Led, Started
@@ -176,7 +177,7 @@ def simulate_with_gap(case: Scenario, seed: int, gap: str) -> Any:
 )
 def test_a_gap_ends_the_run_although_patroni_would_go_on(gap: str, phrase: str) -> None:
     with pytest.raises(NotSimulated, match=phrase):
-        fork_server.call_in("sim.hosted.patroni.daemon", simulate_with_gap, short(), 1, gap)
+        fork_server.call(PROGRAM, partial(simulate_with_gap, gap=gap), short(), 1, echo=False)
 
 
 @pytest.mark.soak
