@@ -247,9 +247,7 @@ def _import(channel: Connection) -> None:
     os.environ.update(environment | FIXED_ENVIRONMENT)
     for part in (stdlib_patches, threads, signals, sockets, tls, libpq, files, uncaught, process, isolation):
         part.install()
-    stdlib_patches.patch_imported_names(
-        (*stdlib_patches.OWN_PACKAGES, "importlib", "_frozen_importlib", "posix", "_io")
-    )
+    stdlib_patches.patch_imported_names()
     # This copy of the service only provides its specification. What it configures is discarded with it.
     initial, loaded = isolation.Namespace.active, isolation.Namespace({"HOSTNAME": "import"})
     program: Program = channel.recv()

@@ -32,6 +32,7 @@ from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import Any
 
+from sim.errors import OURS
 from sim.hosted import stdlib_patches
 from sim.hosted.stdlib_patches import ImportContext, ServiceOutput, own, patch, running
 
@@ -281,7 +282,7 @@ def _unregister(function: Any) -> None:
 
 def install() -> None:
     """Share the modules that are loaded, and isolate what is loaded or configured from now on."""
-    packages = *map(_top, sys.modules), *sys.stdlib_module_names, *stdlib_patches.OWN_PACKAGES
+    packages = *map(_top, sys.modules), *sys.stdlib_module_names, *OURS
     _is_shared.update(dict.fromkeys(packages, True))
     _bootstrap._load_unlocked = _load
     for name in ("level", "handlers", "filters", "propagate", "disabled", "_cache"):

@@ -35,7 +35,7 @@ from types import BuiltinFunctionType, FrameType, FunctionType
 from typing import Any, NoReturn, TypeVar
 
 from protocols.api import SECOND, NodeId
-from sim.errors import NotSimulated
+from sim.errors import OURS, NotSimulated, is_our_module
 
 T = TypeVar("T")
 UPTIME_NS = 86_400 * SECOND
@@ -43,7 +43,6 @@ UPTIME_NS = 86_400 * SECOND
 WALL_OFFSET_NS = 123_456_789
 """Keeps wall clocks off whole seconds, for which `str(datetime)` omits the fraction."""
 CPUS = 4
-OWN_PACKAGES = ("leadersim", "sim", "protocols", "analysis")
 
 
 class ImportContext:
@@ -125,7 +124,7 @@ _STANDARD = tuple(sysconfig.get_path(name) for name in ("stdlib", "platstdlib"))
 _PACKAGES = tuple(sysconfig.get_path(name) for name in ("purelib", "platlib"))
 HERE = os.path.dirname(__file__) + os.sep
 _ROOT = os.path.dirname(os.path.dirname(os.path.dirname(__file__))) + os.sep
-_SIMULATOR = (HERE, *(f"{_ROOT}{package}{os.sep}" for package in OWN_PACKAGES))
+_SIMULATOR = (HERE, *(f"{_ROOT}{package}{os.sep}" for package in OURS))
 _START_FOLDER = os.getcwd() + os.sep
 
 
@@ -242,21 +241,31 @@ class _Builtin(staticmethod):  # type: ignore[type-arg]
         return self.__name__
 
 
-def patch_imported_names(excluded: tuple[str, ...]) -> None:
-    """Update names bound before patching, as by `from time import monotonic`, except in `excluded`."""
+def _is_simulator(module: str) -> bool:
+    """Return whether a module is part of leadersim or of SimPy, on which its engine runs."""
+    return is_our_module(module) or module.partition(".")[0] == "simpy"
+
+
+def _keeps_real_names(module: str) -> bool:
+    """Return whether a module belongs to the simulator, or to the layer on which Python's imports rest."""
+    return _is_simulator(module) or module.startswith(("importlib", "_frozen_importlib", "posix", "_io"))
+
+
+def patch_imported_names() -> None:
+    """Update names that were bound before patching, as by `from time import monotonic`."""
 
     def replaced(value: Any) -> Any:
         original, replacement = _replaced.get(id(value), (value, value))
         return replacement if original is value else value
 
-    for module in [loaded for name, loaded in sys.modules.items() if not name.startswith(excluded)]:
+    for module in [loaded for name, loaded in sys.modules.items() if not _keeps_real_names(name)]:
         for key, value in list(getattr(module, "__dict__", {}).items()):
             if replaced(value) is not value:
                 setattr(module, key, replaced(value))
     for obj in gc.get_objects():
-        if type(obj) is FunctionType and obj.__defaults__ and not str(obj.__module__).startswith(excluded):
+        if type(obj) is FunctionType and obj.__defaults__ and not _keeps_real_names(str(obj.__module__)):
             obj.__defaults__ = tuple(map(replaced, obj.__defaults__))  # as by `def close(unlink=os.unlink)`
-        elif issubclass(type(obj), type) and not str(obj.__module__).startswith(excluded):
+        elif issubclass(type(obj), type) and not _keeps_real_names(str(obj.__module__)):
             for key, value in list(vars(obj).items()):  # as by `scandir = staticmethod(os.scandir)`
                 function = value.__func__ if type(value) is staticmethod else value
                 if type(function) is BuiltinFunctionType and replaced(function) is not function:
@@ -386,7 +395,7 @@ def install_stable_hashes() -> None:
         for obj in objects
         if issubclass(type(obj), type)
         and not issubclass(obj, type)
-        and not str(obj.__module__).startswith(OWN_PACKAGES)  # the simulator has no such sets
+        and not _is_simulator(str(obj.__module__))  # the simulator has no such sets
         and obj.__hash__ is object.__hash__
         and not vars(obj).get("_is_protocol")  # `__hash__` would become a member that instances must have
     )

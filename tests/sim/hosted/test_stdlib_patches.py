@@ -84,3 +84,31 @@ def test_refusal_does_not_name_an_installed_leadersim(monkeypatch: pytest.Monkey
 
     with pytest.raises(NotSimulated, match=r"called at tests/sim/hosted/test_stdlib_patches.py:\d+ in test"):
         stdlib_patches.refuse("a question", "do not ask")
+
+
+HASHING = """
+import time
+from leadersim import service
+
+class Job:
+    pass
+
+def main():
+    print("by address:", Job.__hash__ is object.__hash__)
+    time.sleep(60)
+
+SPEC = service(main)
+"""
+
+
+@pytest.mark.parametrize("module", ["billing_service", "simple_service", "analysis_job"])
+def test_no_name_of_a_service_makes_its_objects_hash_by_address(
+    module: str, tmp_path: Path, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A name that begins like one of our packages, such as `sim`, does not make a module ours."""
+    (tmp_path / f"{module}.py").write_text(HASHING)
+    monkeypatch.syspath_prepend(tmp_path)
+
+    leadersim.run({"duration": "1s", "protocol": {"name": f"{module}:SPEC", "nodes": 1}}, trace="full")
+
+    assert "by address: False" in capfd.readouterr().err
