@@ -42,7 +42,11 @@ def format_duration(duration_ns: float, *, compact: bool = False) -> str:
         return "0 s"
     if seconds < 0.0995:
         return f"{seconds * 1000:.0f} ms" if seconds >= 0.0095 else f"{seconds * 1000:.2g} ms"
-    return f"{seconds:.{2 if seconds < 0.995 else 1 if seconds < 99.95 else 0}f} s"
+    if seconds < 0.995:
+        return f"{seconds:.2f} s"
+    if seconds < 99.95:
+        return f"{seconds:.1f} s"
+    return f"{seconds:.0f} s"
 
 
 def three_digits(value: float) -> str:

@@ -417,7 +417,9 @@ def _conditions(saved: Sequence[dict[str, Any]] | None) -> list[Condition] | Non
 
 def _level(details: Sequence[Record]) -> str:
     kinds = {type(record) for record in details} - {WriteJudged, Operation}
-    return "full" if kinds else "summary" if details else "digest"
+    if kinds:
+        return "full"
+    return "summary" if details else "digest"
 
 
 def tally_of(records: Sequence[Record], details: Sequence[Record]) -> OperationTally:

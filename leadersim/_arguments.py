@@ -89,7 +89,8 @@ def _instead_of(name: str, value: Any, known: Collection[str]) -> str:
 
 def refuse(value: Any, expected: str) -> NoReturn:
     """Raise the error for a value that is not what `expected` describes."""
-    raise UserError(f"found {'None' if value is None else describe(value)}, expected {expected}")
+    found = "None" if value is None else describe(value)
+    raise UserError(f"found {found}, expected {expected}")
 
 
 def _instance(kind: Any, expected: str, value: Any) -> Any:

@@ -58,5 +58,5 @@ def _event(trigger: Mapping[str, Any], repeats: bool) -> str:
     if (nth := trigger.get("nth", 1)) > 1:
         ending = "th" if nth % 100 in (11, 12, 13) else {1: "st", 2: "nd", 3: "rd"}.get(nth % 10, "th")
         # Without `times`, only the first match triggers the fault.
-        filters.append(f"{'every' if repeats else 'the'} {nth}{ending} time")
+        filters.append(f"every {nth}{ending} time" if repeats else f"the {nth}{ending} time")
     return ", ".join((f"on {in_words(subject)}", *filters))

@@ -754,7 +754,9 @@ class ProtocolSpec:
         conditions = self.conditions(parameters)
         names = [*self.guarantees, *conditions]
         if self.exclusive_leadership:
-            names += ["exclusive_leadership", "token_order"][: 1 + self.ordered_terms]
+            names.append("exclusive_leadership")
+            if self.ordered_terms:
+                names.append("token_order")
         return tuple(name for name in dict.fromkeys(names) if conditions.get(name, True) is not None)
 
 

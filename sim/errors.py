@@ -131,7 +131,9 @@ def user_places(error: BaseException) -> list[str]:
 
 
 def _place(frame: FrameType, line: int) -> str:
-    depth = str(frame.f_globals.get("__name__")).count(".") + 1 + ("__path__" in frame.f_globals)
+    depth = str(frame.f_globals.get("__name__")).count(".") + 1
+    if "__path__" in frame.f_globals:  # a package, whose file is one level deeper
+        depth += 1
     return f"{'/'.join(Path(frame.f_code.co_filename).parts[-depth:])}:{line} in {frame.f_code.co_name}"
 
 

@@ -89,7 +89,13 @@ def transitions(
             to, new, _ = changes[i + 1] if i + 1 < len(changes) else (line.to_ns, None, 0)
         fault, cause = causes.at(since, old.node, old.at_ns, since in stalls)
         is_planned = fault is not None and fault.planned and old.node in fault.targets
-        kind: Kind = "interruption" if new is old else "handover" if is_planned else "failover"
+        kind: Kind
+        if new is old:
+            kind = "interruption"
+        elif is_planned:
+            kind = "handover"
+        else:
+            kind = "failover"
         # A slow acquisition after a fault is an outage, as when the next waiter has crashed.
         is_normal = to - since <= start.acquire_bound_ns or not causes.any_until(to)
         if (

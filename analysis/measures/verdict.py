@@ -144,7 +144,13 @@ def judge(
     doubts += _unexpected(stated, _doubts(values))
     doubts += [f"precondition not met: {outcome}" for outcome in reached if not outcome.ok]
     doubts += [str(outcome) for outcome in expected if outcome.ok is None]
-    status: Status = "fail" if failures else "inconclusive" if doubts else "pass"
+    status: Status
+    if failures:
+        status = "fail"
+    elif doubts:
+        status = "inconclusive"
+    else:
+        status = "pass"
     return Verdict(status, expected, reached, violations, (*failures, *doubts))
 
 

@@ -112,7 +112,9 @@ def _failover_times(source: Source, metric: str, by: By) -> dict[str, Distributi
         )
         absent = {label(keys, key): Distribution(metric, "seconds") for key, _ in grouped(others, keys)}
     if by is None and table["fault"].nunique(dropna=False) > 1:
-        keys += ["cause", *["fault"] * bool(table.groupby("cause")["fault"].nunique().max() > 1)]
+        keys.append("cause")
+        if table.groupby("cause")["fault"].nunique().max() > 1:
+            keys.append("fault")
     curves = {}
     for key, rows in grouped(table, keys):
         observed = map(Observed, rows["value_s"].fillna(rows["at_least_s"]), rows["value_s"].isna())
@@ -211,11 +213,18 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
             bar(ax, y, left, row["mean_s"], _PHASES[row["phase"]])
             left += row["mean_s"]
             drawn.add(row["phase"])
-        remarks = [f"{'finished phases ' * bool(lost)}{format_duration(left * 1e9)} (n = {count:,})"] * bool(
-            count
-        )
-        annotate_row(ax, y, ", ".join(remarks + [f"{lost:,} not recovered"] * bool(lost)))
+        annotate_row(ax, y, _phases_remark(left, count, lost))
     label_rows(ax, [label(keys, key) for key, _ in groups])
     ax.set(xlim=(0, None), xlabel="time since the fault (s)")
     legend_below(ax, [swatch(name.replace("_", " "), *_PHASES[name]) for name in PHASES if name in drawn], 3)
     return ax
+
+
+def _phases_remark(total_s: float, count: int, not_recovered: int) -> str:
+    """Return the text beside a bar of `failover_phases`."""
+    total = f"{format_duration(total_s * 1e9)} (n = {count:,})"
+    if count and not_recovered:
+        return f"finished phases {total}, {not_recovered:,} not recovered"
+    if not_recovered:
+        return f"{not_recovered:,} not recovered"
+    return total if count else ""

@@ -24,7 +24,7 @@ from analysis.plots.style import (
     title,
     truncated,
 )
-from analysis.summary.lanes import LOST_WRITES, first_anomalies, outages, parts, roles, strikes
+from analysis.summary.lanes import LOST_WRITES, Part, first_anomalies, outages, parts, roles, strikes
 from analysis.tables.per_run import Source, sweeps
 from sim.errors import UserError
 
@@ -35,6 +35,14 @@ _ROLES = {
     "leads": ("leader", 0.7), "serves": ("leader of the servers", 0.3), "follows": ("follower", 0.14),
     "campaigns": ("candidate", 0.14), "none": ("", 0.3),
 }  # fmt: skip
+
+
+def _color(part: Part) -> str:
+    if part.role == "campaigns":
+        return INK
+    if part.leadership < 0:
+        return QUIET
+    return HUES[part.leadership % len(HUES)]
 
 
 @styled
@@ -71,20 +79,15 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     legend: dict[str, Any] = dict.fromkeys(("leader", "follower", "candidate"))
 
     def span(row: float, interval: Any, height: float, fill: str, hatch: str = "") -> None:
-        # A short outage must stay visible in a long run.
-        width_ns = max(interval.to_ns - interval.from_ns, facts.duration_ns / 400 * (row < 1))
+        width_ns = interval.to_ns - interval.from_ns
+        if row < 1:  # a short outage must stay visible in a long run
+            width_ns = max(width_ns, facts.duration_ns / 400)
         style: Any = {"color": fill, "hatch": hatch, "edgecolor": "white", "linewidth": 0, "zorder": 2}
         ax.barh(row, width_ns / 1e9, height, left=interval.from_ns / 1e9, **style)
 
     for part in (part for part in parts(run.records) if part.condition != "not started"):
         (name, height), hatch = _ROLES[part.role], CONDITIONS.get(part.condition, "")
-        color = (
-            INK
-            if part.role == "campaigns"
-            else QUIET
-            if part.leadership < 0
-            else HUES[part.leadership % len(HUES)]
-        )
+        color = _color(part)
         span(rows.index(part.node), part, height, color, hatch)
         name = "not leading" if part.role == "follows" and part.leadership < 0 else name
         legend[name] = Line2D([], [], color=color, linewidth=12 * height, solid_capstyle="butt")

@@ -69,9 +69,13 @@ def comparison_forest(source: Source, by: str | None = None, ax: Axes | None = N
     order = list(dict.fromkeys(table["metric"]))
     rows = sorted(rows_of(table), key=lambda row: order.index(row["metric"]))
     for y, row in enumerate(rows):
-        text = f"{'+' * (row['difference'] > 0)}{_format_difference(row['difference'], row['unit'])}"
-        is_from_zero = row["baseline_mean"] == 0 != row["difference"]
-        text += f"{' from 0' * is_from_zero} (n = {row['pairs']:,})"
+        text = _format_difference(row["difference"], row["unit"])
+        if row["difference"] > 0:
+            text = f"+{text}"
+        is_from_zero = row["baseline_mean"] == 0 and row["difference"] != 0
+        if is_from_zero:
+            text += " from 0"
+        text += f" (n = {row['pairs']:,})"
         annotate_row(ax, y, f"not recovered in {row['censored']:,} pairs" if row["censored"] else text)
         if not is_from_zero:
             number, percent = others.index(row["other"]), row["baseline_mean"] and 100 / row["baseline_mean"]
@@ -85,8 +89,10 @@ def comparison_forest(source: Source, by: str | None = None, ax: Axes | None = N
     label_rows(ax, [name.removesuffix(", ") for name in names])
     ax.margins(x=0.1)
     baseline = table["baseline"].iloc[0]
-    interval = ", with 95% confidence interval" * bool(table["low"].notna().any())
-    ax.set_xlabel(f"difference from {baseline} (%){interval}")
+    if table["low"].notna().any():
+        ax.set_xlabel(f"difference from {baseline} (%), with 95% confidence interval")
+    else:
+        ax.set_xlabel(f"difference from {baseline} (%)")
     return ax
 
 

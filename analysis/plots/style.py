@@ -244,8 +244,12 @@ def draw_heat_map(ax: Axes, cells: pd.DataFrame, unit: str, scale_label: str) ->
     middle = (finite.min() + finite.max()) / 2 if len(finite) else 0.0
     for row, column in np.ndindex(values.shape):
         value = float(values[row, column])
-        text = "-" if np.isnan(value) else "not recovered" if np.isinf(value) else format_value(value, unit)
-        color = "white" if value <= middle else ANOMALY if np.isinf(value) else "black"
+        if np.isnan(value):
+            text, color = "-", "black"
+        elif np.isinf(value):
+            text, color = "not recovered", ANOMALY
+        else:
+            text, color = format_value(value, unit), "white" if value <= middle else "black"
         ax.text(column, row, text, ha="center", va="center", fontsize=8, color=color)
     ax.set_xticks(range(len(cells.columns)), map(str, cells.columns))
     ax.set_yticks(range(len(cells.index)), map(str, cells.index))

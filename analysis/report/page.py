@@ -92,10 +92,9 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[dict[str, str]]:
             curves[f"{key} (fault {row.fault})" if key in curves else key] = row
     for title, curves in figures.items():
         if any(not observed.censored for row in curves.values() for observed in row.observations):
-            more = f" (the first {MAX_CURVES} of {len(curves)})" * (len(curves) > MAX_CURVES)
-            yield _image(
-                title + more, plots.cdf(dict([*curves.items()][:MAX_CURVES]), "duration of the outage")
-            )
+            if len(curves) > MAX_CURVES:
+                title += f" (the first {MAX_CURVES} of {len(curves)})"
+            yield _image(title, plots.cdf(dict([*curves.items()][:MAX_CURVES]), "duration of the outage"))
 
 
 def _run(run: Result) -> dict[str, Any]:

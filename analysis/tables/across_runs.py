@@ -29,7 +29,9 @@ def group_columns(table: pd.DataFrame, by: By) -> list[str]:
     """Return the columns that `by` stands for. Raise UserError if the table lacks one."""
     if by is None:
         # A configuration may have no rows, so a column with a single value can still tell two apart.
-        constant = ("seed", *["scenario"] * ("scenario" not in configuration_columns(table)))
+        constant = ["seed"]
+        if "scenario" not in configuration_columns(table):
+            constant.append("scenario")
         return [name for name in run_columns(table) if name not in constant]
     keys: list[Any] = list(by) if isinstance(by, list | tuple) else [by]
     require(table, keys)
@@ -39,7 +41,8 @@ def group_columns(table: pd.DataFrame, by: By) -> list[str]:
 def grouped(table: pd.DataFrame, by: Sequence[str]) -> Iterator[tuple[tuple[Any, ...], pd.DataFrame]]:
     """Yield the values of `by` and the rows of each group, in order of first appearance."""
     if not by:
-        yield from [((), table)] * bool(len(table))
+        if len(table):
+            yield (), table
         return
     for key, rows in table.groupby(list(by), sort=False, dropna=False):
         yield key if isinstance(key, tuple) else (key,), rows

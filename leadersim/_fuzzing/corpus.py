@@ -108,8 +108,8 @@ class Seeds:
         """Note the files that were neither `run` nor skipped when the search reached its limit."""
         skipped = {line.partition(": ")[0] for line in self.skipped}
         if left := [path for path in self._paths() if path not in run and str(path) not in skipped]:
-            more = f" and {len(left) - 1:,} more" * (len(left) > 1)
-            self.skip(f"{left[0]}{more}", "the search reached its limit first; raise --cases or --for")
+            files = str(left[0]) if len(left) == 1 else f"{left[0]} and {len(left) - 1:,} more"
+            self.skip(files, "the search reached its limit first; raise --cases or --for")
 
     def own(self) -> Iterator[Trial]:
         """Yield past counterexamples, then the user's scenarios, then the rest of the folder."""

@@ -220,7 +220,8 @@ def annotate(
     fails it.
     """
     allowed = [VIOLATION_PREFIX + name for name in ignore if name not in (EXCEPTION, PROPERTY)]
-    allowed += ["same_term"] * ("election_safety" in ignore)
+    if "election_safety" in ignore:
+        allowed.append("same_term")
     expect: str | dict[str, Any] = SAFETY
     metric = METRIC if violated == PROPERTY else VIOLATION_PREFIX + violated
     if violated == PROPERTY or metric in SAFETY_CONDITIONS:  # `safety` would not check it

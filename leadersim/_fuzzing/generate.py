@@ -124,7 +124,12 @@ class CaseGenerator:
         steps = max(STEPS) if recovers else STEPS[number % len(STEPS)]
         failover, span, within, steady = config.phase_durations(rng, steps, quiescent, recovers)
         context = self._context(config, failover, span)
-        count = 0 if is_opening else rng.randrange(0, 2) if quiescent else round(log_uniform(rng, 1, 10))
+        if is_opening:
+            count = 0
+        elif quiescent:
+            count = rng.randrange(0, 2)
+        else:
+            count = round(log_uniform(rng, 1, 10))
         ending = (
             rng.choice(self._endings(config.tolerates, config.parameters))
             if steady and not is_opening

@@ -272,7 +272,8 @@ class _ValueSampler:
         if 0.1 <= old < 1:  # a fraction, for example of a lease
             return float(f"{log_uniform(self._rng, 0.05, 0.9):.4g}")
         factor = log_uniform(self._rng, 5, 90)
-        return float(f"{1 + (old - 1) * factor if old >= 1 else min(0.5, old * factor):.4g}")
+        ratio = 1 + (old - 1) * factor if old >= 1 else min(0.5, old * factor)
+        return float(f"{ratio:.4g}")
 
 
 def _whole_us(time_ns: float) -> int:

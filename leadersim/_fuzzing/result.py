@@ -81,9 +81,11 @@ class FuzzResult:
         Either has a `headline`, `lines` and `findings`.
         """
         if self.counterexample is None:
-            ignored = f" Ignored: {', '.join(self.target.ignore)}." * bool(self.target.ignore)
-            ignored += " An exception still ends its test case." * (EXCEPTION in self.target.ignore)
-            scope = f"Only the guarantees of {self.protocol} were checked, within its fault model.{ignored}"
+            scope = f"Only the guarantees of {self.protocol} were checked, within its fault model."
+            if self.target.ignore:
+                scope += f" Ignored: {', '.join(self.target.ignore)}."
+            if EXCEPTION in self.target.ignore:
+                scope += " An exception still ends its test case."
             notes = [scope, *self._coverage_lines(), *self._skipped_lines()]
             text = f"No counterexample in {self.stats}." if self.stats.cases else "No test case was finished."
             return Conclusions([Finding("margin", text)], notes)
@@ -123,26 +125,24 @@ class FuzzResult:
 
     def _coverage_lines(self) -> list[str]:
         branches, taken = branches_of(self.protocol), self.stats.branches
+        if not taken and not branches.all:
+            return ["Its source code cannot be measured, so there is no report of coverage."]
         if not taken:
-            return (
-                []
-                if branches.all
-                else ["Its source code cannot be measured, so there is no report of coverage."]
-            )
-        missed = branches.missed(taken)
-        total = (
-            f"The test cases took {len(taken):,} of the {len(branches.in_use(taken)):,} branches in its code."
-        )
-        more = [f"  and {len(missed) - LINES:,} more, which --json lists"] * (len(missed) > LINES)
-        return [
-            total + " It never happened that:" * bool(missed),
-            *(f"  {each}" for each in missed[:LINES]),
-            *more,
-        ]
+            return []
+        missed, in_use = branches.missed(taken), branches.in_use(taken)
+        total = f"The test cases took {len(taken):,} of the {len(in_use):,} branches in its code."
+        if not missed:
+            return [total]
+        lines = [f"{total} It never happened that:", *(f"  {each}" for each in missed[:LINES])]
+        if len(missed) > LINES:
+            lines.append(f"  and {len(missed) - LINES:,} more, which --json lists")
+        return lines
 
     def _skipped_lines(self) -> list[str]:
-        more = [f"Skipped {len(self.skipped) - LINES:,} more files."] * (len(self.skipped) > LINES)
-        return [*(f"Skipped {line}" for line in self.skipped[:LINES]), *more]
+        lines = [f"Skipped {line}" for line in self.skipped[:LINES]]
+        if len(self.skipped) > LINES:
+            lines.append(f"Skipped {len(self.skipped) - LINES:,} more files.")
+        return lines
 
     @property
     def command(self) -> str:

@@ -91,8 +91,9 @@ class FuzzStats:
     cpu_s: float = 0.0
 
     def __str__(self) -> str:
-        elections = f"{self.elections:,} election{'s' * (self.elections != 1)}"
-        return f"{self.cases:,} test case{'s' * (self.cases != 1)} with {elections}"
+        cases = "1 test case" if self.cases == 1 else f"{self.cases:,} test cases"
+        elections = "1 election" if self.elections == 1 else f"{self.elections:,} elections"
+        return f"{cases} with {elections}"
 
 
 @dataclass(slots=True)

@@ -218,7 +218,12 @@ class Redis:
 
     def _on_info(self, connection: Connection, _: Info) -> None:
         since, is_up = self._link_down_since, self._link_is_up
-        down_seconds = 0 if is_up or self.master is None else -1 if since is None else self._seconds() - since
+        if is_up or self.master is None:
+            down_seconds = 0
+        elif since is None:
+            down_seconds = -1
+        else:
+            down_seconds = self._seconds() - since
         offset = self.position.offset if self._has_replication_id else 0
         connection.send(InfoReply(self._run_id, self.master, is_up, down_seconds, self._priority, offset))
 

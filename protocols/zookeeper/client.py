@@ -120,9 +120,10 @@ class ZooKeeperClient:
     def _reconnect_delay(self) -> int:
         """Return a random delay, which is longer once all servers were tried (StaticHostProvider.next)."""
         low, high = self._parameters.reconnect_delay
-        return self._host.random.randrange(low, max(high, low + 1)) + high * (
-            self._next == self._last_connected
-        )
+        delay = self._host.random.randrange(low, max(high, low + 1))
+        if self._next == self._last_connected:
+            delay += high
+        return delay
 
     def _become(self, state: str) -> None:
         if state != self.state:

@@ -54,7 +54,12 @@ def ntp_slew(env: Kernel, clock: Clock, errors: Draws, ntp: Ntp) -> Steps:
     while True:
         yield poll
         measured = clock.error_ns() + errors.draw()
-        clock.slew(-slew_ppb if measured > 0 else slew_ppb if measured < 0 else 0)
+        if measured > 0:
+            clock.slew(-slew_ppb)
+        elif measured < 0:
+            clock.slew(slew_ppb)
+        else:
+            clock.slew(0)
         slew_ns = abs(measured) * BILLION // slew_ppb
         corrected, poll = env.timeout(slew_ns), env.timeout(ntp.every_ns)
         if slew_ns <= ntp.every_ns:  # else the next measurement comes first

@@ -192,8 +192,8 @@ class Node:
         """Start a new process from the disk image, unless one exists or the disk is corrupt or full."""
         if self.process is not None:
             return
-        refusal = "checksum mismatch" if self.disk.corrupt else "disk full" if self.disk.full else ""
-        if refusal:
+        if self.disk.corrupt or self.disk.full:
+            refusal = "checksum mismatch" if self.disk.corrupt else "disk full"
             self.trace.add_event(StartRefused(self.now, self.name, refusal))
             return
         self.incarnation += 1

@@ -84,7 +84,16 @@ def _time_schema() -> dict[str, Any]:
 
 def with_article(noun: str) -> str:
     """Return a noun with its indefinite article: "a crash", "an isolation"."""
-    return f"{'an' if noun.startswith(tuple('aeiou')) else 'a'} {noun}"
+    article = "an" if noun.startswith(tuple("aeiou")) else "a"
+    return f"{article} {noun}"
+
+
+def _entry_in_words(key: str, value: Any) -> str:
+    if key == "of":
+        return in_words(value)
+    if value is True:
+        return key
+    return f"{key} {in_words(value)}"
 
 
 def in_words(value: Any) -> str:
@@ -92,10 +101,7 @@ def in_words(value: Any) -> str:
     if isinstance(value, Mapping) and "uniform" in value:
         return " to ".join(map(in_words, value["uniform"]))
     if isinstance(value, Mapping):
-        return ", ".join(
-            in_words(part) if key == "of" else key if part is True else f"{key} {in_words(part)}"
-            for key, part in value.items()
-        )
+        return ", ".join(_entry_in_words(key, part) for key, part in value.items())
     if isinstance(value, list | tuple):
         return " | ".join(map(in_words, value))
     return str(value).replace("_", " ")

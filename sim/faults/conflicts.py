@@ -111,11 +111,14 @@ def _end(fault: Fault, start: int, enders: tuple[Fault, ...], context: Context) 
 def _overlap(earlier: _Span, later: _Span, resource: Any, context: Context) -> ErrorAt:
     until = "" if earlier.end == _FOREVER else f" until {written_duration(earlier.end)}"
     advice = "; heal it first" if earlier.fault.heals else "; end it first"
-    on = f" on {' to '.join(resource) if isinstance(resource, tuple) else resource}" if resource else ""
+    if isinstance(resource, tuple):
+        resource = " to ".join(resource)
+    on = f" on {resource}" if resource else ""
     line = context.document.line(("faults", earlier.index))
+    place = f"line {line}" if line else f"faults.{earlier.index}"
     message = (
         f"found {later.fault.name} at {written_duration(later.start)} while the {earlier.fault.name} of "
-        f"{f'line {line}' if line else f'faults.{earlier.index}'} is still active{on}{until}{advice}"
+        f"{place} is still active{on}{until}{advice}"
     )
     return (later.index, later.fault.name), message
 

@@ -83,7 +83,12 @@ def _counted(body: bytes) -> Iterator[str]:
         size = int.from_bytes(body[at : at + 4], signed=True)
         value, at = body[at + 4 : at + 4 + max(0, size)], at + 4 + max(0, size)
         binary = size <= 8 and not (value.isascii() and value.decode().isprintable())
-        yield "NULL" if size < 0 else str(int.from_bytes(value, signed=True)) if binary else _text(value)
+        if size < 0:
+            yield "NULL"
+        elif binary:
+            yield str(int.from_bytes(value, signed=True))
+        else:
+            yield _text(value)
 
 
 def _postgres(data: bytes, statements: dict[bytes, str]) -> str:
@@ -118,10 +123,8 @@ def _zookeeper(data: bytes) -> str:
     if int.from_bytes(data[:4]) != len(data) - 4:
         return ""
     name, path = _OPERATIONS.get(int.from_bytes(data[8:12])), data[16 : 16 + int.from_bytes(data[12:16])]
-    return (
-        "ping"
-        if data[4:8] == b"\xff\xff\xff\xfe"
-        else f"{name} {_text(path)}"
-        if name and path[:1] == b"/"
-        else ""
-    )
+    if data[4:8] == b"\xff\xff\xff\xfe":
+        return "ping"
+    if name and path[:1] == b"/":
+        return f"{name} {_text(path)}"
+    return ""

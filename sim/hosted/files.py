@@ -71,6 +71,11 @@ class Inode:
         with running(None):
             os.close(self.fd)
 
+    @property
+    def real_path(self) -> str:
+        """The path that opens it on the real machine. Any real directory can stand in for a directory."""
+        return "/" if self.is_folder else f"/proc/self/fd/{self.fd}"
+
     def restore(self) -> None:
         """Discard what has not been synced."""
         os.ftruncate(self.fd, 0)
@@ -249,7 +254,7 @@ class Files:
         elif not existing:
             _fail(errno.ENOENT, path)
         inode = self._inode(full) if flags & _WRITING or not self.is_real(full) else None
-        source = full if inode is None else "/" if inode.is_folder else f"/proc/self/fd/{inode.fd}"
+        source = full if inode is None else inode.real_path
         fd = os.open(source, flags & ~(os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW))
         if fd >= FIRST_FD:
             raise _Refused(f"opening more than {FIRST_FD} files at a time", "close those that are not in use")
@@ -368,7 +373,12 @@ class Files:
         """Set the time of modification."""
         inode, now_ns = self._inode(path, dir_fd), self._context.wall()
         inode.refresh(now_ns)
-        inode.mtime_ns = ns[1] if ns else round(times[1] * SECOND) if times else now_ns
+        if ns:
+            inode.mtime_ns = ns[1]
+        elif times:
+            inode.mtime_ns = round(times[1] * SECOND)
+        else:
+            inode.mtime_ns = now_ns
 
     def truncate(self, path: Any, length: int) -> None:
         """Set the size of a file."""

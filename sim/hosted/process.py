@@ -167,7 +167,13 @@ class Service:
         code = request.code
         if not self._node.stopping:
             uncaught.report(SystemExit(code or 0).with_traceback(request.__traceback__), frames)
-        return f"exited with status {code & 0xFF if isinstance(code, int) else int(code is not None)}"
+        if code is None:
+            status = 0
+        elif isinstance(code, int):
+            status = code & 0xFF
+        else:
+            status = 1
+        return f"exited with status {status}"
 
     def exit_at_once(self, status: int) -> None:
         """Implement `os._exit`."""

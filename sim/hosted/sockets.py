@@ -375,7 +375,9 @@ def _control(fd: int, command: int, argument: int = 0) -> int:
     """Implement `fcntl.fcntl`. Only O_NONBLOCK matters to a process that starts no others."""
     if command == fcntl.F_SETFL:
         _endpoint(fd).blocking = not argument & os.O_NONBLOCK
-    return os.O_RDWR | os.O_NONBLOCK * (not _endpoint(fd).blocking) if command == fcntl.F_GETFL else 0
+    if command != fcntl.F_GETFL:
+        return 0
+    return os.O_RDWR if _endpoint(fd).blocking else os.O_RDWR | os.O_NONBLOCK
 
 
 def _patch_for_descriptors(module: Any, name: str, simulated: Callable[..., Any]) -> None:
@@ -440,12 +442,19 @@ class Poll:
         if fd >= FIRST_FD and fd not in program().stack.files:
             return select.POLLNVAL
         end = _endpoint(fd)
-        wanted = select.POLLIN * end.readable | select.POLLOUT * end.writable | select.POLLRDHUP * end.eof
-        return (
-            wanted & self._masks[fd]
-            | select.POLLERR * bool(end.error)
-            | select.POLLHUP * (end.eof and end.broken)
-        )
+        events = 0
+        if end.readable:
+            events |= select.POLLIN
+        if end.writable:
+            events |= select.POLLOUT
+        if end.eof:
+            events |= select.POLLRDHUP
+        events &= self._masks[fd]  # errors and hang-ups are reported whatever the mask
+        if end.error:
+            events |= select.POLLERR
+        if end.eof and end.broken:
+            events |= select.POLLHUP
+        return events
 
 
 class Epoll(Poll, io.IOBase):

@@ -101,7 +101,9 @@ def refusal(what: str, instead: str) -> str:
     """Return the line that names a call, its source line, and what to do `instead`."""
     prefix = "" if current is None or isinstance(current, ImportContext) else f"{current.id}: "
     place = caller() or getattr(threading.current_thread(), "_started_at", "")
-    return f"{prefix}{what} is not simulated{f' (called at {place})' if place else ''}; {instead}"
+    if place:
+        return f"{prefix}{what} is not simulated (called at {place}); {instead}"
+    return f"{prefix}{what} is not simulated; {instead}"
 
 
 def refuse(what: str, instead: str) -> NoReturn:

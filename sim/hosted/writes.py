@@ -126,10 +126,15 @@ def _call_first(function: FunctionType, hook: Callable[[tuple[Any, ...]], None])
         hook(args)
         return real(*args, **kwargs)
 
-    is_async = code.co_flags & inspect.CO_COROUTINE
-    source = _FORWARDER.replace("{prefix} ", "async " if is_async else "").format(
+    if code.co_flags & inspect.CO_COROUTINE:
+        prefix, keyword = "async ", "await"
+    elif code.co_flags & inspect.CO_GENERATOR:
+        prefix, keyword = "", "yield from"
+    else:
+        prefix, keyword = "", ""
+    source = _FORWARDER.replace("{prefix} ", prefix).format(
         cells=", ".join(f"cell{number}" for number in range(len(code.co_freevars))),
-        keyword="await" if is_async else "yield from" if code.co_flags & inspect.CO_GENERATOR else "",
+        keyword=keyword,
     )
     forward = compile(source, "<writes>", "exec")
     for _ in ("enclosing", "forward"):

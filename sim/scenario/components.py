@@ -210,7 +210,7 @@ def _check_effects(parameters: Any, written: Container[str], preset_values: Cont
                 continue
             requires, kind = field.metadata["requires"], field.metadata["kind"]
             name, _, value = requires.removeprefix("not ").partition("=")
-            reason = f"{'with' if requires.startswith('not ') else 'without'} {name}"
+            reason = f"with {name}" if requires.startswith("not ") else f"without {name}"
             reason += f": {value}" if value else ""
             if requires.startswith("not ") and name in preset_values and name not in written:
                 reason += ", which the preset sets"

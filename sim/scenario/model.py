@@ -228,13 +228,13 @@ class Scenario(Model):
             return value
         end = value.heal_at_ns + value.settle_ns + value.within_ns + (value.steady_ns or 0)
         if end > duration:
-            parts = (
-                "heal_at"
-                + " + settle" * bool(value.settle_ns)
-                + " + within"
-                + " + steady" * bool(value.steady_ns)
-            )
-            message = f"found {parts} = {written_duration(end)}"
+            parts = ["heal_at"]
+            if value.settle_ns:
+                parts.append("settle")
+            parts.append("within")
+            if value.steady_ns:
+                parts.append("steady")
+            message = f"found {' + '.join(parts)} = {written_duration(end)}"
             raise ValueError(f"{message}, expected it inside the run of {written_duration(duration)}")
         info.context.heal_at_ns = value.heal_at_ns
         return value

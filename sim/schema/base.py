@@ -243,7 +243,8 @@ def block_context(document: Document, metrics: Mapping[str, MetricInfo]) -> Iter
     for path, text in errors:
         steps = [str(step) for step in path if not str(step).startswith("<")]
         if len(steps) == 1:  # name the argument, not the key
-            steps[0] += "_" * keyword.iskeyword(steps[0])
+            if keyword.iskeyword(steps[0]):
+                steps[0] += "_"
             text = re.sub(r"mean '(for|from)'", r"mean '\1_'", text)
         problems.append(Problem(document.name, 1, 1, ".".join(steps), text))
     if problems:
@@ -318,7 +319,8 @@ def _message(model: type[Model], detail: Mapping[str, Any]) -> str:
     if kind == "extra_forbidden":
         key = str(location[-1])
         was_renamed = current_name("key", key) in fields_by_key
-        return f"unknown key '{key}'{rename_hint('key', key) if was_renamed else nearest(key, fields_by_key)}"
+        hint = rename_hint("key", key) if was_renamed else nearest(key, fields_by_key)
+        return f"unknown key '{key}'{hint}"
     if kind == "too_short":
         expected = f"at least {detail['ctx']['min_length']}"
     elif kind == "string_pattern_mismatch":

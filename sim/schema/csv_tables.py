@@ -157,7 +157,12 @@ def round_trips(path: Path) -> RoundTrips:
     header = [cell.lower() for cell in table[0][1]]
     long_form = len(header) >= 3 and header[0] in _SOURCES and header[1] in _TARGETS
     names, cell = _long(path, table[1:]) if long_form else _square(path, table)
-    heading = header[2] if long_form else header[0] if len(header) > len(names) else ""
+    if long_form:
+        heading = header[2]
+    elif len(header) > len(names):
+        heading = header[0]
+    else:
+        heading = ""
     unit = re.split(r"[^a-z]+", heading.strip(" )]"))[-1]
     one_way = re.search("latency|one.?way|owd|delay", heading) and "rtt" not in heading
     scale = DURATIONS.get(unit, DURATIONS["ms"]) * (2 if one_way else 1)

@@ -134,8 +134,9 @@ class Quantity(Syntax, Generic[T]):
         super().__init__(lambda value, context: self(value), self.schema, name)
         self.units, self.expected, self._make, self._per = units, expected, make, per
         self.minimum, self.maximum, self._out_of_range = minimum, maximum, out_of_range
+        sign = "[+-]?" if minimum < 0 else ""
         # The JSON Schema uses this pattern, so that editors reject the same syntax as the loader.
-        self.pattern = f"^{'[+-]?' if self.minimum < 0 else ''}{NUMBER}(?:{'|'.join(map(re.escape, units))})$"
+        self.pattern = f"^{sign}{NUMBER}(?:{'|'.join(map(re.escape, units))})$"
 
     def schema(self) -> dict[str, Any]:
         """Return the JSON Schema of the quantity."""
@@ -288,4 +289,5 @@ def written_duration(value_ns: float, unit: str | None = None, resolution_ns: in
         unit = exact[-1] if rounded_ns else "s"
     whole, rest_ns = divmod(abs(rounded_ns), DURATIONS[unit])
     decimals = f".{rest_ns * SECOND // DURATIONS[unit]:09}".rstrip("0") if rest_ns else ""
-    return f"{'-' if rounded_ns < 0 else ''}{whole}{decimals}{unit}"
+    sign = "-" if rounded_ns < 0 else ""
+    return f"{sign}{whole}{decimals}{unit}"

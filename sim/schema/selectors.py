@@ -281,6 +281,14 @@ def static_nodes(selector: Selector, names: Names, regions: dict[str, str]) -> t
     return tuple(dict.fromkeys(both)) if selector.word == "all" else None
 
 
+def _precedence(selector: Selector) -> int:
+    if isinstance(selector, Word):
+        return 1
+    if isinstance(selector, Node):
+        return 3
+    return 2
+
+
 def per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any], T]) -> dict[str, T]:
     """Return the value for each node, from a mapping whose keys are nodes, roles, regions or `all`.
 
@@ -291,7 +299,7 @@ def per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any],
         for key, part in written.items():
             with at(key):
                 value, selector = read(part), parse(key, context.names, ("all",))
-                precedence = 1 if isinstance(selector, Word) else 3 if isinstance(selector, Node) else 2
+                precedence = _precedence(selector)
                 nodes = static_nodes(selector, context.names, context.place) if context.names else None
                 for node in nodes or ():
                     if node not in chosen or chosen[node][0] <= precedence:
@@ -305,8 +313,12 @@ class SelectorSyntax(Syntax):
 
     def __init__(self, words: Iterable[str] = tuple(WORDS)) -> None:
         words = tuple(words)
-        fixed = "leader" not in words
-        name = "fixedNodes" if fixed else "nodes" if "that node" in words else "triggerNodes"
+        if "leader" not in words:
+            name = "fixedNodes"
+        elif "that node" in words:
+            name = "nodes"
+        else:
+            name = "triggerNodes"
         super().__init__(
             lambda value, context: parse(value, context.names, words), lambda: _schema(words), name
         )

@@ -123,7 +123,7 @@ class State:
         barred = self.never_promoted
         eligible = [node for node in self.contenders if node not in barred]
         nobody = "No replica that may be promoted" if self.writers else "No server that may lead"
-        why = f" ({self.never_promoted_by}: {', '.join(barred)})" * bool(barred)
+        why = f" ({self.never_promoted_by}: {', '.join(barred)})" if barred else ""
         if self.running.isdisjoint(eligible):
             return f"{nobody} is running{why}."
         if any(map(self.has_quorum, barred)) and not any(map(self.has_quorum, eligible)):

@@ -76,10 +76,11 @@ def check(parameters: Parameters) -> Iterable[str]:
 def notices(parameters: Parameters, protocol: ProtocolSpec) -> Iterable[str]:
     """Yield a line for each setting that has no effect with the store that is used."""
     has_replicas = _has_replicas(parameters, protocol)
+    store = "primary" if has_replicas else "log"
     for name in ("fenced", "work"):
         if getattr(parameters, name) and not _resources(parameters, protocol):
             yield (
-                f"workload.{name} has no effect, because the {'primary' if has_replicas else 'log'} of "
+                f"workload.{name} has no effect, because the {store} of "
                 f"{protocol.name} is the store; `external: true` uses a store outside the cluster"
             )
     if parameters.reads and has_replicas:

@@ -133,5 +133,6 @@ def _interrupted(interruption: KeyboardInterrupt, may_hang_elsewhere: bool) -> s
     """Say which of the user's lines were running, because nothing else reveals a loop within one handler."""
     if places := user_places(interruption):
         return f"interrupted at {', called from '.join(reversed(places))}"
-    hint = "; if the search hung, interrupt it with --jobs 1 to see which line is running"
-    return "interrupted" + hint * may_hang_elsewhere
+    if may_hang_elsewhere:
+        return "interrupted; if the search hung, interrupt it with --jobs 1 to see which line is running"
+    return "interrupted"

@@ -219,11 +219,14 @@ def _print_totals(runs: Runs, out: Path | None, as_json: bool) -> None:
     if runs.stopped:
         warn(runs.stopped)
     if runs.saved and not runs.quiet:
-        say(f"wrote result.json, trace.jsonl, trace.parquet: {out}/{'*/' if runs.planned > 1 else ''}")
+        folders = f"{out}/*/" if runs.planned > 1 else f"{out}/"
+        say(f"wrote result.json, trace.jsonl, trace.parquet: {folders}")
     if runs.planned > 1 and not (as_json or runs.quiet):
         ended = [f"{runs.counts[status]} {status}" for status in OF_VERDICT if runs.counts[status]]
         left = runs.planned - runs.counts.total()
-        sys.stdout.write(f"{runs.planned} runs: {', '.join(ended + [f'{left} not run'] * (left > 0))}\n")
+        if left > 0:
+            ended.append(f"{left} not run")
+        sys.stdout.write(f"{runs.planned} runs: {', '.join(ended)}\n")
 
 
 def _load_all(

@@ -219,7 +219,9 @@ def _paragraph(text: str, indent: str = "") -> str:
 
 
 def _heading(name: str, summary: str) -> str:
-    return f"{click.style(name, bold=True) if current_look().color else name}\n{_paragraph(summary, '  ')}"
+    if current_look().color:
+        name = click.style(name, bold=True)
+    return f"{name}\n{_paragraph(summary, '  ')}"
 
 
 def _inline(phrases: Iterable[str]) -> str:

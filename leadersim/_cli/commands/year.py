@@ -113,8 +113,10 @@ def year(
         reason, code = (
             (str(stop), Exit.INCOMPLETE) if isinstance(stop, SweepLost) else ("interrupted", Exit.INTERRUPTED)
         )
-        so_far = f"; these are the figures of the {len(estimate.rows)} incidents so far"
-        warn(reason + so_far * estimate.has_figures)
+        if estimate.has_figures:
+            warn(f"{reason}; these are the figures of the {len(estimate.rows)} incidents so far")
+        else:
+            warn(reason)
         if out is not None:
             say("finished incidents are saved; add --resume to the same command to continue")
         if not estimate.has_figures:

@@ -150,7 +150,8 @@ def _lanes(result: Result, look: Look) -> Parts:
     states = {cell.state for lane in drawn.values() for cell in lane}
     present = [state for state in STATES[:-1] if state in states]
     keys = [f"{_symbol(state, look)} {state.name}" for state in present]
-    keys += ["! invariant violated"] * bool(broken)
+    if broken:
+        keys.append("! invariant violated")
     yield Text("   ".join(keys), "dim")
     if len(named := roles(result.records)) > 1:
         yield Text("   ".join(named), "dim")

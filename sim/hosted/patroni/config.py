@@ -50,9 +50,11 @@ def _integer(value: Any) -> int | None:
 
 def _flag(value: Any) -> bool | None:
     word = str(value).lower()  # as in `patroni.utils.parse_bool`
-    return (
-        True if word in ("on", "true", "yes", "1") else False if word in ("off", "false", "no", "0") else None
-    )
+    if word in ("on", "true", "yes", "1"):
+        return True
+    if word in ("off", "false", "no", "0"):
+        return False
+    return None
 
 
 def _tag(value: Any) -> bool | None:
@@ -76,13 +78,11 @@ def _standby_names(value: Any) -> str:
 
 def _watchdog_mode(value: Any) -> str:
     word = str(value).lower()  # as in `patroni.watchdog.base.parse_mode`
-    return (
-        "required"
-        if word in ("require", "required")
-        else "automatic"
-        if word in ("auto", "automatic")
-        else "off"
-    )
+    if word in ("require", "required"):
+        return "required"
+    if word in ("auto", "automatic"):
+        return "automatic"
+    return "off"
 
 
 def milliseconds(value: Any) -> int | None:
@@ -160,7 +160,7 @@ def read_config(source: str | Mapping[str, Any], overridden: Container[str] = ()
         used["tags"] = tags
     remarks = [] if is_dynamic or earlier is not None else _remarks_on_file(document)
     remarks += _remarks_on_settings(document, used) if earlier is None else []
-    names = [name.removeprefix("bootstrap.dcs." * is_dynamic) for name in unused]
+    names = [name.removeprefix("bootstrap.dcs.") for name in unused] if is_dynamic else unused
     if misplaced := [
         name for name in names if name.rpartition(".")[2] in {*_DYNAMIC, "dcs"} - {"postgresql"}
     ]:
@@ -192,6 +192,16 @@ def parse(text: str) -> Mapping[str, Any]:
     return document
 
 
+def _abridged(value: Any) -> Any:
+    """Return a value for a reader of scalars, which needs to know of a collection only whether it is empty.
+
+    A collection may be huge through aliases.
+    """
+    if not isinstance(value, list | tuple | Mapping):
+        return value
+    return [None] if value else []
+
+
 def _select(section: Any, table: Table, path: str, unused: list[str]) -> dict[str, Any]:
     """Return the settings of `section` that `table` lists, and add the names of the others to `unused`."""
     if not isinstance(section or {}, Mapping):
@@ -211,9 +221,7 @@ def _select(section: Any, table: Table, path: str, unused: list[str]) -> dict[st
             unused.append(name)
         else:
             try:
-                # A list may be huge through aliases, and only its type matters to a reader of scalars.
-                is_scalar = read is _checksums or not isinstance(value, list | tuple | Mapping)
-                selected[key] = read(value if is_scalar else [None] * bool(value))
+                selected[key] = read(value if read is _checksums else _abridged(value))
             except ValueError as error:
                 raise ValueError(f"{name}: {error}") from None
             if selected[key] is None:
@@ -238,8 +246,10 @@ def _refuse_other_clusters(
     document: Mapping[str, Any], used: dict[str, Any], overridden: Container[str]
 ) -> None:
     sources = "host", "port", "restore_command"  # as in `GlobalConfig.is_standby_cluster`
-    if document.get("citus") or any(_at(document, f"bootstrap.dcs.standby_cluster.{key}") for key in sources):
-        raise ValueError(f"{'Citus' if document.get('citus') else 'a standby cluster'} is not simulated")
+    if document.get("citus"):
+        raise ValueError("Citus is not simulated")
+    if any(_at(document, f"bootstrap.dcs.standby_cluster.{key}") for key in sources):
+        raise ValueError("a standby cluster is not simulated")
     if (store := _store(used)) in _OTHER_STORES and "store" not in overridden:
         raise ValueError(
             f"Patroni on {store} is not simulated; to try the same settings on another DCS, set "
@@ -269,7 +279,8 @@ def _drop_standby_names(used: Mapping[str, Any], overridden: Container[str]) -> 
 
 def _remarks_on_file(document: Mapping[str, Any]) -> list[str]:
     missing = [path for path in _REQUIRED if _at(document, path) is None]
-    missing += ["a DCS"] * (not _store(document))
+    if not _store(document):
+        missing.append("a DCS")
     remarks = []
     if missing:
         remarks.append(

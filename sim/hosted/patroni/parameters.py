@@ -163,16 +163,20 @@ def never_promoted(parameters: PatroniParameters) -> tuple[str, tuple[str, ...]]
     """Return the tag that forbids a promotion, and the member that has it. See `Tags._bool_tag`."""
     tags = parameters.config.written.get("tags", {}) if parameters.config else {}
     is_barred = tags.get("nofailover", tags.get("failover_priority", 1) <= 0)
-    return "nofailover" if "nofailover" in tags else "failover_priority 0", (
-        f"n{parameters.nodes}",
-    ) * is_barred
+    tag = "nofailover" if "nofailover" in tags else "failover_priority 0"
+    members = (f"n{parameters.nodes}",) if is_barred else ()
+    return tag, members
 
 
 def notices(parameters: PatroniParameters) -> Iterator[str]:
     """Yield what Patroni changes of the settings, and what the simulation leaves out of the file."""
-    if parameters.adjustment:
-        rules = ", ttl >= 20s, retry_timeout >= 3s and loop_wait + 2 * retry_timeout <= ttl"
-        yield f"{parameters.adjustment}: it requires whole seconds{rules * _adjusts_timers()}"
+    if parameters.adjustment and _adjusts_timers():
+        yield (
+            f"{parameters.adjustment}: it requires whole seconds, ttl >= 20s, retry_timeout >= 3s and "
+            "loop_wait + 2 * retry_timeout <= ttl"
+        )
+    elif parameters.adjustment:
+        yield f"{parameters.adjustment}: it requires whole seconds"
     written = parameters.config.written if parameters.config else {}
     yield from (f"config: {line}" for line in written.get("notices", ()))
     if "tags" in written:

@@ -294,7 +294,8 @@ class Postgres:
     def shut_down_cleanly(self, as_standby: bool) -> None:
         """Write the checkpoint of a shutdown. A standby writes no WAL."""
         database = self.database
-        database.checkpoint, database.state = self.position, "shut down" + " in recovery" * as_standby
+        database.checkpoint = self.position
+        database.state = "shut down in recovery" if as_standby else "shut down"
         if not as_standby:
             self.extend(self.position.advanced(RECORD_SIZE))
 

@@ -128,7 +128,9 @@ class Popen:
 
     def _pg_isready(self, server: Postgres, arguments: list[str]) -> int:
         answers = program().wait_until(lambda: not server.is_paused, IS_READY_TIMEOUT_S)
-        return 2 if not answers or server.phase == "down" else server.phase != "running"
+        if not answers or server.phase == "down":
+            return 2
+        return 0 if server.phase == "running" else 1
 
     def _pg_controldata(self, server: Postgres, arguments: list[str]) -> None:
         database = server.database
@@ -138,8 +140,8 @@ class Popen:
             "Database cluster state": database.state,
             "Latest checkpoint location": lsn(database.checkpoint.offset),
             "Latest checkpoint's TimeLineID": len(database.checkpoint.history),
-            "Minimum recovery ending location": lsn(database.position.offset * in_recovery),
-            "Min recovery ending loc's timeline": len(database.position.history) * in_recovery,
+            "Minimum recovery ending location": lsn(database.position.offset if in_recovery else 0),
+            "Min recovery ending loc's timeline": len(database.position.history) if in_recovery else 0,
             "wal_log_hints setting": "on" if database.wal_log_hints else "off",
             "Data page checksum version": int(has_checksums(server.parameters)),
             **{f"max_{name} setting": limit for name, limit in _LIMITS.items()},

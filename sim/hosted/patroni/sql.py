@@ -73,7 +73,10 @@ def _columns(select: str) -> tuple[str, ...]:
     """Return the expressions between the first SELECT and its FROM."""
     found, depth = [""], 0
     for token in re.findall(r"'[^']*'|\w+|.", select.partition("SELECT ")[2].replace("pg_catalog.", "")):
-        depth += (token == "(") - (token == ")")
+        if token == "(":
+            depth += 1
+        elif token == ")":
+            depth -= 1
         if not depth and token == "FROM":
             break
         if not depth and token == ",":

@@ -160,7 +160,8 @@ class Backend:
         session, connection = self.session, self._connection
         state, name = ("57P05", "idle-session") if session.status == "I" else ("25P03", "idle-in-transaction")
         setting = "idle_session_timeout" if session.status == "I" else "idle_in_transaction_session_timeout"
-        seconds = (idle and session.get(setting) / 1000) or None
+        timeout_ms = session.get(setting) if idle else 0
+        seconds = timeout_ms / 1000 if timeout_ms else None
         if not program().wait_until(
             lambda: connection._end.readable or isinstance(session.interrupt, Fatal), seconds
         ):

@@ -86,9 +86,17 @@ class Statement(NamedTuple):
     run: Callable[[Session], Any]
 
 
+def _normalised(token: re.Match[str]) -> str:
+    if token["space"]:
+        return " "
+    if token["end"]:
+        return "\0"
+    return token[0]
+
+
 def split(text: str) -> list[str]:
     """Return the statements of a query, without comments and with single spaces."""
-    plain = _TOKEN.sub(lambda token: " " if token["space"] else "\0" if token["end"] else token[0], text)
+    plain = _TOKEN.sub(_normalised, text)
     return [statement.strip() for statement in plain.split("\0") if statement.strip()]
 
 

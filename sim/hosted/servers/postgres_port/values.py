@@ -94,8 +94,10 @@ def encoded(value: Any, kind: Type, binary: int) -> bytes:
         return struct.pack("!i", -1)
     if binary and kind in BINARY:
         data = BINARY[kind].pack(value)
+    elif kind is Type.BOOLEAN:
+        data = b"t" if value else b"f"
     else:
-        data = str("ft"[value] if kind is Type.BOOLEAN else value).encode()
+        data = str(value).encode()
     return struct.pack("!i", len(data)) + data
 
 
