@@ -29,7 +29,7 @@ from analysis.summary.lanes.element import asset
 from sim.errors import UserError
 from sim.trace.records import Record
 
-COLORS = dict(re.findall(r"--([\w-]+): light-dark\((#[0-9a-f]{6})", asset("lanes.css")))
+COLORS: dict[str, str] = dict(re.findall(r"--([\w-]+): light-dark\((#[0-9a-f]{6})", asset("lanes.css")))
 """The colours of the light theme, by name."""
 INK, SOFT, QUIET, FAINT, ANOMALY = (COLORS[name] for name in ("ink", "soft", "quiet", "faint", "anomaly"))
 HUES = tuple(COLORS[f"hue{i}"] for i in range(6))

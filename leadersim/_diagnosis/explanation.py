@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from contextlib import chdir
 from dataclasses import asdict
 from html import escape
@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from analysis.result import Result
 from analysis.summary.summary import Summary
 from leadersim._arguments import Overrides, Source, checked
+from leadersim._cases.editing import Case
 from leadersim._cases.shrink import SIZES
 from leadersim._diagnosis.ablation import Ablation, Diagnosis, diagnose
 from leadersim._diagnosis.chain import Chain, causal_chain
@@ -105,7 +106,7 @@ def explain(
     return Explanation(incident, _Text(diagnosis, case, chain), folder)
 
 
-def _check_determinism(case: Mapping[str, Any], signature: FailureSignature | None) -> None:
+def _check_determinism(case: Case, signature: FailureSignature | None) -> None:
     """Raise UserError if two runs of a test case differ. An explanation would then mix different runs."""
     loops = signature is not None and signature.loops
     attempt_twice(from_dict(case), case["seed"], EVENTS_MAX, loops=loops, ignore=tuple(PROPERTIES))
@@ -242,7 +243,7 @@ def _numbers(ablation: Ablation) -> str:
 class _Text:
     """The wording of a diagnosis."""
 
-    def __init__(self, diagnosis: Diagnosis, case: Mapping[str, Any], chain: Chain) -> None:
+    def __init__(self, diagnosis: Diagnosis, case: Case, chain: Chain) -> None:
         self.diagnosis, self.case, self._chain = diagnosis, case, chain
         self.failure = diagnosis.signature.phrase
         self._faults = injected_faults(case)

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any
 
 from analysis.measures.metrics import Metrics
 from analysis.measures.verdict import outcome_of
 from analysis.result import Result
 from analysis.summary.findings import ANOMALY_NOUNS
+from leadersim._cases.editing import Case
 from leadersim._cases.oracle import Finding, first_finding, run_case
 from leadersim._loading import from_dict
 from leadersim._runner.single import simulate
@@ -87,18 +86,18 @@ class FailureSignature:
             return f"{self.name} that is not {self.condition.text}"
         return PHRASES.get(self.name, f"a violation of {self.name}")
 
-    def _attempt(self, case: Mapping[str, Any]) -> Attempt:
+    def _attempt(self, case: Case) -> Attempt:
         """Run a test case until this property is violated, even if another one is violated first."""
         return run_case(
             case, loops=self.loops, ignore=tuple(name for name in PROPERTIES if name != self.name)
         )
 
-    def finding(self, case: Mapping[str, Any]) -> Finding | None:
+    def finding(self, case: Case) -> Finding | None:
         """Run a test case, and return the first violation of this property within the fault model."""
         finding = first_finding(self._attempt(case))
         return finding if finding is not None and finding.property == self.name else None
 
-    def is_absent(self, case: Mapping[str, Any]) -> bool:
+    def is_absent(self, case: Case) -> bool:
         """Run a test case, and return whether it is evidence against this failure.
 
         It is not if it raises an exception, or if the failure is only excused or no longer checked.
@@ -111,7 +110,7 @@ class FailureSignature:
         violated = {record.property for record in outcome.run.records if type(record) is Violated}
         return self.name not in violated | outcome.lapsed and first_finding(outcome) is None
 
-    def occurs_at(self, case: Mapping[str, Any]) -> int | None:
+    def occurs_at(self, case: Case) -> int | None:
         """Run a test case, and return when this failure occurs, in nanoseconds; None if it does not."""
         if self.condition is None and not self.excused:
             return finding.at_ns if (finding := self.finding(case)) else None
@@ -125,7 +124,7 @@ class FailureSignature:
         return next(times, None)
 
 
-def full_trace(case: Mapping[str, Any], signature: FailureSignature) -> Run:
+def full_trace(case: Case, signature: FailureSignature) -> Run:
     """Run a test case and record every message. An exception that ends it is added as a violation."""
     if signature.name != EXCEPTION:
         with suppress(Exception):  # an exception may follow the violation

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from typing import Any
 
 from leadersim._cases.editing import Case, without, without_faults
@@ -13,14 +13,14 @@ _ACTIONS = ("crash", "isolate")
 """The keys of `liveness:` that inject the fault of the same name."""
 
 
-def liveness_faults(case: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
+def liveness_faults(case: Case) -> dict[str, dict[str, Any]]:
     """Return the faults of the liveness check by their keys, in the form of entries of `faults:`."""
     liveness = case.get("liveness") or {}
     at = written_duration(sum(duration(liveness[key]) for key in ("heal_at", "settle") if key in liveness))
     return {key: {"at": at, key: liveness[key]} for key in _ACTIONS if liveness.get(key)}
 
 
-def injected_faults(case: Mapping[str, Any]) -> list[str]:
+def injected_faults(case: Case) -> list[str]:
     """Return each fault in words."""
     by_check = [phrase(entry, f"by liveness.{key}") for key, entry in liveness_faults(case).items()]
     return [*map(phrase, case.get("faults", ())), *by_check]

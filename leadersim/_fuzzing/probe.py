@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from leadersim._cases.editing import Case
 from leadersim._cases.oracle import run_case
 from leadersim._fuzzing.random_faults import us
 from leadersim._loading import from_dict
@@ -117,7 +118,7 @@ class EventProfile:
         return self.duration_ns / STEPS
 
 
-def profile_events(case: Mapping[str, Any]) -> EventProfile:
+def profile_events(case: Case) -> EventProfile:
     """Run the beginning of a test case and count the events that could trigger a fault."""
     outcome = run_case(case, STEPS, TRIGGERS)
     events = {
