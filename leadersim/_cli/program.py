@@ -75,7 +75,7 @@ class _Commands(click.Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in _NAMES:
             return None
-        command: click.Command = getattr(import_module(f"{__name__}.commands.{cmd_name}"), cmd_name)
+        command: click.Command = getattr(import_module(f"{__package__}.commands.{cmd_name}"), cmd_name)
         return command
 
     def resolve_command(
@@ -204,7 +204,7 @@ def report_exception(replay: str = "") -> Exit:
     """
     import traceback
 
-    from leadersim._runner.replay_command import explaining, shortest
+    from leadersim._replay_command import explaining, shortest
     from leadersim._runner.user_traceback import user_traceback
 
     error = sys.exception()

@@ -26,10 +26,10 @@ from typing import Any
 
 from analysis.formatting import format_duration
 from analysis.measures.state_history import started
+from leadersim._cases.editing import Case
 from leadersim._diagnosis import narration
 from leadersim._diagnosis.failure import FailureSignature
 from leadersim._diagnosis.injected import liveness_faults
-from leadersim._fuzzing.oracle import Case
 from leadersim._loading import from_dict
 from protocols.api import MS
 from protocols.registry import BUILT_IN
@@ -106,7 +106,7 @@ def causal_chain(case: Case, signature: FailureSignature, budget_s: float = 2.0)
     names = [fault_type(entry).describe(entry) for entry in case.get("faults", ())]
     run = partial(replay, scenario, case["seed"], signature.name)
     violation, fixed, ranked = run((from_ns, at_ns), partial(_candidates, names))
-    is_hosted = scenario.protocol.spec.runner is not None
+    is_hosted = scenario.protocol.spec.is_hosted
     end_s = work_s() + budget_s
     shown: list[_Candidate] = []
     for candidate in ranked:

@@ -16,8 +16,9 @@ from hashlib import blake2b
 from pathlib import Path
 from typing import Any
 
+from leadersim._cases.editing import Case
+from leadersim._cases.oracle import DEADLINE_FACTOR, STEPS, Trial, step_budget
 from leadersim._fuzzing.branches import Hits
-from leadersim._fuzzing.oracle import DEADLINE_FACTOR, STEPS, Case, Trial, step_budget
 from leadersim._loading import from_dict
 from protocols import registry
 from sim.errors import ScenarioError, UserError
@@ -107,8 +108,8 @@ class Seeds:
         """Note the files that were neither `run` nor skipped when the search reached its limit."""
         skipped = {line.partition(": ")[0] for line in self.skipped}
         if left := [path for path in self._paths() if path not in run and str(path) not in skipped]:
-            more = f" and {len(left) - 1:,} more" * (len(left) > 1)
-            self.skip(f"{left[0]}{more}", "the search reached its limit first; raise --cases or --for")
+            files = str(left[0]) if len(left) == 1 else f"{left[0]} and {len(left) - 1:,} more"
+            self.skip(files, "the search reached its limit first; raise --cases or --for")
 
     def own(self) -> Iterator[Trial]:
         """Yield past counterexamples, then the user's scenarios, then the rest of the folder."""
@@ -211,7 +212,7 @@ def _blames_the_protocol(scenario: Scenario) -> bool:
     if workload.name == "database-primary":
         return (keeps_log(spec) or spec.replication) and not workload.parameters.external
     is_generated = workload.name in ("external-store", "distributed-lock")
-    return is_generated and (workload.parameters.fenced or spec.runner is not None)
+    return is_generated and (workload.parameters.fenced or spec.is_hosted)
 
 
 def _is_quiescent(case: Case) -> bool:

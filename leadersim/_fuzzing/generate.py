@@ -23,7 +23,7 @@ from dataclasses import dataclass, fields, replace
 from functools import lru_cache
 from typing import Any
 
-from leadersim._fuzzing.oracle import STEPS
+from leadersim._cases.oracle import STEPS
 from leadersim._fuzzing.probe import EventProfile, ProbeResult, probe, profile_events
 from leadersim._fuzzing.random_faults import Entry, FaultContext, log_uniform, random_faults, us
 from leadersim._fuzzing.random_parameters import ParameterSampler, timeouts_of
@@ -124,7 +124,12 @@ class CaseGenerator:
         steps = max(STEPS) if recovers else STEPS[number % len(STEPS)]
         failover, span, within, steady = config.phase_durations(rng, steps, quiescent, recovers)
         context = self._context(config, failover, span)
-        count = 0 if is_opening else rng.randrange(0, 2) if quiescent else round(log_uniform(rng, 1, 10))
+        if is_opening:
+            count = 0
+        elif quiescent:
+            count = rng.randrange(0, 2)
+        else:
+            count = round(log_uniform(rng, 1, 10))
         ending = (
             rng.choice(self._endings(config.tolerates, config.parameters))
             if steady and not is_opening
@@ -201,7 +206,7 @@ class CaseGenerator:
         return config
 
     def _probe(self, rng: Stream, parameters: Any, latency: float) -> ProbeResult:
-        if self.spec.runner is not None:
+        if self.spec.is_hosted:
             return ProbeResult()
         protocol = {"name": self.name, **self.sampler.to_settings(parameters)}
         return probe(protocol, latency, 50 * sum(timeouts_of(self.spec, parameters)), rng.chance(0.6))
@@ -324,7 +329,10 @@ class CaseGenerator:
             long_delay = rng.choice(context.timeouts) * log_uniform(rng, 0.1, 2)
             by = us(4 * latency if recovers or rng.chance(0.4) else long_delay)
             network["duplicate"] = rng.choice(("0%", "5%", "30%"))
-            network["reorder"] = {"share": rng.choice(("2%", "20%", "50%")), "by": {"uniform": ["0s", by]}}
+            network["reorder"] = {
+                "probability": rng.choice(("2%", "20%", "50%")),
+                "by": {"uniform": ["0s", by]},
+            }
         return network
 
     def _clocks(self, rng: Stream, context: FaultContext, parameters: Any) -> Entry:
@@ -360,7 +368,7 @@ class CaseGenerator:
         if self.spec.replication:
             return {"name": "database-primary", "rate": rate, "loyal": loyal}
         if not self._log:
-            has_tokens = self.spec.runner is None
+            has_tokens = not self.spec.is_hosted
             # Releasing the lock after each job gives about seven times as many leaderships.
             if has_tokens and not quiescent and rng.chance(0.3):
                 held, long = us(gap_ns), us(2 * gap_ns)

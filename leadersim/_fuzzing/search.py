@@ -22,18 +22,10 @@ from pathlib import Path
 from typing import Any
 
 from analysis.formatting import format_duration
+from leadersim._cases.oracle import STEPS, Finding, Trial, confirmed, liveness_end_ns, run_trial, step_budget
 from leadersim._fuzzing.branches import Branches, Hits, branches_of
 from leadersim._fuzzing.corpus import Corpus, Seeds
 from leadersim._fuzzing.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
-from leadersim._fuzzing.oracle import (
-    STEPS,
-    Finding,
-    Trial,
-    confirmed,
-    liveness_end_ns,
-    run_trial,
-    step_budget,
-)
 from leadersim._sweeps.pools import Pool
 from sim.engine.run_limits import RunLimits, events
 from sim.errors import UserError
@@ -99,8 +91,9 @@ class FuzzStats:
     cpu_s: float = 0.0
 
     def __str__(self) -> str:
-        elections = f"{self.elections:,} election{'s' * (self.elections != 1)}"
-        return f"{self.cases:,} test case{'s' * (self.cases != 1)} with {elections}"
+        cases = "1 test case" if self.cases == 1 else f"{self.cases:,} test cases"
+        elections = "1 election" if self.elections == 1 else f"{self.elections:,} elections"
+        return f"{cases} with {elections}"
 
 
 @dataclass(slots=True)

@@ -210,7 +210,7 @@ def _check_effects(parameters: Any, written: Container[str]) -> None:
                 continue
             requires, kind = field.metadata["requires"], field.metadata["kind"]
             name, _, value = requires.removeprefix("not ").partition("=")
-            reason = f"{'with' if requires.startswith('not ') else 'without'} {name}"
+            reason = f"with {name}" if requires.startswith("not ") else f"without {name}"
             reason += f": {value}" if value else ""
             instead = [other for other in effective if kind and other.metadata["kind"] == kind]
             advice = f"; set {instead[0].name} instead" if instead else ""

@@ -90,7 +90,8 @@ def fuzz(
 
     The first counterexample is shrunk and saved as a scenario on which `leadersim run` fails.
     """
-    from leadersim._fuzzing import FuzzResult, fuzz_target, search_into
+    from leadersim._fuzzing import FuzzResult
+    from leadersim._fuzzing.fuzzer import fuzz_target, search_into
     from leadersim._fuzzing.search import SearchLimits, first_case
     from leadersim.errors import SweepLost
     from sim.schema.trust import modules
@@ -132,5 +133,6 @@ def _interrupted(interruption: KeyboardInterrupt, may_hang_elsewhere: bool) -> s
     """Say which of the user's lines were running, because nothing else reveals a loop within one handler."""
     if places := user_places(interruption):
         return f"interrupted at {', called from '.join(reversed(places))}"
-    hint = "; if the search hung, interrupt it with --jobs 1 to see which line is running"
-    return "interrupted" + hint * may_hang_elsewhere
+    if may_hang_elsewhere:
+        return "interrupted; if the search hung, interrupt it with --jobs 1 to see which line is running"
+    return "interrupted"

@@ -15,7 +15,7 @@ from click.core import ParameterSource
 
 import leadersim
 from analysis.measures.metrics import format_metric
-from leadersim._cli import report_exception
+from leadersim import _replay_command as replay
 from leadersim._cli.options import Request, need_paths, request_options, say_skipped
 from leadersim._cli.output.console import (
     OF_VERDICT,
@@ -29,7 +29,7 @@ from leadersim._cli.output.console import (
     worst,
 )
 from leadersim._cli.output.progress import Progress
-from leadersim._runner import replay_command as replay
+from leadersim._cli.program import report_exception
 from sim.errors import OUT_OF_MEMORY, Problem, ScenarioError, UserError
 
 if TYPE_CHECKING:
@@ -219,11 +219,14 @@ def _print_totals(runs: Runs, out: Path | None, as_json: bool) -> None:
     if runs.stopped:
         warn(runs.stopped)
     if runs.saved and not runs.quiet:
-        say(f"wrote result.json, trace.jsonl, trace.parquet: {out}/{'*/' if runs.planned > 1 else ''}")
+        folders = f"{out}/*/" if runs.planned > 1 else f"{out}/"
+        say(f"wrote result.json, trace.jsonl, trace.parquet: {folders}")
     if runs.planned > 1 and not (as_json or runs.quiet):
         ended = [f"{runs.counts[status]} {status}" for status in OF_VERDICT if runs.counts[status]]
         left = runs.planned - runs.counts.total()
-        sys.stdout.write(f"{runs.planned} runs: {', '.join(ended + [f'{left} not run'] * (left > 0))}\n")
+        if left > 0:
+            ended.append(f"{left} not run")
+        sys.stdout.write(f"{runs.planned} runs: {', '.join(ended)}\n")
 
 
 def _load_all(

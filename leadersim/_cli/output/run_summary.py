@@ -34,7 +34,7 @@ from leadersim._cli.output.lanes import (
     time_axis,
     violations,
 )
-from leadersim._runner.replay_command import explaining, shortest
+from leadersim._replay_command import explaining, shortest
 from leadersim._wording import FENCE_IT, UNTIL_WHEN
 from sim.trace.expectation import DETAIL
 from sim.trace.records import FaultStarted
@@ -150,7 +150,8 @@ def _lanes(result: Result, look: Look) -> Parts:
     states = {cell.state for lane in drawn.values() for cell in lane}
     present = [state for state in STATES[:-1] if state in states]
     keys = [f"{_symbol(state, look)} {state.name}" for state in present]
-    keys += ["! invariant violated"] * bool(broken)
+    if broken:
+        keys.append("! invariant violated")
     yield Text("   ".join(keys), "dim")
     if len(named := roles(result.records)) > 1:
         yield Text("   ".join(named), "dim")
@@ -222,7 +223,7 @@ def _verdict(result: Result, replay: str, verbose: bool) -> Iterator[Text]:
     if len(verdict.reasons) > REASONS_MAX:
         yield Text(f"  and {len(verdict.reasons) - REASONS_MAX} more")
     if result.metrics["stale_writes"] and not started(result.records).fenced:
-        is_service = result.scenario is not None and result.scenario.protocol.spec.runner is not None
+        is_service = result.scenario is not None and result.scenario.protocol.spec.is_hosted
         yield Text(UNTIL_WHEN if is_service else FENCE_IT)
     yield from (Text(note, "dim") for note in summary.notes)
     if verbose:

@@ -1,30 +1,20 @@
-"""The protocol `patroni`: the installed Patroni, unmodified, above a model of PostgreSQL (docs/patroni.md).
-
-Patroni's classes change from release to release, whereas what it asks of PostgreSQL and Linux hardly does.
-The simulation therefore calls only `patroni.__main__.main`, and replaces what is below it:
-
-- `parameters` and `config` declare the settings, and read them from a patroni.yml.
-- `machine` is a node with Patroni, PostgreSQL and a watchdog, and `daemon` one process of Patroni.
-- `postgres` and `streaming` model the server, `sql` stands for psycopg2, and `programs` for pg_ctl and the
-  other programs.
-
-Only the first two are imported outside the fork server, so this package can be listed without Patroni.
-"""
+"""The specification of the protocol `patroni`, and the start of its runs in the fork server."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from importlib.util import find_spec
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, TypeVar
 
 from protocols.api import SECOND, Daemon, Group, ProtocolSpec, Role, Stop, TransferLeadership
 from protocols.lease.base import EmptyStorage
 from sim.errors import UserError, install_command
-from sim.hosted import check_platform, fork_server, servers
+from sim.hosted import fork_server, servers
 from sim.hosted.patroni.config import read_config
 from sim.hosted.patroni.parameters import PatroniParameters, check, never_promoted, notices
 
+T = TypeVar("T")
 _MODULES = ("greenlet", "h11", "patroni", "etcd", "kazoo")
 
 
@@ -33,11 +23,24 @@ def is_installed() -> bool:
     return all(map(find_spec, _MODULES))
 
 
-def _run(function: Callable[..., Any], scenario: Any, /, *arguments: Any, **keywords: Any) -> Any:
-    if not is_installed():
-        raise UserError(f"this protocol runs Patroni, which is not installed: {install_command('patroni')}")
-    check_platform()
-    return fork_server.call_in(f"{__name__}.daemon", function, scenario, *arguments, **keywords)
+def _prepare() -> None:
+    from sim.hosted import stdlib_patches
+
+    with stdlib_patches.running(None):
+        from sim.hosted.patroni import daemon
+    daemon.prepare()
+
+
+PROGRAM = fork_server.Program(__name__, _prepare)
+
+
+def _run(run: Callable[[Any, int], T], scenario: Any, seed: int, echo: bool) -> T:
+    if not fork_server.inside:
+        if not is_installed():
+            command = install_command("patroni")
+            raise UserError(f"this protocol runs Patroni, which is not installed: {command}")
+        fork_server.check_platform()
+    return fork_server.call(PROGRAM, run, scenario, seed, echo)
 
 
 def _member(host: Any, group: Group, parameters: PatroniParameters, image: Any) -> Any:
@@ -73,6 +76,6 @@ SPEC = ProtocolSpec(
     daemons=(Daemon("patroni", "Patroni"), Daemon("postgres", "PostgreSQL", restarted_by="Patroni")),
     read_config=read_config,
     times_ns=(SECOND, 20 * SECOND),
-    runner=None if fork_server.inside else _run,
+    hosting=_run,
     notices=notices,
 )

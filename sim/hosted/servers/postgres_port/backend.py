@@ -1,8 +1,6 @@
-"""PostgreSQL on port 5432, with advisory locks and without tables.
+"""Version 3 of PostgreSQL's frontend/backend protocol (chapter 55 of the manual of PostgreSQL 15).
 
-This module speaks version 3 of the frontend/backend protocol (chapter 55 of the manual of PostgreSQL 15),
-with one thread for each connection. Every user is trusted. `session` runs the statements, `select` compiles
-queries, and `locks` grants locks. `tools/servers` compares the answers with those of PostgreSQL 15.
+Each connection has a thread of its own, and every user is trusted.
 """
 
 from __future__ import annotations
@@ -162,7 +160,8 @@ class Backend:
         session, connection = self.session, self._connection
         state, name = ("57P05", "idle-session") if session.status == "I" else ("25P03", "idle-in-transaction")
         setting = "idle_session_timeout" if session.status == "I" else "idle_in_transaction_session_timeout"
-        seconds = (idle and session.get(setting) / 1000) or None
+        timeout_ms = session.get(setting) if idle else 0
+        seconds = timeout_ms / 1000 if timeout_ms else None
         if not program().wait_until(
             lambda: connection._end.readable or isinstance(session.interrupt, Fatal), seconds
         ):
