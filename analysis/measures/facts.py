@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import cached_property
 
+from analysis import linearizability
 from analysis.measures.election_phases import Election, elections
 from analysis.measures.outages import Transition, transitions
 from analysis.measures.split_brain import Leadership, SplitBrain, leaderships, split_brain
@@ -60,6 +61,11 @@ class Facts:
         """
         end_ns, first_ns = min(self.duration_ns, self.start.duration_ns), self.first_leader_ns
         return end_ns if first_ns is None or first_ns > end_ns else end_ns - first_ns
+
+    @cached_property
+    def client_history(self) -> linearizability.Decision:
+        """Whether the client history is linearizable. Only the levels `summary` and `full` keep it."""
+        return linearizability.check(self.run.details)
 
     @cached_property
     def faults(self) -> list[FaultSpan]:

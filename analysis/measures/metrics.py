@@ -18,6 +18,7 @@ from functools import partial
 from itertools import pairwise
 from typing import Any, TypeVar
 
+from analysis import linearizability
 from analysis.formatting import format_value
 from analysis.measures.election_phases import ELECTED, PHASES
 from analysis.measures.facts import Facts
@@ -177,7 +178,13 @@ class Metrics(Mapping[str, Value]):
             return self._measurements[name]
         if not name.startswith(VIOLATION_PREFIX):
             raise KeyError(f"unknown metric '{name}'{rename_hint('metric', name)}")
-        return sum(VIOLATION_PREFIX + violation.property == name for violation in self.facts.of(Violated))
+        count = sum(VIOLATION_PREFIX + violation.property == name for violation in self.facts.of(Violated))
+        if name == linearizability.METRIC and not count:
+            # No invariant watches this property during the run, so the lack of a violation proves nothing.
+            if isinstance(self.facts.client_history, linearizability.Undecided):
+                return None
+            return int(isinstance(self.facts.client_history, linearizability.Conflict))
+        return count
 
 
 Observation = tuple[int, bool]

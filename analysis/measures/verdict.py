@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
+from analysis import linearizability
 from analysis.formatting import format_duration
 from analysis.measures.metrics import Metrics, format_metric
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX, Condition
@@ -143,7 +144,7 @@ def judge(
     doubts = ["the expectations of this run are unknown"] if expect is None else []
     doubts += _unexpected(stated, _doubts(values))
     doubts += [f"precondition not met: {outcome}" for outcome in reached if not outcome.ok]
-    doubts += [str(outcome) for outcome in expected if outcome.ok is None]
+    doubts += [_why_undecided(outcome, values) for outcome in expected if outcome.ok is None]
     status: Status = "fail" if failures else "inconclusive" if doubts else "pass"
     return Verdict(status, expected, reached, violations, (*failures, *doubts))
 
@@ -171,6 +172,14 @@ def _doubts(values: Metrics) -> Iterator[tuple[tuple[str, ...], str]]:
         yield ("not_recovered", "startup_time"), "the first leader came after the scenario's duration"
     if values["detail.missed_faults"]:
         yield ("detail.missed_faults",), "a fault hit no node"
+
+
+def _why_undecided(outcome: Outcome, values: Metrics) -> str:
+    if outcome.condition.metric == linearizability.METRIC:
+        history = values.facts.client_history
+        if isinstance(history, linearizability.Undecided):
+            return f"linearizability cannot be checked: {history.reason}"
+    return str(outcome)
 
 
 def _unexpected(

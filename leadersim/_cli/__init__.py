@@ -40,7 +40,6 @@ COMMANDS = {
     "Look up and share": {
         "show": "Look up examples, protocols, faults, metrics and invariants.",
         "report": "Export results as HTML, a plot, CSV or a Perfetto trace.",
-        "history": "Check recorded client histories for linearizability.",
     },
 }
 _NAMES = [name for section in COMMANDS.values() for name in section]

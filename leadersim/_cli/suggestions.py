@@ -19,7 +19,6 @@ _COMMANDS = {
     "explain": ("shrink", "minimise", "minimize", "why", "debug"),
     "play": ("serve", "ui", "gui", "watch", "view"),
     "report": ("plot", "export"),
-    "history": ("linearizable", "linearizability"),
     "show": ("list", "ls", "info", "describe", "search", "docs"),
     "show scenarios": ("scenarios", "examples"),
     "show leader-crash > my.yaml": ("init", "new"),

@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
+from analysis import linearizability
 from analysis.measures.metrics import Metrics
 from analysis.measures.verdict import outcome_of
 from analysis.result import Result
@@ -108,6 +109,10 @@ class FailureSignature:
                 return self.occurs_at(case) is None
             return False
         outcome = self._attempt(case)
+        if self.name == linearizability.PROPERTY:
+            decision = linearizability.check(outcome.run.details)
+            if isinstance(decision, linearizability.Undecided):
+                return False
         violated = {record.property for record in outcome.run.records if type(record) is Violated}
         return self.name not in violated | outcome.lapsed and first_finding(outcome) is None
 

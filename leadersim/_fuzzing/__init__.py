@@ -20,7 +20,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.linearizability.of_run import METRIC, PROPERTY
+from analysis.linearizability import METRIC, PROPERTY
 from analysis.summary.findings import Finding
 from analysis.summary.summary import Summary
 from leadersim._arguments import checked

@@ -19,8 +19,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from analysis.linearizability import Budget
-from analysis.linearizability.of_run import PROPERTY, find_violation
+from analysis import linearizability
 from leadersim._loading import from_dict
 from protocols.tcp import Connection, Connections
 from sim.cluster.cluster import Cluster
@@ -43,12 +42,6 @@ LIVENESS_PROPERTIES = ("convergence", "lasting_split", "left_behind", *NEVER_EXC
 
 DEADLINE_FACTOR = 16
 """How much the deadline is extended to confirm a liveness violation. Correct Raft has needed 11 times."""
-
-LINEARIZABILITY_BUDGET = Budget(configurations=1_000)
-"""The search budget of the linearizability check.
-
-Violations have appeared within 200 configurations. A larger budget would cost half as much as the runs do.
-"""
 
 Case = Mapping[str, Any]
 
@@ -108,10 +101,13 @@ def first_finding(outcome: Attempt) -> Finding | None:
         ):
             return Finding(record.property, record.evidence, record.at_ns)
     # After an exception, the history lacks the operations that were still pending.
-    if outcome.error or PROPERTY in (*outcome.lapsed, *outcome.ignored):
+    if outcome.error or linearizability.PROPERTY in (*outcome.lapsed, *outcome.ignored):
         return None
-    violation = find_violation(outcome.run, LINEARIZABILITY_BUDGET)
-    return None if violation is None else Finding(PROPERTY, violation.evidence, violation.at_ns)
+    # Test cases have only built-in workloads, whose histories are undecided only if no read returned.
+    decision = linearizability.check(outcome.run.details)
+    if isinstance(decision, linearizability.Conflict):
+        return Finding(linearizability.PROPERTY, decision.evidence, decision.at_ns)
+    return None
 
 
 def step_budget(case: Case) -> int:

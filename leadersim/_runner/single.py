@@ -7,7 +7,7 @@ from functools import partial
 from itertools import zip_longest
 from typing import Any
 
-from analysis.linearizability import of_run
+from analysis import linearizability
 from analysis.result import Result
 from leadersim._arguments import Overrides, Source, checked
 from leadersim._loading import load
@@ -70,11 +70,12 @@ def run(
 
 def simulate(scenario: Scenario, seed: int, trace: Level = "digest", **options: Any) -> Run:
     """Simulate one run, and check its client history for linearizability if the scenario expects that."""
-    if trace == "off" or not of_run.is_expected(scenario.expect):
+    is_expected = any(condition.metric == linearizability.METRIC for condition in scenario.expect)
+    if trace == "off" or not is_expected:
         return simulation.simulate(scenario, seed, trace, **options)
     # The check needs the client operations, which the level `digest` does not keep.
     finished = simulation.simulate(scenario, seed, "summary" if trace == "digest" else trace, **options)
-    of_run.record_violation(finished)
+    linearizability.record_violation(finished)
     return finished
 
 

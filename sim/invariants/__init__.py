@@ -70,7 +70,7 @@ CHECKED_ELSEWHERE = {
         "its call and its return (Herlihy and Wing, 1990)."
     ),
 }
-"""The properties that `sim.cluster.liveness` and `analysis.linearizability.of_run` check."""
+"""The properties that `sim.cluster.liveness` and `analysis.linearizability` check."""
 PROPERTIES = {
     cls.name: (cls.__doc__ or "").partition("\n")[0] for cls in (*GENERIC, *OPT_IN)
 } | CHECKED_ELSEWHERE

@@ -73,7 +73,10 @@ def client_names(parameters: ClientParameters) -> tuple[str, ...]:
 
 
 Draw = Callable[["Stream", int], tuple[Any, ...]]
-"""Returns the next command of a client, given its stream of choices and the serial of the command."""
+"""Returns the next command of a client, given its stream of choices and the value to use if it writes.
+
+No two commands of a run get the same value, which `analysis.linearizability` relies on.
+"""
 OnAcknowledged = Callable[[NodeId, int], None]
 
 
@@ -272,6 +275,7 @@ class OpenLoopClient(Caller):
     ) -> None:
         super().__init__(host, world, parameters, on_acknowledged)
         self._draw = draw
+        self._position = world.group.clients.index(host.id)
         mean = parameters.rate * parameters.clients
         gaps = Constant(mean) if parameters.arrival == "steady" else Exponential(mean)
         self._gaps = Draws(Sampler(gaps, world.seed.key(f"{host.id} arrivals")))
@@ -284,7 +288,8 @@ class OpenLoopClient(Caller):
 
     def _invoke(self) -> None:
         self._next.set(self._gaps.draw())
-        self.submit(self._draw(self._choices, self._serial + 1))
+        value = self._serial * self._parameters.clients + self._position + 1
+        self.submit(self._draw(self._choices, value))
 
 
 # Custom workloads --------------------------------------------------------------------------------

@@ -250,9 +250,9 @@ class UpdateChecker(AnomalyChecker):
 
 
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
-    def draw(choices: Stream, serial: int) -> Action:
+    def draw(choices: Stream, value: int) -> Action:
         key = choices.randrange(0, parameters.keys)
-        return ("get", key) if choices.chance(parameters.reads) else ("put", key, serial)
+        return ("get", key) if choices.chance(parameters.reads) else ("put", key, value)
 
     if _has_replicas(parameters, world.protocol):
         return replicated_database.clients(world, parameters, _draw_write, parameters.health_check)
@@ -264,8 +264,8 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     return {RESOURCE: store, **clients(world, parameters, draw, updates.on_acknowledged)}
 
 
-def _draw_write(choices: Stream, serial: int) -> Action:
-    return "put", 0, serial
+def _draw_write(choices: Stream, value: int) -> Action:
+    return "put", 0, value
 
 
 def _has_replicas(parameters: Parameters, protocol: ProtocolSpec) -> bool:

@@ -181,7 +181,7 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     checker = WindowChecker(world, parameters.limit)
     Applications(world, lambda node: Limiter(node, world, parameters, checker))
     backend = ExtraNode(lambda host, image: Backend(host, image, parameters.fenced, checker), BackendImage())
-    return {RESOURCE: backend, **clients(world, parameters, lambda choices, serial: ("admit",))}
+    return {RESOURCE: backend, **clients(world, parameters, lambda choices, value: ("admit",))}
 
 
 SPEC = WorkloadSpec(

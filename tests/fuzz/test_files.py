@@ -38,11 +38,6 @@ TOY: dict[str, Any] = {
     "protocol": {"name": "raft", "nodes": 3},
     "workload": {"name": "database-primary"}, "faults": [{"at": "500ms", "crash": "leader"}],
 }  # fmt: skip
-HISTORY = """\
-{"id": "a", "model": "register", "ops": [
-{"proc": 0, "f": "write", "arg": 1, "ret": null, "status": "ok", "call": 0, "end": 1},
-{"proc": 1, "f": "read", "arg": null, "ret": 1, "status": "ok", "call": 2, "end": 3}]}
-""".replace("\n{", "{").replace("[\n", "[")
 
 
 @pytest.fixture
@@ -133,7 +128,6 @@ def _cases(folder: Path) -> list[tuple[int, Case]]:
         (2, ("x.parquet", [(made / "trace.parquet").read_bytes()], _results)),
         (3, ("x.part", [next((folder / "sweep/runs").iterdir()).read_bytes()], part)),
         (2, ("x.json", [Path("made.json").read_bytes()], _with("run", "--seeds", "1", "--baseline"))),
-        (14, ("x.history", [HISTORY.encode()], _with("history", "--budget", "2s"))),
     ]  # fmt: skip
 
 

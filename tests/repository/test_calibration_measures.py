@@ -7,8 +7,7 @@ from typing import Any, Literal
 
 import pytest
 
-from analysis.linearizability import check
-from analysis.linearizability.reading import from_operations
+from analysis.linearizability import Conflict, check
 from leadersim import Result, run
 from protocols.api import MS
 from sim.trace.client_stats import Costs, OperationTally
@@ -190,10 +189,10 @@ def read(value: int | None, begun: int, done: int) -> Operation:
 
 
 def stale(*operations: Operation) -> bool:
-    """Return whether any read is stale; a search must agree that such a history is not linearizable."""
+    """Return whether any read is stale; such a history must not pass as linearizable."""
     found = bool(measures.stale_read_share(result(operations=operations)))
     if found:
-        assert check(from_operations(operations)).verdict == "not"
+        assert isinstance(check(operations), Conflict)
     return found
 
 

@@ -177,11 +177,6 @@ def harmless(text: str) -> str:
     return _COMMAND.sub(lambda match: f"{match[1] or match[2]} ", text)
 
 
-def printable(text: str) -> str:
-    """Replace every unprintable character, including line breaks, with U+FFFD."""
-    return "".join(char if char.isprintable() else "\ufffd" for char in text)
-
-
 def guard(stream: TextIO) -> None:
     """Sanitise everything written to a stream, because names, texts and paths may be untrusted."""
     write = stream.write
