@@ -233,7 +233,6 @@ CHECKS: dict[str, Callable[[Any], Any]] = {
     "jobs": partial(_integer, 1, 1000),
     "scheduler": lambda value: str(_path("the address or the file of a Dask scheduler", value)),
     "resume": partial(_instance, bool, "True or False"),
-    "halve": partial(_instance, bool, "True or False"),
     "minimise": _metric,
     "cases": _count,
     "seconds": partial(_positive, _COUNT_MAX, "a positive number of seconds, such as 60"),

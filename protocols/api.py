@@ -478,9 +478,9 @@ def parameter(
         minimum: The smallest allowed value, as it is stored.
         choices: The values that a text may have, or examples of them. If "true" is one of them, a scenario
             may write `true` and `false` without quotes.
-        kind: The role of the parameter. `show` lists parameters with a kind first, and `explain` and
-            `year --halve` derive their mitigations from it. If no parameter of a protocol has a kind, they
-            halve and double every duration instead, and report the cost as unknown.
+        kind: The role of the parameter. `show` lists parameters with a kind first, and `explain` derives
+            its mitigations from it. If no parameter of a protocol has a kind, it halves and doubles every
+            duration instead, and reports the cost as unknown.
 
             - "lease": the duration of a lease or session. It is halved and doubled.
             - "election_timeout": the silence after which an election starts. It is halved and doubled.

@@ -24,8 +24,6 @@ YEARS = 1000
 """The number of years that are resampled for a Monte Carlo interval."""
 UNREACHABLE = 1000
 """If bounding a figure that was never seen would take this many incidents, they are not simulated."""
-FEWEST_HITS = 5
-"""With fewer hits than this, a figure may vanish under another setting by chance."""
 NORMAL_ABOVE = 300
 """With more incidents per year than this, their sum is approximated by a normal distribution."""
 
@@ -50,9 +48,9 @@ class Sample:
         for name, value in figures.items():
             self.values.setdefault(name, []).append(value)
 
-    def ordered(self, name: str, count: int | None = None) -> Floats:
-        """Return a figure of all incidents, or of the first `count`, in the order of fault duration."""
-        values: Floats = np.array(self.values[name][:count], dtype=float)[np.argsort(self.fractions[:count])]
+    def ordered(self, name: str) -> Floats:
+        """Return a figure of all incidents, in the order of fault duration."""
+        values: Floats = np.array(self.values[name], dtype=float)[np.argsort(self.fractions)]
         return values
 
 
@@ -293,29 +291,3 @@ def _needed(samples: Sequence[Sample], name: str, target: float) -> list[int]:
         for sample in group if enough < UNREACHABLE else ():
             wanted[samples.index(sample)] = math.ceil(enough * sample.kind.per_year / frequency)
     return wanted
-
-
-# Two settings -------------------------------------------------------------------------------------------
-
-
-@dataclass(frozen=True, slots=True)
-class Change:
-    """The relative change of a figure (-0.5 is half as much), and its 95 % margin of error."""
-
-    fraction: float
-    error: float
-
-
-def change(before: Sequence[Sample], after: Sequence[Sample], name: str) -> Change | None:
-    """Estimate the change of a figure from paired incidents. Return None if too few had it before."""
-    pairs = [
-        (original.kind.per_year, original.ordered(name, rerun.size), rerun.ordered(name))
-        for original, rerun in zip(before, after, strict=True)
-    ]
-    mean = math.fsum(frequency * float(old.mean()) for frequency, old, _ in pairs)
-    if sum(np.count_nonzero(old) for _, old, _ in pairs) < FEWEST_HITS:
-        return None
-    fraction = math.fsum(frequency * float(new.mean()) for frequency, _, new in pairs) / mean - 1
-    # The error of a ratio estimator: it is zero if every incident changes by the same factor.
-    errors = (frequency * mean_and_error(new - (1 + fraction) * old)[1] for frequency, old, new in pairs)
-    return Change(fraction, Z95 * math.sqrt(math.fsum(error**2 for error in errors)) / mean)

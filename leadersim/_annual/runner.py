@@ -1,11 +1,10 @@
 """Runs the incidents of a year on a pool, and saves them so that an interrupted year can be resumed.
 
-    DIR/year.json                           the scenario and the code version
-    DIR/incidents/KEY-0002-000000020.json   a chunk: the rows of stratum 2, from position 20 on
+    DIR/year.json                       the scenario and the code version
+    DIR/incidents/0002-000000020.json   a chunk: the rows of stratum 2, from position 20 on
 
 An incident depends only on the scenario and its number. A resumed year therefore makes the same decisions as
-an uninterrupted one, and reads the incidents that it finds instead of simulating them. `KEY` is a hash of the
-scenario's values, which differ for each setting that `--halve` tries.
+an uninterrupted one, and reads the incidents that it finds instead of simulating them.
 """
 
 from __future__ import annotations
@@ -16,7 +15,6 @@ import pickle
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import asdict, replace
-from hashlib import blake2b
 from heapq import merge
 from pathlib import Path
 from typing import Any
@@ -66,7 +64,6 @@ class IncidentRunner:
                 elif any(self._out.glob("incidents/*.json")):
                     raise UserError(f"{self._out}: has incidents, but no year.json; use another directory")
                 write_text(description, _json(identity))
-                self._resume = True  # `Year.compare` adds to the directory
             yield
 
     def _stop(self) -> None:
@@ -81,11 +78,10 @@ class IncidentRunner:
             RuntimeError: A bug in leadersim or in the protocol ended an incident.
             SweepLost: The scheduler or all of its workers disappeared.
         """
-        key = blake2b(_json(incidents.values).encode(), digest_size=8).hexdigest()
         found: list[tuple[Span, list[Row]]] = []
         missing: list[Span] = []
         for span in spans:
-            saved = self._saved(key, span.configuration)
+            saved = self._saved(span.configuration)
             for position in range(span.start, span.stop):
                 one = Span(span.configuration, position, position + 1)
                 if position in saved:
@@ -94,11 +90,9 @@ class IncidentRunner:
                     missing[-1] = replace(missing[-1], stop=one.stop)
                 else:
                     missing.append(one)
-        yield from merge(found, self._simulate(incidents, key, missing), key=lambda pair: pair[0])
+        yield from merge(found, self._simulate(incidents, missing), key=lambda pair: pair[0])
 
-    def _simulate(
-        self, incidents: Incidents, key: str, spans: list[Span]
-    ) -> Iterator[tuple[Span, list[Row]]]:
+    def _simulate(self, incidents: Incidents, spans: list[Span]) -> Iterator[tuple[Span, list[Row]]]:
         if not spans:
             return
         if self._pool is None or type(self._pool) is Pool:
@@ -113,7 +107,7 @@ class IncidentRunner:
         def keep(span: Span, done: Done) -> None:
             self._seconds_per_run = done.seconds_per_run
             if self._out is not None and not any(row.get("error") for row in done.rows["runs"]):
-                name = f"{key}-{span.configuration:04}-{span.start:09}.json"
+                name = f"{span.configuration:04}-{span.start:09}.json"
                 rows = [row | {"findings": [*map(asdict, row["findings"])]} for row in done.rows["runs"]]
                 write_text(self._out / "incidents" / name, json.dumps(dict(enumerate(rows, span.start))))
 
@@ -123,9 +117,9 @@ class IncidentRunner:
                     raise RuntimeError(f"incident {row['seed']} crashed:\n{row['error']}")
             yield span, done.rows["runs"]
 
-    def _saved(self, key: str, stratum: int) -> dict[int, Row]:
+    def _saved(self, stratum: int) -> dict[int, Row]:
         """Return the saved rows of a stratum by their position."""
-        paths = self._out.glob(f"incidents/{key}-{stratum:04}-*.json") if self._out else ()
+        paths = self._out.glob(f"incidents/{stratum:04}-*.json") if self._out else ()
         rows = {int(position): row for path in paths for position, row in _read(path).items()}
         for row in rows.values():
             row["findings"] = [Finding(**each | {"topics": (*each["topics"],)}) for each in row["findings"]]

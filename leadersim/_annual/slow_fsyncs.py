@@ -71,7 +71,7 @@ def with_slow_fsyncs(
         if not counts[index] or per_second * (1 - counts[index] / total) > RATE_MAX:
             break
         cut = index
-        # The margin of a factor of two covers `--halve`, which reruns the incidents with half the timeout.
+        # A few runs can miss harm that depends on timing, so they test twice the length.
         if is_harmless(2 * edges[index]):
             break
     if cut is None:

@@ -6,7 +6,7 @@ An incident is determined by its number, so it is the same run in any process an
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
@@ -149,10 +149,6 @@ class Incidents:
         """The names of all measured quantities, the most severe first."""
         return ("violations", *self.anomalies, *AFTER_ANOMALIES)
 
-    def under(self, setting: str) -> Incidents:
-        """Return the same incidents with an override such as `protocol.ttl=10s`."""
-        return replace(self, values=from_dict(self.values, overrides=[setting]).written)
-
     def number(self, kind: int, position: int) -> int:
         """Return the number of an incident from its stratum and its position there, both from 0."""
         return position * len(self.kinds) + kind + 1
@@ -236,8 +232,14 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
         **dict.fromkeys(incidents.anomalies, 0),
         **figures_of(metrics, first_ns),
     }
-    censored = ["split_brain_time"] * is_split + ["downtime"] * row["not_recovered"]
-    for name in censored and [*censored, *filter(row.get, incidents.anomalies)]:
+    censored = []
+    if is_split:
+        censored.append("split_brain_time")
+    if row["not_recovered"]:
+        censored.append("downtime")
+    if censored:  # the anomalies that have begun may go on too
+        censored += [name for name in incidents.anomalies if row[name]]
+    for name in censored:
         row |= {name: None, name + AT_LEAST: row[name]}
     return {"runs": [row]}
 

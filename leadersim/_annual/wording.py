@@ -10,8 +10,7 @@ from analysis.measures.columns import routing
 from analysis.measures.metrics import anomaly_metric
 from analysis.summary.findings import ANOMALY_NOUNS, Finding
 from leadersim._annual.arrivals import SEVERAL, YEAR_S
-from leadersim._annual.estimator import Change, Yearly
-from leadersim._annual.mitigation import ELIMINATED, Trial, helpful
+from leadersim._annual.estimator import Yearly
 from leadersim._annual.strata import Incidents
 from leadersim._conclusions import Conclusions
 from leadersim._runner.replay_command import origin, quoted
@@ -38,7 +37,6 @@ class Estimate(Protocol):
     scenario: Scenario
     incidents: Incidents
     rows: list[Row]
-    trials: list[Trial] | None
     relative_error: float
 
     @property
@@ -56,14 +54,6 @@ class Estimate(Protocol):
     @property
     def topics(self) -> list[str]:
         """The subjects of the serious findings."""
-
-    @property
-    def goal(self) -> str | None:
-        """The figure that the trials are to reduce."""
-
-    @property
-    def recommended(self) -> Sequence[Trial]:
-        """The trials whose settings are recommended."""
 
     def is_serious(self, anomaly: str) -> bool:
         """Return whether an anomaly is more than a delay that any election causes."""
@@ -94,15 +84,9 @@ def findings(year: Estimate) -> Iterator[Finding]:
         text = _per_year([seen[name] for name in serious])
         yield Finding("anomaly", text, example(serious[0]), fails, nouns, metric=serious[0])
     if figure := seen.get(name := "split_brain_incidents"):
-        time, is_fenced = year.figures["split_brain_time"], "split brain" not in topics
-        text = f"Split brain {often(figure.mean)}, " + (
-            f"and some of it does not end{_mostly(figure)}."
-            if time.censored
-            else f"for {total(time)} a year in all."
+        yield _split_brain(
+            figure, year.figures["split_brain_time"], "split brain" not in topics, example(name)
         )
-        text += " The store checks fencing tokens." * is_fenced
-        topic = "fenced split brain" if is_fenced else "split brain"
-        yield Finding("split_brain", text, example(name), not is_fenced, (topic,), metric=name)
     if figure := seen.get(name := "not_recovered"):
         text = f"The cluster does not recover {often(figure.mean)}{_mostly(figure)}."
         yield Finding("no_leader", text, example(name), True, ("did not recover",), metric=name)
@@ -122,6 +106,19 @@ def findings(year: Estimate) -> Iterator[Finding]:
     if delays := [seen[name] for name in anomalies if name not in serious]:
         yield Finding("availability", _per_year(delays))
     yield from _missed(year.rows, always=False)
+
+
+def _split_brain(incidents: Yearly, time: Yearly, is_fenced: bool, example: int) -> Finding:
+    text = f"Split brain {often(incidents.mean)}, "
+    if time.censored:
+        text += f"and some of it does not end{_mostly(incidents)}."
+    else:
+        text += f"for {total(time)} a year in all."
+    topic = "split brain"
+    if is_fenced:
+        text += " The store checks fencing tokens."
+        topic = "fenced split brain"
+    return Finding("split_brain", text, example, not is_fenced, (topic,), metric=incidents.name)
 
 
 def _missed(rows: Sequence[Row], always: bool) -> Iterator[Finding]:
@@ -144,13 +141,17 @@ def _per_year(figures: Sequence[Yearly]) -> str:
 
 def _mostly(figure: Yearly) -> str:
     cause, fraction = next(iter(figure.causes.items()))
-    return f" ({'main ' * (fraction < 0.99)}cause: {cause})"
+    if fraction < 0.99:
+        return f" (main cause: {cause})"
+    return f" (cause: {cause})"
 
 
 def _outages(outages: Yearly, downtime: Yearly, incidents: int) -> str:
     if downtime.censored:
-        others = f" The others take {amount('downtime', downtime.low)} a year." * bool(downtime.low)
-        return f"The downtime is unknown, since those outages did not end.{others}"
+        text = "The downtime is unknown, since those outages did not end."
+        if downtime.low:
+            text += f" The others take {amount('downtime', downtime.low)} a year."
+        return text
     if not downtime.hits:
         return f"No outage in {incidents:,} simulated incidents."
     availability = format_value(max(0.0, 1 - downtime.mean / YEAR_S), "fraction")
@@ -192,27 +193,18 @@ def notes(year: Estimate) -> Iterator[str]:
 
 
 def screen(year: Estimate) -> str:
-    """Return the findings, the table of figures or of settings, the notes and the next command."""
+    """Return the findings, the table of figures, the notes and the command that shows an example."""
     seen = [figure for figure in year.figures.values() if figure.hits or figure.censored]
-    blocks = [year.summary.lines]  # not wrapped, so that the first three have every serious finding
-    following: list[tuple[str, ...]]
-    if year.trials is not None:
-        blocks += [[*_advice(year)], _settings(year.trials, [figure.name for figure in seen])]
-        blocks.append([wrapped(f"With {t.setting}, {notice}.") for t in year.trials for notice in t.notices])
-        following = [("The year with it", "--set", trial.setting) for trial in year.recommended[:1]]
-    else:
-        head = ["in a year", "mean", "95 % confidence", "90 % of years", "mostly from"]
-        blocks.append(
-            _aligned(head, [_row(figure, year.prediction_intervals[figure.name]) for figure in seen])
-        )
-        following = [("Which setting helps", "--halve")] if seen else []
-    if (first := year.summary.findings[0]).seed is not None and year.trials is None:
-        following.insert(0, ("An example", "--show", str(first.seed)))
-    source, flags = origin(year.scenario)
-    commands = [
-        f"{label}: {quoted(['leadersim', 'year', source, *flags, *more])}" for label, *more in following
-    ]
-    blocks.append([*map(wrapped, year.summary.notes), *(commands if year.scenario._file else ())])
+    head = ["in a year", "mean", "95 % confidence", "90 % of years", "mostly from"]
+    table = _aligned(head, [_row(figure, year.prediction_intervals[figure.name]) for figure in seen])
+    footer = [wrapped(note) for note in year.summary.notes]
+    example = year.summary.findings[0].seed
+    if example is not None and year.scenario._file:
+        source, flags = origin(year.scenario)
+        command = quoted(["leadersim", "year", source, *flags, "--show", str(example)])
+        footer.append(f"An example: {command}")
+    # The findings are not wrapped, so that the first three lines have every serious one.
+    blocks = [year.summary.lines, table, footer]
     return "\n\n".join("\n".join(block) for block in blocks if block)
 
 
@@ -233,59 +225,6 @@ def _row(figure: Yearly, prediction: tuple[float, float]) -> list[str]:
         between(name, *prediction),
         cause,
     ]
-
-
-def _advice(year: Estimate) -> Iterator[str]:
-    goal = year.goal
-    if goal is None or not year.trials:
-        yield "No setting is known to be worth trying." if goal else "Nothing was seen that could be reduced."
-        return
-    for trial in year.recommended:
-        yield f"{trial.setting} {_does(trial, goal)}."
-        worse = [f"{noun(n)} {100 * trial.effect(n):+.0f} %" for n in trial.changes if trial.effect(n) > 0]
-        yield wrapped(f"It costs: {'; '.join([trial.cost, *worse])}.", "  ")
-        # The cost of fencing already says that split brain remains.
-        if left := [topic for topic in _left(trial) if f"{topic} remains" not in trial.cost]:
-            yield wrapped(f"It leaves {' and '.join(left)}.", "  ")
-    if not year.recommended:
-        if all(trial.changes[goal] is None for trial in year.trials):
-            yield f"No setting is recommended: the incidents are too few to compare the {noun(goal)}."
-        elif helpful(year.trials, goal):
-            yield "No setting is recommended: some incidents still fail with each."
-        else:
-            yield f"No setting is recommended: none is shown to reduce the {noun(goal)} safely."
-    for trial in helpful([trial for trial in year.trials if trial.fails], goal):
-        yield wrapped(
-            f"Not enough: {trial.setting} {_does(trial, goal)}, but leaves {' and '.join(_left(trial))}."
-        )
-    yield from (wrapped(f"Avoid {t.setting}: {t.objection}.") for t in year.trials if t.objection)
-
-
-def _does(trial: Trial, goal: str) -> str:
-    effect = trial.effect(goal)
-    return (
-        f"eliminates the {noun(goal)}"
-        if effect <= ELIMINATED
-        else f"reduces the {noun(goal)} by {-100 * effect:.0f} %"
-    )
-
-
-def _left(trial: Trial) -> list[str]:
-    return [*dict.fromkeys(topic.removeprefix("fenced ") for topic in trial.remaining)]
-
-
-def _settings(trials: Sequence[Trial], seen: Sequence[str]) -> list[str]:
-    names = [name for name in seen if name not in ("split_brain_incidents", "outages", "failovers")]
-    rows = [[trial.setting, *(_changed(trial.changes[name]) for name in names)] for trial in trials]
-    return _aligned(["the same incidents with", *map(noun, names)], rows)
-
-
-def _changed(change: Change | None) -> str:
-    if change is None:
-        return "unknown"
-    if abs(change.fraction) < 0.005 and change.error < 0.005:
-        return "same"
-    return f"{100 * change.fraction:+.0f} % +-{100 * change.error:.0f}"
 
 
 def total(figure: Yearly) -> str:

@@ -1,8 +1,7 @@
 """Candidate mitigations: single changes of a scenario's settings that are worth trying, the cheapest first.
 
-Nothing is simulated here; `explain` and `year --halve` test whether a candidate helps. The candidates come
-from the `kind` of each protocol parameter. Each passes the protocol's own validation and does not narrow
-its fault model.
+Nothing is simulated here; `explain` tests whether a candidate helps. The candidates come from the `kind` of
+each protocol parameter. Each passes the protocol's own validation and does not narrow its fault model.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""`leadersim year`: estimate downtime, split brain and anomalies per year, and compare mitigations."""
+"""`leadersim year`: estimate downtime, split brain and anomalies per year."""
 
 from __future__ import annotations
 
@@ -36,7 +36,6 @@ if TYPE_CHECKING:
     "--relative-error", type=read_percentage, metavar="PERCENT", default="10%", show_default=True,
     help="Target half-width of the 95 % confidence intervals, relative to the mean.",
 )  # fmt: skip
-@click.option("--halve", is_flag=True, help="Compare single-setting mitigations on the same incidents.")
 @click.option("--show", metavar="worst|N", help="Write the worst incident, or incident N, as a scenario.")
 @click.option(
     "--max-incidents", type=click.IntRange(min=1), metavar="N", default=3000, show_default=True,
@@ -63,7 +62,6 @@ if TYPE_CHECKING:
 def year(
     path: str,
     relative_error: float,
-    halve: bool,
     show: str | None,
     max_incidents: int,
     overrides: tuple[str, ...],
@@ -80,7 +78,7 @@ def year(
 
     \b
     leadersim year frozen-vms
-    leadersim year my.yaml --halve
+    leadersim year my.yaml --set workload.fenced=true
     leadersim year my.yaml --show worst
 
     Each fault needs a rate, such as `rate: 24/year` or `seen: 4 in 18 months`. Only the incidents are
@@ -94,8 +92,8 @@ def year(
         raise click.BadParameter("expected a percentage such as 10%", param_hint="--relative-error")
     protocols = (protocol,) if protocol else ()
     request = Request.of(None, None, trust, paths=(path,), protocols=protocols, overrides=overrides, vary=())
-    if show is not None and (halve or as_json or resume):
-        raise UserError("--show writes one incident, and cannot be combined with --halve, --json or --resume")
+    if show is not None and (as_json or resume):
+        raise UserError("--show writes one incident, and cannot be combined with --json or --resume")
     if show is not None and out is not None:
         check_writable(out)
     runner = IncidentRunner(jobs, scheduler, out if show is None else None, resume)
@@ -108,7 +106,7 @@ def year(
         return _write(estimate, estimate.worst()["seed"], out)
     code = Exit.PASS
     try:
-        estimate.simulate(relative_error, max_incidents, halve)
+        estimate.simulate(relative_error, max_incidents)
     except (KeyboardInterrupt, SweepLost) as stop:
         reason, code = (
             (str(stop), Exit.INCOMPLETE) if isinstance(stop, SweepLost) else ("interrupted", Exit.INTERRUPTED)

@@ -9,13 +9,14 @@ from contextlib import nullcontext
 from pathlib import Path
 from statistics import NormalDist
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
 import leadersim
 from leadersim._annual import Year
 from leadersim._annual.arrivals import YEAR_S, Arrivals, Cause, causes_of
-from leadersim._annual.estimator import Sample, change, prediction_interval, unseen, yearly
+from leadersim._annual.estimator import Sample, prediction_interval, unseen, yearly
 from leadersim._annual.strata import Incidents, Kind
 from leadersim._annual.wording import count, often
 from leadersim._loading import from_dict, load
@@ -159,7 +160,8 @@ class Toy(Year):
 
 def toy(incidents: Incidents, seed: int) -> Year:
     """Return such a year, as sure as users have it by default."""
-    made = Toy(scenario(), None, lambda label, fraction: nullcontext(), incidents)
+    with patch.object(Incidents, "of", return_value=incidents):  # finding them again would take several runs
+        made = Toy(scenario(), None, lambda label, fraction: nullcontext())
     made.seed = seed
     made.simulate(0.1, 3000)
     return made
@@ -229,19 +231,6 @@ def test_a_rate_from_a_count_is_the_larger_uncertainty() -> None:
         prediction_interval([sample(4, [1] * 400, counted=4)], "x")[1]
         > prediction_interval([sample(4, [1] * 400)], "x")[1]
     )
-
-
-def test_two_settings_are_compared_incident_by_incident() -> None:
-    """What is halved in each incident is halved, without any doubt."""
-    values = [float(i % 7) for i in range(60)]
-    halved = change([sample(5, values)], [sample(5, [value / 2 for value in values])], "x")
-    ended = change([sample(5, values)], [sample(5, [0.0] * 30)], "x")
-
-    assert halved is not None
-    assert (halved.fraction, halved.error) == pytest.approx((-0.5, 0))
-    assert ended is not None
-    assert ended.fraction == -1
-    assert change([sample(5, [0.0] * 9)], [sample(5, [0.0] * 9)], "x") is None
 
 
 # Incidents ------------------------------------------------------------------------------------------

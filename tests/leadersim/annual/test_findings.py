@@ -1,22 +1,17 @@
-"""What a year reports and recommends, on scenarios whose answer is known."""
+"""What a year reports, on scenarios whose answer is known."""
 
 from __future__ import annotations
 
 import json
 import math
-from dataclasses import replace
 from typing import Any
 
 import pytest
 
 import leadersim
 from leadersim._annual import Year
-from leadersim._annual.estimator import Change, change
-from leadersim._annual.mitigation import Trial, recommended
-from leadersim._diagnosis.mitigations import Mitigation
 from leadersim.errors import UserError
 from protocols import registry
-from tests.leadersim.annual.test_annual import sample
 from tests.leadersim.fuzzing.test_fuzzing import MUTANT
 from tests.support.years import first_round_only
 
@@ -24,17 +19,17 @@ STORE = {"name": "external-store", "rate": "1/s"}
 PAUSE = {"rate": "0.5/year", "pause": "leader", "for": "40s"}
 
 
-def year(protocol: Any, *faults: dict[str, Any], halve: bool = False, **parts: Any) -> Year:
+def year(protocol: Any, *faults: dict[str, Any], **parts: Any) -> Year:
     """Return a year from the first round of incidents."""
     written = {"duration": "1h", "protocol": protocol, "faults": faults, **parts}
     with first_round_only():
-        return leadersim.year(written, jobs=1, halve=halve)
+        return leadersim.year(written, jobs=1)
 
 
 @pytest.fixture(scope="module")
 def paused() -> Year:
-    """Return a year in which a Kubernetes leader pauses for longer than its lease, with its trials."""
-    return year({"name": "kubernetes", "nodes": 2}, PAUSE, workload=STORE, halve=True)
+    """Return a year in which a Kubernetes leader pauses for longer than its lease."""
+    return year({"name": "kubernetes", "nodes": 2}, PAUSE, workload=STORE)
 
 
 def test_findings_are_in_order_of_severity(paused: Year) -> None:
@@ -44,14 +39,13 @@ def test_findings_are_in_order_of_severity(paused: Year) -> None:
     assert "kubernetes" in paused.summary.notes[0]
 
 
-def test_fencing_is_recommended_and_leaves_split_brain(paused: Year) -> None:
-    assert paused.as_dict()["recommended"] == ["workload.fenced=true"]
-    assert "split brain remains.\nNot enough" in str(paused)
-
-
-def test_setting_that_leaves_some_stale_writes_is_not_recommended(paused: Year) -> None:
+def test_a_shorter_renew_deadline_halves_the_stale_writes(paused: Year) -> None:
     """The paused leader writes until its renew deadline has passed, so half of that halves the writes."""
-    assert "Not enough: protocol.renew_deadline=5s reduces the stale writes by 50 %" in str(paused)
+    with first_round_only():
+        shorter = leadersim.year(paused.scenario, overrides={"protocol.renew_deadline": "5s"}, jobs=1)
+    ratio = shorter.figures["stale_writes"].mean / paused.figures["stale_writes"].mean
+
+    assert ratio == pytest.approx(0.5, abs=0.005)
 
 
 def test_stalled_store_is_downtime_without_a_failover() -> None:
@@ -86,7 +80,6 @@ def test_incident_that_does_not_recover_has_no_downtime() -> None:
     assert (downtime["mean"], downtime["low"], downtime["censored"]) == (None, 0, True)
     assert math.isnan(dead.table["mean"]["downtime"])
     assert dead.worst()["downtime"] is None
-    assert dead._trial(Mitigation("protocol.heartbeat_interval=4s", "")).objection
 
 
 def test_violated_invariant_is_the_headline(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -96,33 +89,6 @@ def test_violated_invariant_is_the_headline(monkeypatch: pytest.MonkeyPatch) -> 
 
     assert broken.summary.findings[0].kind == "violation"
     assert "exclusive_leadership" in broken.summary.headline
-
-
-def test_setting_that_adds_a_problem_has_an_objection() -> None:
-    """A pause of 6 s is harmless with a lease of 15 s, and outlasts one of 2 s."""
-    protocol = {"name": "kubernetes", "nodes": 2, "renew_deadline": "1500ms", "retry_period": "1s"}
-    harmless = year(protocol, {**PAUSE, "rate": "0.1/year", "for": "6s"})
-
-    assert "split brain" in harmless._trial(Mitigation("protocol.lease_duration=2s", "")).objection
-
-
-def test_only_a_clear_and_safe_improvement_is_recommended() -> None:
-    def trial(setting: str, fraction: float, error: float = 0.02) -> Trial:
-        return Trial(setting, "", {"x": Change(fraction, error)})
-
-    useless = [
-        trial("no effect", 0, 0),
-        trial("chance", -0.5, 0.6),
-        Trial("unknown", "", {"x": None}),
-        replace(trial("unsafe", -1), objection="it does not recover"),
-        replace(trial("not enough", -0.9), fails=True),
-    ]
-    useful = [trial("helps", -0.2), trial("halves", -0.5), trial("costs more", -0.7), trial("ends", -1)]
-
-    assert recommended(useless, "x") == []
-    assert recommended([*useless, useful[0]], "x") == [useful[0]]
-    assert [each.setting for each in recommended(useless + useful, "x")] == ["ends", "halves"]
-    assert change([sample(5, [1.0] + [0.0] * 59)], [sample(5, [0.0] * 60)], "x") is None
 
 
 def test_description_does_not_move_the_result() -> None:
@@ -167,8 +133,3 @@ def test_the_limit_on_incidents_is_kept_or_refused() -> None:
     written["faults"] = [{**PAUSE, "rate": "2/year", "for": length} for length in ("5s", "9s")]
 
     assert len(leadersim.year(written, relative_error=0.001, max_incidents=43, jobs=1).rows) == 43
-
-
-def test_a_setting_that_the_program_changes_is_explained(paused: Year) -> None:
-    """client-go's timeout for a request is half of the renew deadline."""
-    assert "With protocol.renew_deadline=5s, request_timeout is 2.5 s" in str(paused)

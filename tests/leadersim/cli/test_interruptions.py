@@ -126,7 +126,7 @@ def test_an_interrupted_year_shows_its_figures_so_far(
     """They are those of a year that stops after its first round of incidents."""
     with first_round_only():
         first_round = leadersim("year", "frozen-vms", "--jobs", "1", folder=tmp_path)
-    monkeypatch.setattr("leadersim._annual.needed", raising(KeyboardInterrupt()))
+    monkeypatch.setattr("leadersim._annual.results.needed", raising(KeyboardInterrupt()))
     done = leadersim("year", "frozen-vms", "--jobs", "1", folder=tmp_path)
 
     assert (done.returncode, done.stdout) == (130, first_round.stdout)

@@ -65,7 +65,7 @@ def test_an_incident_is_written_as_a_file_that_runs(run: Run, file: str, tmp_pat
     ("arguments", "told"),
     [
         (["--show", "wurst"], "--show wurst: expected `worst`, or the number of an incident"),
-        (["--show", "1", "--halve"], "cannot be combined"),
+        (["--show", "1", "--json"], "cannot be combined"),
         (["--resume"], "--resume needs --out"),
         (["--relative-error", "0%"], "expected a percentage such as 10%"),
         (
