@@ -22,7 +22,6 @@ Example:
 
 from __future__ import annotations
 
-import sys
 from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
@@ -140,32 +139,6 @@ _EXPORTS = {
 _HOMES = {name: module for module, names in _EXPORTS.items() for name in names}
 _SUBMODULES = ("config", "errors", "examples", "faults", "plots", "protocol", "testing")
 
-# Names that version 1 had in this module, by the submodule that has them now.
-_MOVED = {
-    "faults": ("ActiveFault", "Fault", "PositiveDuration", "Targets"),
-    "protocol": (
-        "Assumptions", "ChangeMembers", "Client", "Entry", "Group", "Host", "NodeId", "Preset", "Process",
-        "ProtocolSpec", "Refused", "Reply", "Request", "Role", "Setting", "Stop", "Storage", "Timer",
-        "TransferLeadership", "message", "parameter", "record", "workload",
-    ),
-    "testing": ("Bench", "FollowedNow", "LedNow", "Noted", "RecordingHost", "Saved", "Sent", "TimerSet"),
-}  # fmt: skip
-_REPLACEMENTS = {
-    **{name: f"leadersim.{module}.{name}" for module, names in _MOVED.items() for name in names},
-    "Length": "leadersim.faults.PositiveDuration",
-    "Ongoing": "leadersim.faults.ActiveFault",
-    "registry": "leadersim.protocol (register, get and names)",
-    "hunt": "leadersim.fuzz (whose argument `worlds` is now `cases`)",
-    "damage": "leadersim.anomalies",
-    "ledger": "leadersim.split_brain",
-    "incidents": "leadersim.split_brain",
-    "failover_times": "leadersim.distributions",
-    "split_brain_writes": "leadersim.split_brain",
-    "lengths": "leadersim.durations",
-    "losses": "leadersim.failovers",
-    "waterfall": "leadersim.failover_phases",
-}
-
 __all__ = [*_HOMES]
 
 
@@ -188,13 +161,7 @@ def _resolve(name: str) -> Any:
         return import_module(f"leadersim.{name}")
     if name == "__version__":
         return _installed_version()
-    message = f"module 'leadersim' has no attribute {name!r}"
-    if name in _REPLACEMENTS:
-        message += f"; since version 2 it is {_REPLACEMENTS[name]}"
-        # `from leadersim import name` would replace an AttributeError by an ImportError without the hint.
-        if sys._getframe(1).f_globals.get("__name__") == "importlib._bootstrap":
-            raise ImportError(message)
-    raise AttributeError(message)
+    raise AttributeError(f"module 'leadersim' has no attribute {name!r}")
 
 
 def _installed_version() -> str:

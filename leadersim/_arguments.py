@@ -19,7 +19,6 @@ from typing import Any, NoReturn, ParamSpec, TypeVar
 from analysis.measures.metrics import METRICS
 from sim.engine.recorder import LEVELS
 from sim.errors import UserError
-from sim.renames import current_name, rename_hint
 from sim.scenario.model import SEED_MAX, Scenario
 from sim.schema.base import keys_of, nearest
 from sim.schema.quantities import describe, positive_duration
@@ -74,8 +73,6 @@ def _bind(signature: inspect.Signature, args: Any, kwargs: Mapping[str, Any]) ->
 
 def _instead_of(name: str, value: Any, known: Collection[str]) -> str:
     """Return the end of the error message for an unknown argument."""
-    if current_name("argument", name) in known:
-        return rename_hint("argument", name)
     if name in ("seeds", "vary", "protocols") and "trace" in known:
         return "; for several runs use leadersim.sweep"
     path, is_plural = name.replace("__", "."), f"{name}s" in known
@@ -127,7 +124,7 @@ def _trace(value: Any) -> str:
 
 def _metric(value: Any) -> str:
     if _instance(str, "the name of a metric", value) not in METRICS:
-        raise UserError(f"unknown metric '{value}'{rename_hint('metric', value) or nearest(value, METRICS)}")
+        raise UserError(f"unknown metric '{value}'{nearest(value, METRICS)}")
     return str(value)
 
 

@@ -197,7 +197,7 @@ def _unknown(name: str) -> UnknownProtocol:
         servers, clients = AMBIGUOUS[name]
         return UnknownProtocol(
             f"the protocol name {name!r} is ambiguous; use {servers!r} (the servers elect their leader) "
-            f"or {clients!r} (clients elect one of themselves; {name!r} in leadersim 1.0)",
+            f"or {clients!r} (clients elect one of themselves)",
             AMBIGUOUS[name],
         )
     known = names()

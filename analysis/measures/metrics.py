@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import pairwise
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from analysis import linearizability
 from analysis.formatting import format_value
@@ -26,7 +26,6 @@ from analysis.measures.outages import Kind, recovery_timeouts
 from analysis.measures.split_brain import Leadership
 from analysis.measures.timeline import Interval, overlaps_ns, total_ns
 from protocols.api import RELEASED, SECOND
-from sim.renames import rename_hint
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, MetricInfo, MetricUnit
 from sim.trace.records import (
     LOST_STATE,
@@ -134,18 +133,6 @@ class Metrics(Mapping[str, Value]):
         measurement = self._measure(name)
         return None if isinstance(measurement, AtLeast) else measurement
 
-    def get(self, name: str, default: Any = None, /) -> Any:
-        """Return the value of a metric, or `default` for an unknown name.
-
-        Args:
-            name: The name of a metric.
-            default: What to return if there is no such metric.
-
-        Raises:
-            KeyError: The metric was renamed. Returning `default` would let old assertions pass unchecked.
-        """
-        return self[name] if rename_hint("metric", name) else super().get(name, default)
-
     def __iter__(self) -> Iterator[str]:
         yield from METRICS
         yield from sorted({VIOLATION_PREFIX + violation.property for violation in self.facts.of(Violated)})
@@ -177,7 +164,7 @@ class Metrics(Mapping[str, Value]):
                 self._measurements[name] = METRICS[name].compute(self.facts)
             return self._measurements[name]
         if not name.startswith(VIOLATION_PREFIX):
-            raise KeyError(f"unknown metric '{name}'{rename_hint('metric', name)}")
+            raise KeyError(f"unknown metric '{name}'")
         count = sum(VIOLATION_PREFIX + violation.property == name for violation in self.facts.of(Violated))
         if name == linearizability.METRIC and not count:
             # No invariant watches this property during the run, so the lack of a violation proves nothing.

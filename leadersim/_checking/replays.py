@@ -8,7 +8,7 @@ from typing import Any
 from leadersim._checking import battery
 from leadersim._checking.measurements import Measurements, size_text
 from leadersim._checking.systems.base import System
-from sim.scenario.upgrade import VERSION
+from sim.scenario.model import VERSION
 
 _OUTCOMES = {
     "survives": ("", "the smallest that cost the leader its leadership", "leadership_lost >= 1"),

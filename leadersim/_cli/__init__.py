@@ -87,8 +87,6 @@ class _Commands(click.Group):
                 ctx.exit()
             args = [args[1], "--help"]
         word = args[0]
-        if word == "hunt":
-            raise click.UsageError("the command 'hunt' was renamed to 'fuzz', and --worlds to --cases", ctx)
         if word not in _NAMES and not word.startswith("-"):
             raise click.UsageError(f"there is no command {word!r}; {command_hint(word, _NAMES)}", ctx)
         return super().resolve_command(ctx, args)

@@ -29,9 +29,9 @@ _COUNTS = ("-n", "--runs", "--trials", "--iterations", "--repeat", "--count", "-
 _OPTIONS = {
     # What to type -> the guesses for it. The first entry whose option the command has is suggested.
     "--seeds": _COUNTS,
-    "--cases": (*_COUNTS, "--seeds", "--max-examples", "--worlds"),
-    "--max-incidents": (*_COUNTS, "--seeds", "--most"),
-    "--relative-error": ("--within", "--precision"),
+    "--cases": (*_COUNTS, "--seeds", "--max-examples"),
+    "--max-incidents": (*_COUNTS, "--seeds"),
+    "--relative-error": ("--precision",),
     "--for": ("--time", "--timeout", "--time-limit", "--duration", "--budget"),
     "--budget": ("--timeout", "--time-limit"),
     "--jobs": ("-j", "--workers", "--parallel", "--threads", "--processes"),

@@ -25,7 +25,6 @@ from sim.files import write_text
 from sim.rng.streams import Stream
 from sim.scenario import Scenario
 from sim.scenario.loading import find, library, read_document
-from sim.scenario.upgrade import upgrade
 from sim.schema.trust import Trust
 from sim.schema.yaml_document import to_yaml
 from sim.workloads.registry import keeps_log
@@ -148,7 +147,6 @@ class Seeds:
     def _read(self, path: Path, is_users: bool = True) -> dict[str, Any]:
         """Return a file as a test case of the protocol. Raise UserError if it is invalid or unsuitable."""
         document = read_document(path, Trust(path.parent, False))
-        upgrade(document)
         if document.problems:
             raise ScenarioError(document.problems)
         block = document.values.get("protocol")

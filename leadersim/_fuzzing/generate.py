@@ -101,7 +101,7 @@ class CaseGenerator:
     def __init__(self, name: str, keep: Collection[str] = ()) -> None:
         """Prepare to generate cases for protocol `name`. Settings in `keep` stay at their defaults."""
         self.name = name
-        self.stream_name = f"hunt {name}"
+        self.stream_name = f"hunt {name}"  # another text would give every seed other test cases
         self.spec = registry.get(name)
         self.sampler = ParameterSampler(self.spec, keep)
         self._log = keeps_log(self.spec)

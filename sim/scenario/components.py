@@ -8,7 +8,6 @@ from typing import Annotated, Any
 
 from protocols import registry as protocols
 from protocols.api import effective_fields
-from sim.renames import rename_hint
 from sim.schema import quantities
 from sim.schema.base import (
     Context,
@@ -242,7 +241,7 @@ def _preset(spec: Any, name: Any) -> dict[str, Any]:
     if not isinstance(name, str):
         raise ValueError(f"found {describe(name)}, expected one of {', '.join(presets)}")
     if name not in presets:
-        raise ValueError(f"unknown preset '{name}'{rename_hint('preset', name) or nearest(name, presets)}")
+        raise ValueError(f"unknown preset '{name}'{nearest(name, presets)}")
     return dict(presets[name].values())
 
 

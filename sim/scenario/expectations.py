@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import Annotated, Any
 
 from protocols.api import SECOND
-from sim.renames import rename_hint
 from sim.schema import quantities
 from sim.schema.base import Context, collect_errors, nearest
 from sim.schema.quantities import Syntax, describe
@@ -92,7 +91,7 @@ def _conditions(
             if 0 < len(candidates) <= 12
             else nearest(metric, metrics)
         )
-        raise ValueError(f"unknown metric '{metric}'{rename_hint('metric', metric) or hint}")
+        raise ValueError(f"unknown metric '{metric}'{hint}")
     for operator, value, text in _comparisons(written, unit):
         yield Condition(metric, operator, value, text, line)
 

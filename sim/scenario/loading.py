@@ -18,7 +18,6 @@ from sim.files import read_file
 from sim.scenario.components import known_keys, specification
 from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
-from sim.scenario.upgrade import upgrade, upgrade_machine_crashes
 from sim.schema import yaml_document as documents
 from sim.schema.base import Context, block_context, collect_errors, keys_of, nearest, synonyms
 from sim.schema.links import Network
@@ -58,7 +57,6 @@ def build(
 
     `metrics` are the metrics that `expect:` and `preconditions:` may name.
     """
-    upgraded = upgrade(document)
     if "name" not in document.values:
         document.values = {"name": _default_name(document.name), **document.values}
     _expand_shorthand(document)
@@ -69,7 +67,6 @@ def build(
         except ScenarioError as error:
             document.problems += error.problems
     _expand_shorthand(document)
-    upgrade_machine_crashes(document)
     context = Context(document, trust, metrics)
     try:
         scenario = cls.model_validate(document.values, context=context)
@@ -81,7 +78,6 @@ def build(
     scenario._notices = tuple(context.notices)
     scenario._source = document.name
     scenario._needs_trust = trust.used
-    scenario._upgraded = upgraded
     scenario._folder = (trust.folder or FilePath()).absolute()
     return scenario
 

@@ -17,7 +17,6 @@ from sim.scenario.components import Protocol, Workload
 from sim.scenario.expectations import Expect, Preconditions, expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.notices import of_combinations
-from sim.scenario.upgrade import VERSION
 from sim.schema.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
 from sim.schema.links import Network
 from sim.schema.quantities import written_duration
@@ -25,6 +24,8 @@ from sim.schema.selectors import TriggerTargets
 from sim.schema.yaml_document import to_yaml
 from sim.trace.expectation import MetricInfo
 
+VERSION = 2
+"""The version of the scenario format."""
 DEFAULT_NAME = "scenario"
 NAME_MAX = 100
 SEED_MAX = (1 << 64) - 1
@@ -98,7 +99,7 @@ class Scenario(Model):
     `ScenarioError`. Attributes are named after the keys, and those that end in `_ns` are in nanoseconds.
 
     Attributes:
-        schema_version: The version of the format. It is always the current one, also after an upgrade.
+        schema_version: The version of the format.
         name: The name in results. It defaults to the stem of the file name.
         description: What happens in the scenario, and what it demonstrates.
         duration_ns: The simulated duration of a run.
@@ -199,7 +200,6 @@ class Scenario(Model):
     _notices: tuple[str, ...] = PrivateAttr(())
     _source: str = PrivateAttr("")
     _needs_trust: bool = PrivateAttr(False)
-    _upgraded: bool = PrivateAttr(False)
     _folder: Path = PrivateAttr(Path())  # what the paths of data files are relative to
     _file: File | None = PrivateAttr(None)
 
@@ -319,11 +319,6 @@ class Scenario(Model):
     def source(self) -> str:
         """The path of the file as it was given, or a placeholder such as `<mapping>`."""
         return self._source
-
-    @property
-    def upgraded(self) -> bool:
-        """Whether the source declared `schema: 1` and was converted to the current format on loading."""
-        return self._upgraded
 
     @property
     def needs_trust(self) -> bool:

@@ -30,7 +30,6 @@ from pydantic.functional_validators import ModelWrapValidatorHandler
 from pydantic_core import CoreSchema, InitErrorDetails, PydanticCustomError, core_schema
 
 from sim.errors import Problem, ScenarioError
-from sim.renames import current_name, rename_hint
 from sim.schema import quantities
 from sim.schema.quantities import SHARED as SHARED
 from sim.schema.quantities import describe
@@ -317,8 +316,7 @@ def _message(model: type[Model], detail: Mapping[str, Any]) -> str:
         return "this key is missing"
     if kind == "extra_forbidden":
         key = str(location[-1])
-        was_renamed = current_name("key", key) in fields_by_key
-        return f"unknown key '{key}'{rename_hint('key', key) if was_renamed else nearest(key, fields_by_key)}"
+        return f"unknown key '{key}'{nearest(key, fields_by_key)}"
     if kind == "too_short":
         expected = f"at least {detail['ctx']['min_length']}"
     elif kind == "string_pattern_mismatch":

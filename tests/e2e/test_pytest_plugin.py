@@ -136,21 +136,20 @@ def test_other_yaml_files_are_left_alone(folder: Path) -> None:
     assert "foreign" not in done.stdout
 
 
-def test_scenarios_without_a_version_and_of_version_1_are_collected(folder: Path) -> None:
-    """The upgrade of schema 1 raises no warning. Without a version, a misspelt key makes a file doubtful."""
+def test_scenarios_without_a_version_are_collected(folder: Path) -> None:
+    """Without a version, a misspelt key makes a file doubtful."""
     head = "duration: 2s\nprotocol: raft\n"
     texts = {
         "flow": head + "faults: [{at: 1s, crash: leader}]\n",
         "block": "---\n" + head + "faults:  # one\n  # crash: it\n- at: 1s\n  crash: leader\n",
         "no-faults": head + "expect: {same_term: 0}\n",
-        "old": GOOD.replace("schema: 2", "schema: 1").replace("description", "about"),
         "doubtful": head + "target: {same_term: 0}\n",
     }
     for name, text in texts.items():
         (folder / f"{name}.yaml").write_text(text)
     done = pytest_in(folder, "-W", "error")
 
-    assert (done.returncode, "4 passed in" in done.stdout) == (0, True), done.stdout
+    assert (done.returncode, "3 passed in" in done.stdout) == (0, True), done.stdout
     assert "leadersim: doubtful.yaml: not recognised as a scenario" in done.stdout
 
 

@@ -157,7 +157,7 @@ def test_no_block_escapes(page: Path) -> None:
             assert not COMMAND.sub("", content), "a screen shows leadersim or pytest; other commands are `sh`"
 
 
-@pytest.mark.parametrize("page", [page for page in PAGES if page.stem != "upgrading"], ids=lambda p: p.stem)
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_mentioned_commands_exist(page: Path) -> None:
     """Commands that are not run name a command of leadersim and its options, or a make target."""
     text = page.read_text("utf-8")

@@ -72,8 +72,6 @@ def test_no_key_of_a_constructor_raises_a_foreign_error() -> None:
 @pytest.mark.parametrize(
     ("call", "complaint"),
     [
-        ("fuzz('raft', worlds=3)", "fuzz(): unknown argument 'worlds'; it was renamed to 'cases'"),
-        ("year('x', within=0.1)", "it was renamed to 'relative_error'"),
         ("run('x', sed=1)", "did you mean 'seed'?"),
         ("run('x', set=['seed=1'])", "did you mean 'overrides'?"),
         ("run('x', seeds=10)", "use leadersim.sweep"),
@@ -93,7 +91,7 @@ def test_no_key_of_a_constructor_raises_a_foreign_error() -> None:
     ],
 )
 def test_the_error_says_what_to_do(call: str, complaint: str) -> None:
-    """These are the mistakes that the names of the command line and of version 1 invite."""
+    """These are the mistakes that the names of the command line invite."""
     with pytest.raises(UserError, match=re.escape(complaint)):
         eval(f"leadersim.{call}")
 

@@ -183,7 +183,7 @@ def test_text_stays_text_in_yaml(text: str) -> None:
         (Pause, ["n1"], {"at": "1s", "duration": "1s"}, "did you mean 'for_'?"),
         (Pause, ["n1"], {"at": "1s", "for": "1s", "for_": "2s"}, "Pause(): for_: this is already '1s'"),
         (Network, [], {"loss": {"burst": {"rate": 1}}}, "Network(): loss.burst.length: this key is missing"),
-        (Expect, [], {"two_leaders": 0}, "it was renamed to 'split_brain_time'"),
+        (Expect, [], {"downtim": 0}, "unknown metric 'downtim'"),
         (Scenario, [], {"duration": "1s", "protocol": Raft}, "protocol: found the class Raft itself"),
         (Scenario, [], {"duration": "1s"}, "Scenario(): protocol: this key is missing"),
         (

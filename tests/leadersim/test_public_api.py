@@ -9,8 +9,6 @@ import sys
 from importlib.metadata import version
 from pathlib import Path
 
-import pytest
-
 import leadersim
 from tests.support.paths import ROOT
 from tests.support.public_api import MODULES
@@ -48,24 +46,6 @@ def test_importing_the_package_imports_no_library() -> None:
     code = "import sys, leadersim.errors; print(*{'numpy', 'pydantic', 'simpy'} & set(sys.modules))"
 
     assert python(code).stdout == "\n"
-
-
-@pytest.mark.parametrize(
-    ("name", "home"),
-    [("Fault", "faults.Fault"), ("ProtocolSpec", "protocol.ProtocolSpec"), ("Bench", "testing.Bench")],
-)
-def test_a_moved_name_says_where_it_is(name: str, home: str) -> None:
-    """Both as an attribute and in an import statement."""
-    with pytest.raises(AttributeError, match=f"it is leadersim.{home}"):
-        getattr(leadersim, name)
-    with pytest.raises(ImportError, match=f"it is leadersim.{home}"):
-        exec(f"from leadersim import {name}")
-
-
-def test_the_replacement_of_every_old_name_exists() -> None:
-    """A hint must not lead to another error."""
-    for replacement in leadersim._REPLACEMENTS.values():
-        eval(replacement.split()[0])
 
 
 def test_exceptions_have_their_public_name_in_tracebacks_and_pickles() -> None:

@@ -159,14 +159,6 @@ def test_derived_rounded_and_unsafe_values_get_a_notice(settings: dict[str, Any]
     assert notices("kubernetes", request_timeout="5s") == ""
 
 
-def test_the_presets_of_schema_1_still_load() -> None:
-    """Both had the defaults of the core components."""
-    protocol = {"name": "kubernetes", "preset": "kubernetes-defaults"}
-    values = {"schema": 1, "duration": "1min", "protocol": protocol}
-
-    assert from_dict(values).protocol.preset == "kube-controller-manager"
-
-
 # The other protocols ------------------------------------------------------------------------------
 
 OVER_TCP = ("lock-server", "replicated-lock", "database-row", "dynamodb")

@@ -20,7 +20,7 @@ from leadersim._checking.systems.database import LAGGING, Case, Database
 from leadersim._loading import from_dict
 from protocols.api import MS, SECOND
 from sim.run import simulate
-from sim.scenario.upgrade import VERSION
+from sim.scenario.model import VERSION
 from sim.schema.quantities import written_duration
 from sim.trace.expectation import PERCENTILES
 from sim.trace.records import FaultStarted

@@ -21,7 +21,6 @@ from analysis.measures.metrics import METRICS, anomaly_metric
 from leadersim._cli.output.console import Exit, color_option, current_look, json_of, say
 from protocols.api import SECOND, ParameterKind, has_effect
 from sim.errors import UserError
-from sim.renames import rename_hint
 from sim.trace.expectation import VIOLATION_PREFIX
 
 if TYPE_CHECKING:
@@ -148,8 +147,7 @@ def _search(words: Sequence[str], verbose: bool, as_json: bool) -> None:
     if not matches:
         near = get_close_matches(words[-1], [*TOPICS, *(name.rpartition("/")[2] for _, name, _ in index)], 1)
         hint = f"did you mean {near[0]}?" if near else "`leadersim show` lists the topics"
-        renamed = rename_hint("metric", words[-1]) or rename_hint("key", words[-1])
-        raise UserError(f"nothing matches {' '.join(words)!r}{renamed or f'; {hint}'}")
+        raise UserError(f"nothing matches {' '.join(words)!r}; {hint}")
     if as_json:
         sys.stdout.write(
             json_of([{"kind": topic, "name": name, "doc": text} for topic, name, text in matches])

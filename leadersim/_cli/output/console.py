@@ -22,8 +22,6 @@ from typing import Any, TextIO
 
 import click
 
-from sim.renames import rename_hint
-
 
 class Exit(IntEnum):
     """The exit codes, from best to worst. A command with several runs returns the worst code."""
@@ -125,7 +123,7 @@ def known_metric(name: str) -> str:
     if name not in METRICS:
         near = get_close_matches(name, METRICS, 1)
         hint = f"did you mean {near[0]}?" if near else "see leadersim show metrics"
-        raise click.BadParameter(f"unknown metric {name!r}" + (rename_hint("metric", name) or f"; {hint}"))
+        raise click.BadParameter(f"unknown metric {name!r}; {hint}")
     return name
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from analysis.measures.metrics import METRICS, Metrics
-from leadersim import examples
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
     Answered,
@@ -229,12 +228,3 @@ def test_a_time_that_the_end_of_the_run_cut_off_has_a_lower_limit() -> None:
     assert [(isolated[name], isolated.at_least(name)) for name in names] == [(None, 2e-9)] * 3
     assert [known.at_least(name) for name in names] == [33e-9, 32e-9, 33e-9]
     assert Metrics(run(recorded())).at_least("startup_time") == 1e-7
-
-
-def test_get_refuses_a_renamed_metric() -> None:
-    """`assert not metrics.get("two_leaders")`, written for 1.0, must not pass for the wrong reason."""
-    metrics = examples.split_brain().metrics
-
-    assert metrics.get("no_such_metric", 7) == 7
-    with pytest.raises(KeyError, match="split_brain_time"):
-        metrics.get("two_leaders")

@@ -30,7 +30,7 @@ ROUGH: dict[str, Any] = {
     "faults": [
         {"at": "0s", "disk": {"of": "n1", "fsync": "3ms"}, "for": "1s"},
         {"at": "500ms", "degrade": {"latency": "8ms", "loss": "30%", "duplicate": "50%"}, "for": "500ms"},
-        {"at": "1s", "crash": "n1", "restart_after": "200ms", "host": "down"},
+        {"at": "1s", "power_off": "n1", "restart_after": "200ms"},
         {"at": "1500ms", "stop": "n2", "restart_after": "200ms"},
         {"at": "2s", "pause": "n3", "for": "20ms"},
         {"at": "2500ms", "clock": {"of": "n1", "step": "1s"}},

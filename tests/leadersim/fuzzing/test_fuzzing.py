@@ -504,10 +504,3 @@ def test_the_cheap_check_ignores_a_case_that_fails_without_faults() -> None:
 
     assert check_case(case) is not None
     assert judge(case, confirm=False) is None
-
-
-def test_the_old_name_is_refused_with_the_new_one(capsys: pytest.CaptureFixture[str]) -> None:
-    assert status(["hunt", "raft"]) == 2
-    assert "renamed to 'fuzz'" in capsys.readouterr().err
-    with pytest.raises(AttributeError, match=r"leadersim\.fuzz"):
-        _ = leadersim.hunt  # type: ignore[attr-defined]

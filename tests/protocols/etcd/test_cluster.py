@@ -33,15 +33,11 @@ def test_it_behaves_as_raft_with_the_etcd_preset(preset: str) -> None:
 
 @pytest.mark.parametrize(("product", "servers"), [("etcd", "cluster"), ("zookeeper", "ensemble")])
 def test_a_bare_product_name_offers_the_servers_and_the_client_recipe(product: str, servers: str) -> None:
-    """In a schema 1 file it meant the recipe; `--protocol` is not part of the file."""
     both = f"'{product}-{servers}' .* or '{product}-election'"
     with pytest.raises(ScenarioError, match=both):
         from_dict({**CRASH, "protocol": product})
     with pytest.raises(ScenarioError, match=both):
-        from_dict({**CRASH, "schema": 1, "protocol": "raft"}, protocol=product)
-
-    for written in (product, {"name": product}):
-        assert from_dict({**CRASH, "schema": 1, "protocol": written}).protocol.name == f"{product}-election"
+        from_dict({**CRASH, "protocol": "raft"}, protocol=product)
 
 
 def test_the_timers_of_kubespray_give_a_failover_of_five_to_ten_seconds() -> None:

@@ -27,12 +27,10 @@ def test_the_members_have_the_defaults_of_etcd() -> None:
 
 
 def test_the_members_take_the_timers_of_etcd() -> None:
-    """A schema 1 file gave them in ticks."""
-    new = scenario(heartbeat_interval="250ms", election_timeout="5100ms")
-    old = from_dict({"schema": 1, "duration": "1s", "protocol": {"name": "etcd", "tick": "500ms"}})
+    loaded = scenario(heartbeat_interval="250ms", election_timeout="5100ms")
 
-    assert (new.protocol.parameters.election, old.protocol.parameters.election) == (5 * SECOND, 5 * SECOND)
-    assert "5.1 s runs as 5 s" in new.notices[0]
+    assert loaded.protocol.parameters.election == 5 * SECOND
+    assert "5.1 s runs as 5 s" in loaded.notices[0]
 
 
 @pytest.mark.parametrize(("settings", "is_down"), [({}, True), ({"keep_alive_time": "10s"}, False)])

@@ -35,7 +35,7 @@ def test_crash_without_restart_lasts() -> None:
 def test_host_of_a_crashed_process_is_up_or_down() -> None:
     """Up: senders are refused. Down: nothing answers."""
     up = at(world([{"at": "1s", "crash": "n1"}]), 1001)
-    down = at(world([{"at": "1s", "crash": "n1", "host": "down"}]), 1001)
+    down = at(world([{"at": "1s", "power_off": "n1"}]), 1001)
 
     assert (up.nodes["n1"].host_up, down.nodes["n1"].host_up) == (True, False)
     assert (of(up, Crashed)[0].host_up, of(down, Crashed)[0].host_up) == (True, False)

@@ -124,10 +124,10 @@ def test_a_machine_can_die_after_its_process() -> None:
     assert not at(world(faults), 2001).nodes["n1"].host_up
 
 
-def test_the_four_faults_are_named_differently_and_host_down_is_power_off() -> None:
+def test_the_four_faults_are_named_differently() -> None:
     faults: list[dict[str, Any]] = [
-        {"at": "1s", "crash": "n1", "host": "up"},
-        {"at": "2s", "crash": "n2", "host": "down"},
+        {"at": "1s", "crash": "n1"},
+        {"at": "2s", "power_off": "n2"},
         {"at": "3s", "pause": "n3", "for": "1s"},
         {"at": "5s", "freeze": "n3", "for": "1s"},
     ]

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import pickle
+from pathlib import Path
 
 import pytest
 
-from leadersim._loading import from_dict, loads
+from leadersim._loading import from_dict, load, loads
 from protocols.api import MS
 from sim.engine.network.spec import LinkSpec, Loss
 from sim.errors import ScenarioError
@@ -240,3 +241,21 @@ def test_expectations() -> None:
         Condition("messages_per_second", "<", 100.0, "< 100/s", 15),
         Condition("detail.violations.election_safety", ">=", 1.0, ">= 1", 16),
     )
+
+
+@pytest.mark.parametrize(
+    ("file", "name"),
+    [("Leader_Crash v2.yaml", "leader-crash-v2"), ("_.yml", "scenario"), ("a" * 99 + "-b.yaml", "a" * 99)],
+)
+def test_the_name_defaults_to_that_of_the_file(tmp_path: Path, file: str, name: str) -> None:
+    """`written` has the name too, so that a copy of the scenario gives the same digest."""
+    (tmp_path / file).write_text("duration: 1s\nprotocol: raft\n", encoding="utf-8")
+    scenario = load(tmp_path / file)
+
+    assert (scenario.schema_version, scenario.name, from_dict(scenario.written).name) == (2, name, name)
+
+
+def test_a_scenario_without_a_file_is_named_scenario() -> None:
+    """Texts and mappings have no file name."""
+    assert loads("duration: 1s\nprotocol: raft\n").name == "scenario"
+    assert from_dict({"duration": "1s", "protocol": "raft"}).name == "scenario"
