@@ -67,7 +67,9 @@ def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(tmp_path: Path) ->
 @pytest.mark.parametrize("fault", [{"pause": "leader", "for": "40s"}, {"crash": "contenders"}])
 def test_counterexample_is_judged_only_by_guarantees(violated: str, fault: dict[str, Any]) -> None:
     """Once the bug is fixed it must pass, although it has split brain or ends without a leader."""
-    case = {"duration": "70s", "protocol": "kubernetes", "faults": [{"at": "20s", **fault}]}
+    readers = {"name": "database-primary", "rate": "1/s", "reads": "100%"}  # a history to check
+    case: dict[str, Any] = {"duration": "70s", "protocol": "kubernetes", "workload": readers}
+    case["faults"] = [{"at": "20s", **fault}]
     expect = fuzzing.annotate(case, violated, "")["expect"]
 
     assert leadersim.run(case).verdict.status != "pass"
