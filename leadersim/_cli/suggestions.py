@@ -19,7 +19,6 @@ _COMMANDS = {
     "explain": ("shrink", "minimise", "minimize", "why", "debug"),
     "play": ("serve", "ui", "gui", "watch", "view"),
     "report": ("plot", "export"),
-    "history": ("linearizable", "linearizability"),
     "show": ("list", "ls", "info", "describe", "search", "docs"),
     "show scenarios": ("scenarios", "examples"),
     "show leader-crash > my.yaml": ("init", "new"),
@@ -30,9 +29,9 @@ _COUNTS = ("-n", "--runs", "--trials", "--iterations", "--repeat", "--count", "-
 _OPTIONS = {
     # What to type -> the guesses for it. The first entry whose option the command has is suggested.
     "--seeds": _COUNTS,
-    "--cases": (*_COUNTS, "--seeds", "--max-examples", "--worlds"),
-    "--max-incidents": (*_COUNTS, "--seeds", "--most"),
-    "--relative-error": ("--within", "--precision"),
+    "--cases": (*_COUNTS, "--seeds", "--max-examples"),
+    "--max-incidents": (*_COUNTS, "--seeds"),
+    "--relative-error": ("--precision",),
     "--for": ("--time", "--timeout", "--time-limit", "--duration", "--budget"),
     "--budget": ("--timeout", "--time-limit"),
     "--jobs": ("-j", "--workers", "--parallel", "--threads", "--processes"),

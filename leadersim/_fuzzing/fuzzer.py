@@ -7,7 +7,7 @@ from dataclasses import fields, replace
 from pathlib import Path
 from typing import Any
 
-from analysis.linearizability.of_run import METRIC, PROPERTY
+from analysis.linearizability import METRIC, PROPERTY
 from leadersim._arguments import checked
 from leadersim._cases import shrink
 from leadersim._cases.editing import walk

@@ -8,7 +8,6 @@ from typing import Annotated, Any
 
 from protocols import registry as protocols
 from protocols.api import effective_fields
-from sim.renames import rename_hint
 from sim.schema import quantities
 from sim.schema.base import (
     Context,
@@ -244,7 +243,7 @@ def _preset(spec: Any, name: Any) -> dict[str, Any]:
         models = protocols.of_product(product)
         if models and not spec.name.startswith(product):
             raise ValueError(f"{spec.name} has no preset '{name}'; use the protocol {' or '.join(models)}")
-        raise ValueError(f"unknown preset '{name}'{rename_hint('preset', name) or nearest(name, presets)}")
+        raise ValueError(f"unknown preset '{name}'{nearest(name, presets)}")
     return dict(presets[name].values())
 
 

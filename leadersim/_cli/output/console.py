@@ -22,8 +22,6 @@ from typing import Any, TextIO
 
 import click
 
-from sim.renames import rename_hint
-
 
 class Exit(IntEnum):
     """The exit codes, from best to worst. A command with several runs returns the worst code."""
@@ -125,7 +123,7 @@ def known_metric(name: str) -> str:
     if name not in METRICS:
         near = get_close_matches(name, METRICS, 1)
         hint = f"did you mean {near[0]}?" if near else "see leadersim show metrics"
-        raise click.BadParameter(f"unknown metric {name!r}" + (rename_hint("metric", name) or f"; {hint}"))
+        raise click.BadParameter(f"unknown metric {name!r}; {hint}")
     return name
 
 
@@ -175,11 +173,6 @@ def harmless(text: str) -> str:
     """
     text = _CONTROL.sub(lambda match: match[1] or "\ufffd", text)
     return _COMMAND.sub(lambda match: f"{match[1] or match[2]} ", text)
-
-
-def printable(text: str) -> str:
-    """Replace every unprintable character, including line breaks, with U+FFFD."""
-    return "".join(char if char.isprintable() else "\ufffd" for char in text)
 
 
 def guard(stream: TextIO) -> None:

@@ -67,7 +67,9 @@ def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(tmp_path: Path) ->
 @pytest.mark.parametrize("fault", [{"pause": "leader", "for": "40s"}, {"crash": "contenders"}])
 def test_counterexample_is_judged_only_by_guarantees(violated: str, fault: dict[str, Any]) -> None:
     """Once the bug is fixed it must pass, although it has split brain or ends without a leader."""
-    case = {"duration": "70s", "protocol": "kubernetes", "faults": [{"at": "20s", **fault}]}
+    readers = {"name": "database-primary", "rate": "1/s", "reads": "100%"}  # a history to check
+    case: dict[str, Any] = {"duration": "70s", "protocol": "kubernetes", "workload": readers}
+    case["faults"] = [{"at": "20s", **fault}]
     expect = fuzzer.annotate(case, violated, "")["expect"]
 
     assert leadersim.run(case).verdict.status != "pass"
@@ -504,10 +506,3 @@ def test_the_cheap_check_ignores_a_case_that_fails_without_faults() -> None:
 
     assert check_case(case) is not None
     assert judge(case, confirm=False) is None
-
-
-def test_the_old_name_is_refused_with_the_new_one(capsys: pytest.CaptureFixture[str]) -> None:
-    assert status(["hunt", "raft"]) == 2
-    assert "renamed to 'fuzz'" in capsys.readouterr().err
-    with pytest.raises(AttributeError, match=r"leadersim\.fuzz"):
-        _ = leadersim.hunt  # type: ignore[attr-defined]
