@@ -9,8 +9,9 @@ from types import FrameType
 
 OUT_OF_MEMORY = "out of memory; use a shorter duration, fewer nodes or lower event rates"
 """The message that the user sees for a MemoryError."""
-OURS = ("leadersim", "analysis", "sim", "protocols")
-"""The top-level packages of leadersim."""
+_IS_WHEEL = __name__.startswith("leadersim.")
+OURS = ("leadersim",) if _IS_WHEEL else ("leadersim", "analysis", "sim", "protocols")
+"""The top-level packages of leadersim. The wheel has only one, so a `sim` beside it is the user's."""
 
 
 class LeadersimError(Exception):

@@ -27,8 +27,6 @@ from sim.schema.trust import modules
 DATA_BYTES_MAX = 1_000_000
 """Data files in the directory of a package are sent with it, up to this size each."""
 MAIN = "__main__"
-_OWN_PACKAGES = OURS[:1] if registry.__name__.startswith(OURS[0]) else OURS
-"""An installed leadersim is one package, so `sim` and `analysis` may then be the user's."""
 
 
 @dataclass(frozen=True)
@@ -84,7 +82,7 @@ class UserCode:
         while waiting:
             name = waiting.pop()
             top = name.partition(".")[0]
-            if name in seen or top in _OWN_PACKAGES or top in sys.stdlib_module_names:
+            if name in seen or top in OURS or top in sys.stdlib_module_names:
                 continue
             seen.add(name)
             waiting.append(name.rpartition(".")[0])

@@ -125,7 +125,7 @@ def refuse_calls(owner: Any, names: str, instead: str) -> None:
 _STANDARD = tuple(sysconfig.get_path(name) for name in ("stdlib", "platstdlib"))
 _PACKAGES = tuple(sysconfig.get_path(name) for name in ("purelib", "platlib"))
 HERE = os.path.dirname(__file__) + os.sep
-_ROOT = os.path.dirname(os.path.dirname(os.path.dirname(__file__))) + os.sep
+_ROOT = __file__.removesuffix(__name__.replace(".", os.sep) + ".py")  # the folder of the top-level packages
 _SIMULATOR = (HERE, *(f"{_ROOT}{package}{os.sep}" for package in OURS))
 _START_FOLDER = os.getcwd() + os.sep
 

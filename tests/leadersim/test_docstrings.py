@@ -17,7 +17,7 @@ from tests.support.public_api import failed_examples, public_objects
 OBJECTS = public_objects()
 PRIVATE = re.compile(
     r"(?<![\w./-])(sim|analysis|protocols)\.(?!(py|md)\b)[A-Za-z_]\w*|from (sim|analysis|protocols) import"
-    r"|\bleadersim\.(sim|analysis|annual|cli|diagnosis|fuzzing|play|runner|sweeps|protocols(?=\.\w))\b"
+    r"|\bleadersim\._[a-z]\w*"
 )
 RECEIVED = {"ActiveFault", "Check", "Client", "Metrics", "RecordingTimer", "ScriptedRandom", "Year"}
 """Classes whose instances users receive and never construct. They need no example and no `Args`."""

@@ -34,9 +34,9 @@ def test_type_checkers_see_the_names_that_python_imports() -> None:
     imports = [node for node in block.body if isinstance(node, ast.ImportFrom)]
 
     typed = {
-        alias.asname: str(node.module).removeprefix("leadersim.") for node in imports for alias in node.names
+        alias.asname: str(node.module).removeprefix("leadersim._") for node in imports for alias in node.names
     }
-    lazy = {name: module.removeprefix("leadersim.") for name, module in leadersim._HOMES.items()}
+    lazy = {name: module.removeprefix("leadersim._") for name, module in leadersim._HOMES.items()}
 
     assert typed == lazy | dict.fromkeys(leadersim._SUBMODULES, "leadersim")
 
