@@ -60,10 +60,10 @@ bench: .venv/.installed-dev ## measure the speed, as ratios within one process
 soak: .venv/.installed-dev ## run the long random tests (minutes)
 	$(PYTEST) --numprocesses $(WORKERS) --hypothesis-profile=explore -m soak
 
-corpus: .venv/.installed-dev ## fuzz the mutants of tests/mutants, and renew docs/corpus.md (an hour)
-	$(BIN)/python -m tools.corpus --write docs/corpus.md
+corpus: .venv/.installed-dev ## fuzz the mutants, and renew tests/mutants/corpus.md (an hour)
+	$(BIN)/python -m tools.corpus --write tests/mutants/corpus.md
 
-alarms: .venv/.installed-dev ## fuzz the correct protocols further, and add the minutes to docs/alarms.md (an hour)
+alarms: .venv/.installed-dev ## fuzz the correct protocols further, and add the minutes to tests/mutants/alarms.md (an hour)
 	$(BIN)/python -m tools.corpus.alarms
 
 calibrate: .venv/.installed-dev ## compare with published and measured fail-overs, or with those of DATA=FILE (half an hour)

@@ -253,28 +253,13 @@ redlock:
       them in parallel, and it retries without limit.
     - Redis takes no periodic snapshots, and loads its data in no time.
 
-dynamodb:
-  agreement: It follows the source code of Amazon's lock client. Neither the client nor DynamoDB was measured.
-  deviations:
-    - The table is one process, without throttling. The AWS SDK retries a failed request, whereas the model waits
-      for its next poll or heartbeat.
-    - A holder stops as soon as a heartbeat finds its lock taken. `holdLockOnServiceUnavailable` is not modelled.
-
-multi-paxos omni-paxos viewstamped-replication:
-  compared_with: [a paper]
-  agreement: It recovers from the same partial partitions as in the Omni-Paxos paper. Times were not compared.
-  deviations:
-    - Only the election is modelled, without a log.
-    - &algorithm Messages are datagrams, so packet loss is harsher than for an implementation over TCP.
-
 bully ring:
   agreement: It is an algorithm from the literature, and models no product.
   deviations:
     - Terms and heartbeats are added, because the sources assume a failure detector.
-    - *algorithm
+    - Messages are datagrams, so packet loss is harsher than for an implementation over TCP.
 
-lock-server replicated-lock paxos-lease:
+lock-server:
   agreement: It is a generic design, and models no product.
   deviations:
-    - The Raft servers of `replicated-lock`, and all nodes of `paxos-lease`, exchange datagrams.
-    - "`paxos-lease` was written without the text of its paper."
+    - Renewals are not persisted, so after a restart of the server a lease starts again with its full duration.

@@ -13,7 +13,7 @@ from sim.schema.links import Network as _Network
 from sim.scenario.hardware import Nodes as _Nodes
 from sim.faults.triggers import Trigger as _Trigger
 
-__all__ = ["Clocks", "Disk", "Expect", "Initial", "Liveness", "MustTolerate", "Network", "Nodes", "Trigger", "Bully", "ConsulCluster", "ConsulLock", "DatabaseRow", "Dynamodb", "EtcdCluster", "EtcdElection", "EtcdNaiveBlindPut", "EtcdNaiveKeyPerNode", "HashicorpRaft", "Kubernetes", "LockServer", "MultiPaxos", "NomadCluster", "OmniPaxos", "Patroni", "PaxosLease", "Raft", "RedisSentinel", "Redlock", "ReplicatedLock", "Ring", "Shedlock", "VaultCluster", "ViewstampedReplication", "ZkCreateWatch", "ZkNaiveCreate", "ZookeeperElection", "ZookeeperEnsemble", "ExternalStore", "DatabasePrimary", "JobScheduler", "DistributedLock", "ConfigUpdates", "RateLimiter"]
+__all__ = ["Clocks", "Disk", "Expect", "Initial", "Liveness", "MustTolerate", "Network", "Nodes", "Trigger", "Bully", "ConsulCluster", "ConsulLock", "DatabaseRow", "EtcdCluster", "EtcdElection", "EtcdNaiveBlindPut", "EtcdNaiveKeyPerNode", "HashicorpRaft", "Kubernetes", "LockServer", "NomadCluster", "Patroni", "Raft", "RedisSentinel", "Redlock", "Ring", "Shedlock", "VaultCluster", "ZkCreateWatch", "ZkNaiveCreate", "ZookeeperElection", "ZookeeperEnsemble", "ExternalStore", "DatabasePrimary", "JobScheduler", "DistributedLock", "ConfigUpdates", "RateLimiter"]
 
 _rateErrors_uniform = TypedDict('_rateErrors_uniform', {'uniform': Sequence[str]})
 _rateErrors_normal_normal = TypedDict('_rateErrors_normal_normal', {'mean': str, 'sd': str, 'minimum': NotRequired[str]})
@@ -138,24 +138,6 @@ class DatabaseRow(_Protocol):
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
             preset: Start from the defaults of this product; other keys in the block override them.
-        """
-
-class Dynamodb(_Protocol):
-    def __init__(self, *, nodes: int | None = None, lease_duration: str | None = None, heartbeat_period: str | None = None, refresh_period: str | None = None, additional_time_to_wait: str | None = None, request_timeout: str | None = None, connect_timeout: str | None = None, clock: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
-        r"""DynamoDB lock client: a lock expires when its record version stops changing
-
-        Args:
-            nodes: Number of contenders.
-            lease_duration: How long a contender must see the lock unchanged before it may take over. Must be at least twice heartbeat_period.
-            heartbeat_period: Interval between the holder's heartbeats, each of which renews the lock.
-            refresh_period: Interval at which a waiting contender reads the lock.
-            additional_time_to_wait: How much longer than one lease duration acquireLock waits before it gives up (additionalTimeToWaitForLock). The application calls it again, which starts the wait anew.
-            request_timeout: How long a contender waits for a reply (socketTimeout in the AWS SDK for Java).
-            connect_timeout: How long a contender waits for a connection (connectionTimeout in the SDK).
-            clock: The clock on which contenders measure the lease: monotonic, or wall (unsafe).
-            hold_for: How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.
-            release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
 class EtcdCluster(_Protocol):
@@ -377,17 +359,6 @@ class LockServer(_Protocol):
             restart_wait: After a restart, grant no new lease until every earlier one must have expired. Disabling this is unsafe.
         """
 
-class MultiPaxos(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[str] | None = None, heartbeat_interval: str | None = None, unsafe: bool | None = None) -> None:
-        r"""Multi-Paxos: a member runs phase 1 when it suspects that the leader has failed
-
-        Args:
-            nodes: Number of members, all of them proposers and acceptors.
-            election_timeout: How long a member waits without hearing from the owner of the highest ballot before it starts phase 1. Drawn from this range each time.
-            heartbeat_interval: Interval between the heartbeats that every member broadcasts. Must be shorter than the shortest election_timeout.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
-        """
-
 class NomadCluster(_Protocol):
     def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, pre_vote: bool | None = None, unsafe: bool | None = None) -> None:
         r"""Leader election among the servers of Nomad 1.9 and later
@@ -396,17 +367,6 @@ class NomadCluster(_Protocol):
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             raft_multiplier: server.raft_multiplier: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. At most 10.
             pre_vote: Nomad has pre-vote since 1.9, and no setting for it. false simulates an older release.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
-        """
-
-class OmniPaxos(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, quorum_connected: bool | None = None, unsafe: bool | None = None) -> None:
-        r"""Omni-Paxos: of the members that can reach a majority, the highest ballot leads
-
-        Args:
-            nodes: Number of members.
-            election_timeout: Duration of a heartbeat round. Later replies are ignored, so it should exceed the longest round trip.
-            quorum_connected: Elect only members that report that they can reach a majority. Otherwise a leader that has lost its majority may never be replaced.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
@@ -438,25 +398,6 @@ class Patroni(_Protocol):
             recovery_time: Duration of PostgreSQL's crash recovery.
             rewind_time: Duration of pg_rewind or pg_basebackup.
             boot_time: Time from a watchdog's reset to Patroni's start.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
-        """
-
-class PaxosLease(_Protocol):
-    def __init__(self, *, nodes: int | None = None, lease: str | None = None, max_lease: str | None = None, renew_interval: str | None = None, round_timeout: str | None = None, backoff: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, silent_restart: bool | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
-        r"""PaxosLease: a majority of the nodes grants the lease, without disk writes
-
-        Args:
-            nodes: Number of nodes. Each is both proposer and acceptor.
-            lease: Lease duration (T in the paper). Must be shorter than max_lease.
-            max_lease: Upper bound on the lease duration (M in the paper), and how long a restarted acceptor waits.
-            renew_interval: Interval between renewals. Must be shorter than lease minus the safety margins.
-            round_timeout: How long a proposer waits for a majority in each phase before it abandons the round.
-            backoff: Upper bound on the random delay before a proposer starts or retries a round.
-            rate_bound: Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder shortens its lease by about twice this fraction.
-            pause_bound: Longest process pause to tolerate. The holder subtracts it from its lease.
-            silent_restart: After a restart, an acceptor ignores proposers for max_lease, because it has forgotten what it accepted. Disabling this is unsafe.
-            hold_for: How long the owner holds the lease before it releases it voluntarily. 0 means indefinitely.
-            release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
@@ -545,55 +486,6 @@ class Redlock(_Protocol):
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
-class ReplicatedLock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[str] | None = None, heartbeat_interval: str | None = None, max_entries_per_message: int | None = None, snapshot_entries: int | None = None, overlap_own_vote: bool | None = None, announce_commits: bool | None = None, candidate_timeout: Sequence[str] | None = None, tick: str | None = None, election_ticks: int | None = None, heartbeat_ticks: int | None = None, polled_contact: bool | None = None, async_heartbeat_interval: str | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, leader_lease_timeout: str | None = None, voter_stickiness: bool | None = None, priorities: str | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, on_stop: str | None = None, idle_timeout: str | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, pipeline: int | None = None, batch_delay: str | None = None, ttl: str | None = None, renew_fraction: float | str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, validity_from: str | None = None, client_clock: str | None = None, server_clock: str | None = None, request_timeout: str | None = None, poll_interval: str | None = None, waiters: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, servers: int | None = None) -> None:
-        r"""A lock service replicated with Raft: leases and fencing tokens survive a server crash
-
-        Args:
-            nodes: Number of contenders.
-            election_timeout: A follower starts an election if it hears from no leader for this long. The timeout is drawn from this range at each reset. The paper suggests 150-300ms. Cannot be set together with tick.
-            heartbeat_interval: Interval between the leader's heartbeats. Must be shorter than the minimum election_timeout; a third to a tenth of it is typical. Cannot be set together with tick.
-            max_entries_per_message: Maximum number of log entries in one AppendEntries message.
-            snapshot_entries: Take a snapshot and compact the log after this many applied entries. 0 disables snapshots.
-            overlap_own_vote: A candidate sends RequestVote while it is still writing its own vote to disk, which saves one disk write of delay per election.
-            announce_commits: The leader sends a new commit index to its followers immediately, as etcd does, instead of with its next message.
-            candidate_timeout: Range of the time that a candidate waits for votes before it starts another election. 0 uses election_timeout. Cannot be set together with tick.
-            tick: Duration of a tick (etcd's --heartbeat-interval). If set, election_ticks and heartbeat_ticks replace election_timeout and heartbeat_interval. 0 uses continuous timers.
-            election_ticks: The election timeout is drawn from [n, 2n - 1] ticks. Requires tick. Must exceed heartbeat_ticks, and be at least 5 if that is 1. In etcd, n is --election-timeout divided by --heartbeat-interval.
-            heartbeat_ticks: Number of ticks between heartbeats. Requires tick. etcd uses 1.
-            polled_contact: Messages from the leader do not reset the election timer. Instead, the follower checks the time since the last one when the timer fires, and only then forgets the leader, as in hashicorp/raft. Cannot be set together with tick.
-            async_heartbeat_interval: The leader also sends heartbeats that wait for neither its own disk nor the follower's, at one to two times this interval, as in hashicorp/raft. A slow disk then starts no election. 0 sends none.
-            pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
-            check_quorum: The leader steps down if it has not heard from a majority during an election timeout.
-            leader_lease_timeout: The leader steps down if it has not heard from a majority for this long (hashicorp/raft uses 500ms). Requires check_quorum. Must be longer than two heartbeats and at most the minimum election timeout. 0 checks once per election timeout, as etcd does.
-            voter_stickiness: A server ignores vote requests if it has heard from a leader within the minimum election timeout, or with polled_contact, until it has forgotten the leader.
-            priorities: Election priority of each server, such as '3 1 1 0'; the default is 1. Only the order counts: each lower rank waits one minimum election timeout longer. A server with priority 0 never campaigns.
-            reads: How reads are served: log (as a log entry), read_index (after a heartbeat round), lease (locally during the leader's lease; requires voter_stickiness) or unsafe_lease (ReadOnlyLeaseBased of etcd's Raft library, which checks no clock and can be stale; requires check_quorum). The etcd server uses read_index.
-            clock_drift_bound: For reads: lease, the assumed maximum ratio between the rates of two clocks. The lease is shortened by this factor.
-            leadership_transfer: The leader hands leadership to a follower on an admin command, and as on_stop says.
-            on_stop: What a leader does on SIGTERM: transfer (to the follower with the longest log, even if that is down), transfer_to_active (to one that it has heard lately, as in etcd) or exit (at once).
-            idle_timeout: A connection that was idle for this long drops the next vote request and reconnects (PySyncObj uses 3.5s). 0 disables this.
-            membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
-            voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
-            learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
-            pipeline: Maximum number of unacknowledged AppendEntries messages per follower. 1 disables pipelining.
-            batch_delay: The leader collects commands for this long, and then writes and sends them together. 0 disables batching.
-            ttl: Lease duration: the server frees the lock this long after the last grant or renewal.
-            renew_fraction: Interval between renewals, as a fraction of ttl. Must be shorter than the lease minus its safety margins; 1/3 tolerates one missed renewal.
-            rate_bound: Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder shortens its lease by about twice this fraction.
-            pause_bound: Longest process pause to tolerate. The holder subtracts it from its lease.
-            validity_from: When the holder starts counting its lease: when it sends the request (send), or when the reply arrives (reply, unsafe).
-            client_clock: The clock on which the holder measures its lease: monotonic, or wall (unsafe).
-            server_clock: The clock on which the server measures leases: monotonic, or wall (unsafe).
-            request_timeout: How long a contender waits for a reply before it treats the request as failed.
-            poll_interval: Interval between a waiting contender's attempts to acquire the lock.
-            waiters: How waiting contenders learn that the lock is free: by asking every poll_interval (poll), or from a notification that the server sends to the longest waiter (notify).
-            hold_for: How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.
-            release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
-            servers: Number of Raft servers that replicate the lock.
-        """
-
 class Ring(_Protocol):
     def __init__(self, *, nodes: int | None = None, heartbeat_interval: str | None = None, failure_timeout: str | None = None, fault_tolerant: bool | None = None, hop_timeout: str | None = None, unsafe: bool | None = None) -> None:
         r"""Chang-Roberts ring election: the member with the largest identity leads
@@ -633,17 +525,6 @@ class VaultCluster(_Protocol):
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             performance_multiplier: performance_multiplier in storage "raft": scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. It has no limit.
             pre_vote: Vault has pre-vote since 1.18, and no setting for it. false simulates an older release.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
-        """
-
-class ViewstampedReplication(_Protocol):
-    def __init__(self, *, nodes: int | None = None, view_change_timeout: Sequence[str] | None = None, heartbeat_interval: str | None = None, unsafe: bool | None = None) -> None:
-        r"""Viewstamped Replication: the primary rotates, and a majority agrees on each view change
-
-        Args:
-            nodes: Number of replicas. 2f + 1 replicas tolerate f failures.
-            view_change_timeout: How long a replica waits for the primary, or for a view change to complete, before it starts a change to the next view. Drawn from this range each time.
-            heartbeat_interval: Interval between the primary's COMMIT messages. Must be shorter than the shortest view_change_timeout.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
@@ -975,7 +856,7 @@ class Expect(dict[str, Any]):
         """
 
 class Scenario(_Scenario):
-    def __init__(self, *, schema: Literal[2] | None = None, name: str | None = None, description: str | None = None, duration: str, seed: int | None = None, protocol: Literal['bully', 'consul-cluster', 'consul-lock', 'database-row', 'dynamodb', 'etcd-cluster', 'etcd-election', 'etcd-naive-blind-put', 'etcd-naive-key-per-node', 'hashicorp-raft', 'kubernetes', 'lock-server', 'multi-paxos', 'nomad-cluster', 'omni-paxos', 'patroni', 'paxos-lease', 'raft', 'redis-sentinel', 'redlock', 'replicated-lock', 'ring', 'shedlock', 'vault-cluster', 'viewstamped-replication', 'zk-create-watch', 'zk-naive-create', 'zookeeper-election', 'zookeeper-ensemble'] | str | _Protocol | Mapping[str, Any], workload: Literal['external-store', 'database-primary', 'job-scheduler', 'distributed-lock', 'config-updates', 'rate-limiter'] | str | _Workload | Mapping[str, Any] | None = None, network: Network | Mapping[str, Any] | None = None, clocks: Clocks | Mapping[str, Any] | None = None, disk: Disk | Mapping[str, Any] | None = None, initial: Initial | Mapping[str, Any] | None = None, nodes: Nodes | Mapping[str, Any] | None = None, liveness: Liveness | Mapping[str, Any] | None = None, faults: Sequence[_Fault | Mapping[str, Any]] | None = None, stop_when: Trigger | Mapping[str, Any] | None = None, stop_after_faults: str | None = None, client_timeout: str | None = None, tie_break: Literal['fifo', 'seeded'] | None = None, must_tolerate: MustTolerate | Mapping[str, Any] | None = None, preconditions: Sequence[str] | None = None, expect: Expect | Literal['safety'] | Mapping[str, Any] | None = None) -> None:
+    def __init__(self, *, schema: Literal[2] | None = None, name: str | None = None, description: str | None = None, duration: str, seed: int | None = None, protocol: Literal['bully', 'consul-cluster', 'consul-lock', 'database-row', 'etcd-cluster', 'etcd-election', 'etcd-naive-blind-put', 'etcd-naive-key-per-node', 'hashicorp-raft', 'kubernetes', 'lock-server', 'nomad-cluster', 'patroni', 'raft', 'redis-sentinel', 'redlock', 'ring', 'shedlock', 'vault-cluster', 'zk-create-watch', 'zk-naive-create', 'zookeeper-election', 'zookeeper-ensemble'] | str | _Protocol | Mapping[str, Any], workload: Literal['external-store', 'database-primary', 'job-scheduler', 'distributed-lock', 'config-updates', 'rate-limiter'] | str | _Workload | Mapping[str, Any] | None = None, network: Network | Mapping[str, Any] | None = None, clocks: Clocks | Mapping[str, Any] | None = None, disk: Disk | Mapping[str, Any] | None = None, initial: Initial | Mapping[str, Any] | None = None, nodes: Nodes | Mapping[str, Any] | None = None, liveness: Liveness | Mapping[str, Any] | None = None, faults: Sequence[_Fault | Mapping[str, Any]] | None = None, stop_when: Trigger | Mapping[str, Any] | None = None, stop_after_faults: str | None = None, client_timeout: str | None = None, tie_break: Literal['fifo', 'seeded'] | None = None, must_tolerate: MustTolerate | Mapping[str, Any] | None = None, preconditions: Sequence[str] | None = None, expect: Expect | Literal['safety'] | Mapping[str, Any] | None = None) -> None:
         r"""A cluster, the faults injected into it, and the expected outcome.
 
         Args:

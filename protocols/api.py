@@ -675,7 +675,7 @@ class ProtocolSpec:
         independent_servers: Whether the servers are unaware of each other, so that a contender must reach a
             majority of them itself, as in Redlock.
         quorum: What a majority of the servers is needed for. "to_serve": a leader can do nothing without one,
-            as in Paxos, so a replaced leader is harmless unless the workload writes to an external store.
+            as in Zab, so a replaced leader is harmless unless the workload writes to an external store.
             "to_elect": only for becoming leader, as with a lease. "none": for neither, as in Bully. In the
             last two cases, two running leaders are split brain. A replicated log implies "to_serve".
         replication: Whether the contenders are a primary and its replicas, which store the clients' writes

@@ -23,7 +23,6 @@ BUILT_IN = {
     "consul-cluster": ".raft.hashicorp:CONSUL",
     "consul-lock": ".lease.consul:SPEC",
     "database-row": ".lease.database_row:SPEC",
-    "dynamodb": ".lease.dynamodb:SPEC",
     "etcd-cluster": ".etcd.cluster:SPEC",
     "etcd-election": ".etcd:SPEC",
     "etcd-naive-blind-put": ".etcd:BLIND_PUT",
@@ -31,19 +30,14 @@ BUILT_IN = {
     "hashicorp-raft": ".raft.hashicorp:LIBRARY",
     "kubernetes": ".lease.kubernetes:SPEC",
     "lock-server": ".lease.lock_server:SPEC",
-    "multi-paxos": ".classic.paxos:SPEC",
     "nomad-cluster": ".raft.hashicorp:NOMAD",
-    "omni-paxos": ".classic.omni_paxos:SPEC",
     "patroni": "..sim.hosted.patroni:SPEC",
-    "paxos-lease": ".lease.paxos_lease:SPEC",
     "raft": ".raft:SPEC",
     "redis-sentinel": ".sentinel:SPEC",
     "redlock": ".lease.redlock:SPEC",
-    "replicated-lock": ".lease.replicated_lock:SPEC",
     "ring": ".classic.ring:SPEC",
     "shedlock": ".lease.shedlock:SPEC",
     "vault-cluster": ".raft.hashicorp:VAULT",
-    "viewstamped-replication": ".classic.viewstamped:SPEC",
     "zk-create-watch": ".zookeeper:CREATE_WATCH",
     "zk-naive-create": ".zookeeper:NAIVE_CREATE",
     "zookeeper-election": ".zookeeper:SPEC",
@@ -73,8 +67,12 @@ NOT_MODELLED = {
     "Pacemaker and Corosync": ("pacemaker", "corosync"),
     "keepalived": ("keepalived", "vrrp"),
     "PostgreSQL failover other than Patroni": ("repmgr", "stolon", "pgautofailover", "cloudnativepg", "cnpg"),
+    "a generic replicated lock such as Chubby": ("replicatedlock", "chubby"),
+    "DynamoDB": ("dynamodb", "dynamo"),
+    "Paxos": ("paxos", "multipaxos", "omnipaxos", "paxoslease"),
+    "Viewstamped Replication": ("viewstamped", "vsr"),
 }
-"""Products that users ask for and that no protocol stands in for, with their names without punctuation."""
+"""Systems that users ask for and that no protocol stands in for, with their names without punctuation."""
 
 _registered: dict[str, ProtocolSpec] = {}
 

@@ -8,7 +8,8 @@
    branches of the protocol it takes. `search` does this on several cores, and feeds the corpus.
 3. Shrinking. `shrink` reduces the first counterexample; `minimize`, below, supplies its predicate.
 
-docs/corpus.md measures which bugs it finds. `leadersim._diagnosis` explains why a counterexample fails.
+`leadersim._diagnosis` explains why a counterexample fails. tests/mutants/corpus.md measures which bugs the
+fuzzer finds.
 """
 
 from __future__ import annotations

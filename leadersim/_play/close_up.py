@@ -21,10 +21,8 @@ ELECTION = "election timer"
 TIMERS = {
     # The name that a protocol gives to `host.timer` -> the name on the page.
     "election": ELECTION,
-    "view change": ELECTION,
     "leader is silent": ELECTION,
     "coordinator is silent": ELECTION,
-    "the owner of the highest ballot is silent": ELECTION,
     "lease end": "lease",
 }
 

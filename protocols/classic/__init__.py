@@ -1,5 +1,4 @@
-"""Textbook election algorithms and alternatives to Raft, all without a replicated log.
+"""The textbook election algorithms, bully and ring, which assume bounded message delay and have no log.
 
-Bully and ring assume bounded message delay. Multi-Paxos, Viewstamped Replication and Omni-Paxos need a
-majority. README.md maps each rule to its source, function and test.
+README.md maps each rule to its source, function and test.
 """

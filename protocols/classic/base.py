@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
-from protocols.api import Group, Host, NodeId, Process, Role, Timer, message, record
+from protocols.api import Group, Host, NodeId, Process, Role, message, record
 
 
 @record
 class Highest:
-    """The highest round, ballot or incarnation so far."""
+    """The highest round so far."""
 
     number: int
 
@@ -74,11 +74,6 @@ class Member:
         for member in self.peers:
             self.host.send(member, message)
 
-    def wait_between(self, timer: Timer, timeout: tuple[int, int]) -> None:
-        """Set a timer to a duration drawn uniformly from a range."""
-        shortest, longest = timeout
-        timer.set(self.host.random.randrange(shortest, max(longest, shortest + 1)))
-
     def lead(self, term: int) -> None:
         """Become the leader in `term`."""
         self.leading = term
@@ -88,12 +83,8 @@ class Member:
     def beat(self) -> None:
         """Broadcast a heartbeat and schedule the next one, if this member is the leader."""
         if self.leading is not None:
-            self.send_all(self.heartbeat_message(self.leading))
+            self.send_all(Alive(self.leading))
             self.heartbeat.set(self.parameters.heartbeat_interval)
-
-    def heartbeat_message(self, term: int) -> object:
-        """Return the heartbeat message for a term."""
-        return Alive(term)
 
     def follow(self, leader: NodeId, term: int, reason: str) -> None:
         """Follow a leader, and report it if it is a new one."""
@@ -107,15 +98,6 @@ class Member:
         if self.leading is not None:
             self.leading = None
             self.host.follow(reason)
-
-
-def check_timeout(name: str, timeout: tuple[int, int], heartbeat_interval: int) -> Iterator[str]:
-    """Yield an error message for each rule that a timeout range breaks."""
-    shortest, longest = timeout
-    if longest < shortest:
-        yield (f"{name}: the upper bound ({longest} ns) is less than the lower bound ({shortest} ns)")
-    if heartbeat_interval >= shortest:
-        yield f"heartbeat_interval must be shorter than the shortest {name}"
 
 
 def roles(member: Callable[..., Process]) -> tuple[Role, ...]:

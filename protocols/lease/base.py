@@ -369,16 +369,13 @@ class Contender:
 
     # Keeping the leadership, and giving it up ----------------------------------------------------
 
-    def keep(
-        self, hold_for_ns: int, interval_ns: int, retry: Callable[[], int], fixed_rate: bool = False
-    ) -> Script:
+    def keep(self, hold_for_ns: int, interval_ns: int, retry: Callable[[], int]) -> Script:
         """Renew the lease periodically until the leadership is lost or given up. Use with `yield from`.
 
         Args:
             hold_for_ns: Release the lease after this many nanoseconds; 0 keeps it indefinitely.
             interval_ns: The time between renewals, in nanoseconds.
             retry: Returns the delay in nanoseconds before a failed renewal is retried.
-            fixed_rate: Count both delays from the start of the last renewal, instead of its end.
 
         Yields:
             The waits between renewals, and those of `renew` and `release`.
@@ -396,10 +393,7 @@ class Contender:
                 yield from self.release(term)
                 return True
             if self.term is not None:
-                began = self.host.now()
                 pause = interval_ns if (yield from self.renew(self.term)) else retry()
-                if fixed_rate:
-                    pause = max(began + pause - self.host.now(), 0)
         return False
 
     def renew(self, term: int) -> Script:

@@ -2,7 +2,6 @@
 
 Sources: Gray and Cheriton, "Leases", SOSP 1989. The token, which increases with every grant, is Chubby's
 sequencer (Burrows, OSDI 2006, §2.4) and Kleppmann's fencing token ("How to do distributed locking", 2016).
-`replicated_lock` reuses the clients, messages and lock table.
 """
 
 from __future__ import annotations
@@ -50,9 +49,9 @@ WAITERS = ("poll", "notify")
 DURABLE = ("table", "token", "nothing")
 
 
-@dataclass(frozen=True)  # no slots, because a subclass also inherits from a class with slots
-class LockParameters:
-    """The client and lease parameters that `lock-server` and `replicated-lock` share."""
+@dataclass(frozen=True, slots=True)
+class LockServerParameters:
+    """The settings of one lock server and its clients."""
 
     nodes: int = parameter(3, "count", "Number of contenders.", 1)
     ttl: int = parameter(
@@ -118,22 +117,6 @@ class LockParameters:
     hold_for: int = hold_for_parameter()
     release_on_stop: bool = release_on_stop_parameter(True)
     unsafe: bool = unsafe_parameter()
-
-    @property
-    def validity(self) -> int:
-        """Return how long a holder treats its lease as valid, in ns on its own clock."""
-        return shortened(self.ttl, self.rate_bound) - self.pause_bound
-
-    @property
-    def renew_interval(self) -> int:
-        """Return the time between two renewals, in ns."""
-        return int(self.ttl * self.renew_fraction)
-
-
-@dataclass(frozen=True, slots=True)
-class LockServerParameters(LockParameters):
-    """The settings of one lock server and its clients."""
-
     durable: str = parameter(
         "table",
         "text",
@@ -148,8 +131,18 @@ class LockServerParameters(LockParameters):
         "unsafe.",
     )
 
+    @property
+    def validity(self) -> int:
+        """Return how long a holder treats its lease as valid, in ns on its own clock."""
+        return shortened(self.ttl, self.rate_bound) - self.pause_bound
 
-def check_lease(parameters: LockParameters) -> Iterator[str]:
+    @property
+    def renew_interval(self) -> int:
+        """Return the time between two renewals, in ns."""
+        return int(self.ttl * self.renew_fraction)
+
+
+def _check_lease(parameters: LockServerParameters) -> Iterator[str]:
     """Yield an error message for each lease rule that the parameters break."""
     yield from one_of("validity_from", parameters.validity_from, VALIDITY)
     yield from one_of("client_clock", parameters.client_clock, CLOCKS)
@@ -171,7 +164,7 @@ def check_lease(parameters: LockParameters) -> Iterator[str]:
 
 def check(parameters: LockServerParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    yield from check_lease(parameters)
+    yield from _check_lease(parameters)
     yield from one_of("durable", parameters.durable, DURABLE)
     if parameters.unsafe:
         return
@@ -260,14 +253,6 @@ class Released:
     request: RequestId
 
 
-@message
-class Elsewhere:
-    """Redirects a client to the leader of the replicated service, if one is known."""
-
-    request: RequestId
-    leader: NodeId | None
-
-
 Command = Acquire | Renew | Release
 
 
@@ -306,16 +291,6 @@ class Freed:
 
 
 # The lock -----------------------------------------------------------------------------------------
-
-
-@record
-class TableState:
-    """A snapshot of a `LockTable`."""
-
-    token: int
-    grant: Granted | None
-    expires_at: int
-    newest: tuple[tuple[NodeId, RequestId], ...]
 
 
 class LockTable:
@@ -386,21 +361,12 @@ class LockTable:
         self.grant, self.expires_at = None, 0
         return True
 
-    def snapshot(self) -> TableState:
-        """Return an immutable snapshot of the state."""
-        return TableState(self.token, self.grant, self.expires_at, tuple(self._newest.items()))
-
-    def restore(self, state: TableState) -> None:
-        """Replace the state by a snapshot."""
-        self.token, self.grant, self.expires_at = state.token, state.grant, state.expires_at
-        self._newest = dict(state.newest)
-
 
 class Waiters:
     """The queue of contenders that wait for the lock. The longest waiter is notified when it is free."""
 
     def __init__(
-        self, host: Host, clients: Listener, parameters: LockParameters, remaining: Callable[[], int]
+        self, host: Host, clients: Listener, parameters: LockServerParameters, remaining: Callable[[], int]
     ) -> None:
         self._clients = clients
         self._notify = parameters.waiters == "notify"
@@ -415,11 +381,6 @@ class Waiters:
     def remove(self, owner: NodeId) -> None:
         """Remove a contender from the queue."""
         self._requests.pop(owner, None)
-
-    def clear(self) -> None:
-        """Empty the queue. Contenders retry on their own."""
-        self._requests.clear()
-        self._expiry.cancel()
 
     def notify_next(self) -> None:
         """Notify the longest waiter that the lock is free."""
@@ -511,16 +472,11 @@ class LockServer:
 
 
 class LockContender(TcpContender):
-    """A contender that leads while it holds the lock. The fencing token is its term.
+    """A contender that leads while it holds the lock. The fencing token is its term."""
 
-    With a replicated service, it sends requests to the presumed leader, follows redirects immediately, and
-    switches to the next server after a timeout.
-    """
-
-    def __init__(self, host: Host, group: Group, parameters: LockParameters, image: Any) -> None:
+    def __init__(self, host: Host, group: Group, parameters: LockServerParameters, image: Any) -> None:
         super().__init__(host, parameters.client_clock, parameters.release_on_stop)
         self.parameters = parameters
-        self.servers = group.servers
         self.server: NodeId = group.servers[0]
 
     def run(self) -> Script:
@@ -571,22 +527,9 @@ class LockContender(TcpContender):
         return start + self.parameters.validity
 
     def _ask(self, message: Any) -> Script:
-        """Send a request, following redirects. Return the reply, or None on a timeout or without a leader."""
-        for _ in self.servers:
-            # An `Available` notification may overtake the refusal, and must not count as the reply.
-            reply = yield from self.ask(self.server, message, self.parameters.request_timeout, but=Available)
-            if type(reply) is not Elsewhere:
-                if reply is None:
-                    self._turn()
-                return reply
-            if reply.leader is None or reply.leader == self.server:
-                self._turn()
-                return None
-            self.server = reply.leader
-        return None
-
-    def _turn(self) -> None:
-        self.server = self.servers[(self.servers.index(self.server) + 1) % len(self.servers)]
+        """Send a request. Return the reply, or None after a timeout."""
+        # An `Available` notification may overtake the refusal, and must not count as the reply.
+        return (yield from self.ask(self.server, message, self.parameters.request_timeout, but=Available))
 
 
 SPEC = ProtocolSpec(

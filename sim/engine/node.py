@@ -75,9 +75,8 @@ class Observer(Protocol):
 class AcquisitionOrder:
     """Numbers the leaderships of a protocol whose own terms are unordered, from 1.
 
-    A term or fencing token shows which leader came later. A random value (Redlock) or a record version
-    (DynamoDB's lock client) does not. Records and invariants then use these numbers, while resources still
-    see the protocol's own value.
+    A term or fencing token shows which leader came later. A random value, as in Redlock, does not. Records
+    and invariants then use these numbers, while resources still see the protocol's own value.
     """
 
     __slots__ = ("_numbers",)

@@ -19,7 +19,7 @@ from leadersim._wording import phrase
 from leadersim.faults import ActiveFault, Fault, Targets
 from protocols import registry
 from protocols.api import SECOND, Assumptions, parameter
-from protocols.lease import dynamodb
+from protocols.lease import lock_server
 from sim.faults import FAULTS
 from sim.trace.records import FaultStarted
 
@@ -110,7 +110,7 @@ def test_the_default_wording_comes_from_the_class_name(
 
 @pytest.mark.usefixtures("_migrate")
 def test_a_new_fault_is_drawn_by_the_fuzzer() -> None:
-    generator = CaseGenerator("multi-paxos")
+    generator = CaseGenerator("raft")
     cases = (generator.case(number) for number in range(100))
     case = next(case for case in cases if any("migrate" in fault for fault in case["faults"]))
 
@@ -135,36 +135,36 @@ class Sessions:
     session: int = parameter(20 * SECOND, "duration", "Duration of a session.", 1, kind="lease")
 
 
-def as_dynamodb(sessions: Sessions) -> Any:
-    """Return the equivalent settings of the DynamoDB lock client, whose processes the protocol borrows."""
-    return dynamodb.SPEC.parameters(nodes=sessions.nodes, lease_duration=sessions.session)
+def as_lock_server(sessions: Sessions) -> Any:
+    """Return the equivalent settings of the lock server, whose processes the protocol borrows."""
+    return lock_server.SPEC.parameters(nodes=sessions.nodes, ttl=sessions.session)
 
 
 def borrowed(create: Any, host: Any, group: Any, sessions: Sessions, image: Any) -> Any:
-    return create(host, group, as_dynamodb(sessions), image)
+    return create(host, group, as_lock_server(sessions), image)
 
 
 @pytest.mark.usefixtures("_migrate")
 def test_explain_blames_a_new_fault_and_tunes_a_new_lease_protocol(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A pause of 30 s outlasts a session of 20 s, but not one of 40 s."""
+    """A pause of 25 s outlasts a session of 20 s, but not one of 40 s."""
     spec = replace(
-        dynamodb.SPEC,
+        lock_server.SPEC,
         name="sessions",
         parameters=Sessions,
-        roles=tuple(replace(role, create=partial(borrowed, role.create)) for role in dynamodb.SPEC.roles),
-        check=lambda sessions: dynamodb.SPEC.check(as_dynamodb(sessions)),
+        roles=tuple(replace(role, create=partial(borrowed, role.create)) for role in lock_server.SPEC.roles),
+        check=lambda sessions: lock_server.SPEC.check(as_lock_server(sessions)),
         assume=None,
         presets=(),
     )
     monkeypatch.setitem(registry._registered, "sessions", spec)
-    pause = {"at": "10s", "migrate": "leader", "for": "30s"}
+    pause = {"at": "10s", "migrate": "leader", "for": "25s"}
     blocks = {"duration": "60s", "protocol": {"name": "sessions"}, "expect": {"detail.leaderships": "<= 1"}}
 
     assert status(["explain", scenario_file(tmp_path, pause, **blocks), "--json"]) == 0
     output = json.loads(capsys.readouterr().out)
-    assert "Without the migration of the leader (for 30s, at 10s), none had." in output["paragraph"]
+    assert "Without the migration of the leader (for 25s, at 10s), none had." in output["paragraph"]
     assert [(each["set"], each["cost"]) for each in output["mitigations"]] == [
         ("protocol.session=40s", "a dead leader is replaced later")
     ]

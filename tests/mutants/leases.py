@@ -13,7 +13,6 @@ from typing import Any, ClassVar
 
 from protocols import registry
 from protocols.api import SECOND, Group, Host, NodeId
-from protocols.lease.dynamodb import LockClient, LockItem, PutItem, Table
 from protocols.lease.kubernetes import (
     KubernetesParameters,
     LeaderElectionRecord,
@@ -24,13 +23,12 @@ from protocols.lease.kubernetes import (
 from protocols.lease.lock_server import (
     Command,
     LockContender,
-    LockParameters,
     LockServer,
+    LockServerParameters,
     Release,
     Renew,
     RenewReply,
 )
-from protocols.lease.paxos_lease import PaxosLeaseNode
 from protocols.lease.redlock import NO_KEY, DeleteIfEqual, Key, RedisNode, RedlockContender, SetIfAbsent
 from protocols.script import Script, Sleep
 from sim.workloads.fencing import ByOrder
@@ -352,7 +350,7 @@ class ResumedFromASnapshot(LockContender):
 
     machines: ClassVar[dict[str, ResumedFromASnapshot]] = {}
 
-    def __init__(self, host: Host, group: Group, parameters: LockParameters, image: Any) -> None:
+    def __init__(self, host: Host, group: Group, parameters: LockServerParameters, image: Any) -> None:
         super().__init__(host, group, parameters, image)
         self.machines[host.id] = self
 
@@ -468,21 +466,7 @@ LOCK_SERVER: dict[str, Mutant] = {
     ),
 }
 
-# The database row, and DynamoDB -------------------------------------------------------------------
-
-
-class AbsoluteExpiry(LockClient):
-    def _item(self) -> LockItem:
-        until = self.host.wall() + self.parameters.lease_duration
-        return replace(super()._item(), data=until)
-
-    def _may_take(self, item: LockItem | None) -> bool:
-        return item is None or item.data < self.host.wall()
-
-
-class UnconditionalPut(Table):
-    def _holds(self, asked: PutItem) -> bool:
-        return True
+# The database row ---------------------------------------------------------------------------------
 
 
 DATABASES: dict[str, Mutant] = {
@@ -512,25 +496,9 @@ DATABASES: dict[str, Mutant] = {
         wrong_settings={"method": "select-then-update"},
         settings={"nodes": 5, "poll_interval": "200ms"},
     ),
-    "L25": Mutant(
-        "compares absolute times from the item with its own clock (the lock client's README)",
-        "dynamodb",
-        two_leaders,
-        {"faults": [{"at": "30s", "clock": {"of": "followers", "step": "21s"}}], "duration": "60s"},
-        AbsoluteExpiry,
-    ),
-    "L26": Mutant(
-        "puts without a condition",
-        "dynamodb",
-        two_leaders,
-        {"network": {"latency": "400ms"}, "faults": [{"at": "30s", "crash": "leader"}], "duration": "90s"},
-        server=UnconditionalPut,
-        settings={"nodes": 5},
-        seeds=(1, 2, 3),
-    ),
 }
 
-# Majorities: Redlock and PaxosLease ---------------------------------------------------------------
+# Redlock ------------------------------------------------------------------------------------------
 
 
 class SetThenExpire(RedlockContender):
@@ -555,11 +523,6 @@ class DeletesAnything(RedisNode):
         self._answer(source, asked.request, True, NO_KEY)
 
 
-class TimerAfterPropose(PaxosLeaseNode):
-    def hold(self, term: int, until_ns: int) -> None:
-        super().hold(term, self.clock() + self.parameters.validity)
-
-
 def cut(one: str, *others: str, at: str = "0s", lasts: str = "60s") -> list[Entry]:
     """Return the faults that cut the ways of a node to others, and back."""
     ways = ({"from": one, "to": list(others)}, {"from": list(others), "to": one})
@@ -575,18 +538,7 @@ def forgetting(at: str) -> Entry:
     }
 
 
-# n1 owns with the acceptors n1 and n2; n2 forgets, and grants the lease to n3.
-TWO_OF_THREE = {
-    "faults": [
-        *cut("n1", "n3"),
-        *cut("n2", "n3", lasts="5s"),
-        *cut("n1", "n2", at="5900ms"),
-        {"at": "6s", "crash": "n2", "restart_after": "10ms"},
-    ],
-    "duration": "14s",
-}
-
-MAJORITIES: dict[str, Mutant] = {
+REDLOCK: dict[str, Mutant] = {
     "L09r": Mutant(
         "deletes the key whatever its value (distlock: 'signed' with a random string)",
         "redlock",
@@ -653,40 +605,9 @@ MAJORITIES: dict[str, Mutant] = {
         settings={"nodes": 2},
         seeds=(1, 2, 3, 4, 5),
     ),
-    "L22": Mutant(
-        "the owner's timer starts when the proposal is accepted",
-        "paxos-lease",
-        two_leaders,
-        {
-            "faults": [
-                {"at": "5s", "degrade": {"from": "followers", "to": "leader", "latency": "2s"}, "for": "30s"},
-                {"at": "20s", "partition": [["leader"], ["others"]]},
-            ],
-            "duration": "40s",
-        },
-        TimerAfterPropose,
-        settings={"round_timeout": "5s"},
-        seeds=tuple(range(1, 11)),
-    ),
-    "L23": Mutant(
-        "a restarted acceptor speaks at once",
-        "paxos-lease",
-        two_leaders,
-        TWO_OF_THREE,
-        wrong_settings={"silent_restart": False},
-        seeds=tuple(range(1, 11)),
-    ),
-    "L24": Mutant(
-        "a lease is longer than a restarted acceptor is silent",
-        "paxos-lease",
-        two_leaders,
-        TWO_OF_THREE,
-        wrong_settings={"max_lease": "1s"},
-        seeds=tuple(range(1, 11)),
-    ),
 }
 
-MUTANTS: dict[str, Mutant] = {**KUBERNETES, **LOCK_SERVER, **DATABASES, **MAJORITIES}
+MUTANTS: dict[str, Mutant] = {**KUBERNETES, **LOCK_SERVER, **DATABASES, **REDLOCK}
 
 
 class AsNumbers(ByOrder):

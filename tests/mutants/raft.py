@@ -1,7 +1,7 @@
 """Mutants of Raft: servers with one defect each, and the short message exchanges that expose them.
 
 A mutant's docstring describes its defect and, if known, where it occurred. Its `known` decorator gives its ID
-(as in docs/corpus.md), a story (a scripted exchange of messages), and the story's result with Raft and with
+(as in corpus.md), a story (a scripted exchange of messages), and the story's result with Raft and with
 the mutant. Mutants of optional features are in `raft_switches`.
 
 Three IDs have no mutant. R27 (indices initialised late): here that happens in the same step. R30 (a disk

@@ -1,6 +1,6 @@
 """Each Raft mutant behaves differently from Raft in a scripted exchange of a few messages.
 
-docs/corpus.md lists which of them the fuzzer finds.
+corpus.md lists which of them the fuzzer finds.
 """
 
 from __future__ import annotations

@@ -119,7 +119,13 @@ def test_what_cannot_be_loaded_is_unknown_and_says_why(name: str, complaint: str
         get(name)
 
 
-@pytest.mark.parametrize("name", ["mongodb", "MongoDB", "kafka-controller", "kraft", "redis-cluster"])
+WITHOUT_A_MODEL = (
+    "mongodb", "MongoDB", "kafka-controller", "kraft", "redis-cluster", "dynamodb", "replicated-lock",
+    "paxos", "multi-paxos", "omni-paxos", "paxos-lease", "viewstamped-replication",
+)  # fmt: skip
+
+
+@pytest.mark.parametrize("name", WITHOUT_A_MODEL)
 def test_a_product_without_a_model_gets_no_suggestion(name: str) -> None:
     """`kraft` is spelled like `raft`, and `redis-cluster` like `etcd-cluster`."""
     with pytest.raises(UnknownProtocol, match="there is no model of") as caught:

@@ -14,9 +14,9 @@ from sim.rng.streams import Seed, Stream
 
 Entry = dict[str, Any]
 
-ORDERED = ("lock-server", "replicated-lock", "database-row", "kubernetes", "paxos-lease")
+ORDERED = ("lock-server", "database-row", "kubernetes")
 """Lease protocols whose tokens rise, so that a resource can fence by their order."""
-UNORDERED = ("redlock", "dynamodb")
+UNORDERED = ("redlock",)
 """Those whose tokens do not: a resource compares and sets its owner."""
 
 
@@ -55,7 +55,7 @@ def _protocol(draws: Stream, name: str) -> Entry:
     return {"name": name, "nodes": draws.randrange(2, 5), "unsafe": True, **settings}
 
 
-def _lease(draws: Stream) -> Entry:
+def _lock_server(draws: Stream) -> Entry:
     """Return settings of a lock: a lease of about a second, any way to measure it."""
     return {
         "ttl": us(log_uniform(draws, 300_000, 1_500_000)),
@@ -66,6 +66,8 @@ def _lease(draws: Stream) -> Entry:
         "server_clock": draws.choice(("monotonic", "wall")),
         "waiters": draws.choice(("poll", "notify")),
         "hold_for": draws.choice(("0s", "0s", "1s")),
+        "durable": draws.choice(("table", "token", "nothing")),
+        "restart_wait": draws.choice((True, False)),
     }
 
 
@@ -109,41 +111,11 @@ def _redlock(draws: Stream) -> Entry:
     }
 
 
-def _dynamodb(draws: Stream) -> Entry:
-    lease = log_uniform(draws, 300_000, 1_500_000)
-    return {
-        "lease_duration": us(lease),
-        "heartbeat_period": us(lease / 4),
-        "refresh_period": us(log_uniform(draws, 60_000, 400_000)),
-        "request_timeout": us(log_uniform(draws, 50_000, 800_000)),
-        "clock": draws.choice(("monotonic", "wall")),
-    }
-
-
-def _paxos(draws: Stream) -> Entry:
-    lease = log_uniform(draws, 300_000, 1_500_000)
-    return {
-        "lease": us(lease),
-        "max_lease": us(lease * log_uniform(draws, 0.3, 3)),
-        "renew_interval": us(lease / 3),
-        "round_timeout": us(log_uniform(draws, 50_000, 300_000)),
-        "backoff": us(log_uniform(draws, 60_000, 400_000)),
-        "silent_restart": draws.choice((True, False)),
-    }
-
-
 _SETTINGS: dict[str, Any] = {
-    "lock-server": lambda draws: {
-        **_lease(draws),
-        "durable": draws.choice(("table", "token", "nothing")),
-        "restart_wait": draws.choice((True, False)),
-    },
-    "replicated-lock": lambda draws: {**_lease(draws), "servers": draws.choice((1, 3))},
+    "lock-server": _lock_server,
     "database-row": _row,
     "kubernetes": _kubernetes,
-    "paxos-lease": _paxos,
     "redlock": _redlock,
-    "dynamodb": _dynamodb,
 }
 
 

@@ -148,7 +148,7 @@ def test_release_on_cancel_takes_the_margin_of_kubernetes_away() -> None:
 # A12: Jepsen's etcd locks ----------------------------------------------------------------------------
 
 PAUSES = [{"every": "10s", "pause": "leader", "for": "5s"}]
-LOCK_SERVICES = ("lock-server", "replicated-lock", "database-row")
+LOCK_SERVICES = ("lock-server", "database-row")
 
 
 @cache

@@ -169,10 +169,10 @@ def test_the_presets_of_schema_1_still_load() -> None:
 
 # The other protocols ------------------------------------------------------------------------------
 
-OVER_TCP = ("lock-server", "replicated-lock", "database-row", "dynamodb")
+OVER_TCP = ("lock-server", "database-row")
 
 
-@pytest.mark.parametrize("protocol", [*OVER_TCP, "redlock", "paxos-lease"])
+@pytest.mark.parametrize("protocol", [*OVER_TCP, "redlock"])
 @pytest.mark.parametrize("releases", [True, False])
 def test_stop_hands_over_or_says_that_it_does_not(protocol: str, releases: bool) -> None:
     """Standbys poll at least once a second, and every lease has more than 4 s left."""
@@ -219,12 +219,3 @@ def test_a_standby_database_is_asynchronous_unless_it_is_configured() -> None:
     """PostgreSQL's synchronous_standby_names is empty by default."""
     assert "replication is asynchronous" in notices("database-row", replicas=1)
     assert notices("database-row", replicas=1, synchronous=True) == notices("database-row") == ""
-
-
-@pytest.mark.parametrize(("wait", "shortest_s", "longest_s"), [("1s", 30, 43), ("1h", 15, 22)])
-def test_a_dynamodb_standby_starts_its_wait_anew(wait: str, shortest_s: float, longest_s: float) -> None:
-    """acquireLock gives up after 21 s and forgets what it saw, so a failover takes up to two leases."""
-    settings, crash = {"nodes": 2, "additional_time_to_wait": wait}, [{"at": "1s", "crash": "leader"}]
-    layout = world_of("dynamodb", settings=settings, network=NETWORK, faults=crash)
-
-    assert shortest_s < max(takeover_s(layout, 1, at * SECOND) or 0 for at in range(22, 44, 3)) < longest_s

@@ -23,10 +23,7 @@ PROTOCOLS = (
     "lock-server",
     "database-row",
     "kubernetes",
-    "paxos-lease",
-    "replicated-lock",
     "redlock",
-    "dynamodb",
     "zookeeper-election",
     "etcd-election",
 )

@@ -14,12 +14,9 @@ from sim.workloads import registry as workloads
 QUICK: dict[str, dict[str, Any]] = {
     "consul-cluster": {"raft_multiplier": 1},
     "database-row": {"ttl": "2s", "renew_interval": "500ms", "poll_interval": "100ms"},
-    "dynamodb": {"lease_duration": "2s", "heartbeat_period": "500ms", "refresh_period": "100ms"},
     "kubernetes": {"lease_duration": "2s", "renew_deadline": "1s", "retry_period": "200ms"},
     "lock-server": {"ttl": "2s", "poll_interval": "100ms"},
-    "paxos-lease": {"lease": "2s", "max_lease": "3s", "renew_interval": "500ms"},
     "redlock": {"ttl": "2s"},
-    "replicated-lock": {"ttl": "2s", "poll_interval": "100ms"},
     "vault-cluster": {"performance_multiplier": 1},
 }
 """Protocols that are slow by default, made quick enough for a run of a few seconds."""
@@ -87,7 +84,7 @@ PAUSES = {"every": "6s", "first": "5.05s", "until": "28s", "pause": "leader", "f
 
 
 @pytest.mark.parametrize("workload", WORK)
-@pytest.mark.parametrize("protocol", ["raft", "lock-server", "redlock", "dynamodb"])
+@pytest.mark.parametrize("protocol", ["raft", "lock-server", "redlock"])
 def test_paused_leader_causes_anomalies_unless_it_is_fenced(protocol: str, workload: str) -> None:
     """Four pauses of two leases each; the fence turns nobody away who leads, so that as much is done."""
 
@@ -101,10 +98,7 @@ def test_paused_leader_causes_anomalies_unless_it_is_fenced(protocol: str, workl
     assert fenced_accepted > 0.8 * accepted
 
 
-RESIGNING = (
-    "database-row", "dynamodb", "etcd-election", "lock-server",
-    "paxos-lease", "raft", "redlock", "replicated-lock", "zookeeper-election",
-)  # fmt: skip
+RESIGNING = ("database-row", "etcd-election", "lock-server", "raft", "redlock", "zookeeper-election")
 
 
 @pytest.mark.slow

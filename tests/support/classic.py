@@ -6,7 +6,6 @@ from collections import Counter
 from typing import Any
 
 from protocols.api import ProtocolSpec
-from protocols.classic.base import HighestStorage
 from protocols.testing import Bench, FollowedNow, LedNow, Sent
 
 
@@ -24,12 +23,6 @@ class ClassicBench(Bench):
         """Let a member campaign, as the admin command does."""
         self.member(name).campaign()
         self._perform(name)
-
-    def promised(self, name: str) -> int:
-        """Return the number on a member's disk."""
-        storage = self.storages[name]
-        assert isinstance(storage, HighestStorage)
-        return storage.number
 
     def is_waiting(self, name: str, timer: str) -> bool:
         """Return whether a timer of a member is set."""

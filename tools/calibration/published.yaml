@@ -178,31 +178,10 @@ partial-connectivity:
     partial/chain-pre-vote: {measure: elections, set: *raft-1, expect: &stable {max: at most 0}}
     partial/chain-check-quorum: {measure: elections, set: *raft-1, expect: *stable}
     partial/chain-both: {measure: elections, set: *raft-1, expect: *stable}
-    classic/quorum-loss-multi-paxos: {set: &second {duration: 71s, faults.1.for: 60s}, expect: *is-down}
+    classic/quorum-loss-zab: {set: &first {duration: 71s, faults.0.for: 60s}, expect: *is-down}
     # The first two cuts of a constrained election begin 300 ms before the others, and end with them.
-    classic/constrained-multi-paxos:
-      {set: &last-3 {duration: 71s, faults.1.for: 60300ms, faults.2.for: 60300ms, faults.3.for: 60s}, expect: *recovers}
-    classic/chained-multi-paxos:
-      set: *second
-      claims: *is-down
-      reason: >-
-        Table 1 calls Multi-Paxos unavailable here, but in the authors' own run it decided least of all and went on, as here:
-        each end deposes the other once it has not heard from it for a timeout
-    chained-multi-paxos is disturbed: {scenario: classic/chained-multi-paxos, measure: elections, set: *second, expect: *disturbed}
-    classic/quorum-loss-viewstamped: {set: &first {duration: 71s, faults.0.for: 60s}, expect: *is-down}
-    classic/constrained-viewstamped:
-      {set: &first-3 {duration: 71s, faults.0.for: 60300ms, faults.1.for: 60300ms, faults.2.for: 60s}, expect: *is-down}
-    classic/chained-viewstamped:
-      set: *first
-      claims: *is-down
-      reason: >-
-        Table 1 calls Viewstamped Replication unavailable here, but in the authors' own run it made full progress, as here: after
-        one change of view a server leads that the one in the middle hears
-    classic/quorum-loss-omni-paxos: {set: *second, expect: *recovers}
-    classic/constrained-omni-paxos: {set: *last-3, expect: *recovers}
-    classic/chained-omni-paxos: {set: *second, expect: *recovers}
-    classic/quorum-loss-zab: {set: *first, expect: *is-down}
-    classic/constrained-zab: {set: *first-3, expect: *is-down}
+    classic/constrained-zab:
+      {set: {duration: 71s, faults.0.for: 60300ms, faults.1.for: 60300ms, faults.2.for: 60s}, expect: *is-down}
     classic/chained-zab:
       set: *first
       claims: *is-down

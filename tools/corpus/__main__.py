@@ -1,7 +1,7 @@
 """`make corpus`: which mutants the fuzzer finds, by which property, and how fast.
 
-python -m tools.corpus R01 X02 --for 20            # print the results for these mutants
-python -m tools.corpus --write docs/corpus.md R01  # also update their rows in the table
+python -m tools.corpus R01 X02 --for 20                     # print the results for these mutants
+python -m tools.corpus --write tests/mutants/corpus.md R01  # also update their rows in the table
 """
 
 from __future__ import annotations

@@ -21,10 +21,7 @@ from tests.mutants.patching import PATCHES
 FILLED = (raft_switches, test_classic, test_etcd)
 """These modules register their mutants when they are imported."""
 
-CLASSIC = {
-    "B03": "bully", "B06": "ring", "B08": "multi-paxos", "B10": "multi-paxos", "B16": "multi-paxos",
-    "B14": "viewstamped-replication", "B15": "viewstamped-replication",
-}  # fmt: skip
+CLASSIC = {"B03": "bully", "B06": "ring"}
 
 WHY_NOT: dict[str, str] = {
     "B06": "harmless; probes without an owner cost messages",

@@ -72,21 +72,16 @@ def test_idle_lock_is_no_outage() -> None:
 
 
 def test_incident_that_does_not_recover_has_no_downtime() -> None:
-    """Viewstamped Replication keeps its state in memory, so it does not survive a restart of all replicas."""
-    protocol = {
-        "name": "viewstamped-replication",
-        "nodes": 3,
-        "heartbeat_interval": "5s",
-        "view_change_timeout": ["10s", "20s"],
-    }
-    dead = year(protocol, {"rate": "0.1/year", "crash": "servers", "restart_after": "1s"})
+    """The only replica exits when it cannot renew its Lease, and nothing restarts it."""
+    protocol = {"name": "kubernetes", "nodes": 1}
+    dead = year(protocol, {"rate": "0.1/year", "pause": "s1", "for": "1min"}, nodes={"restart": "never"})
     downtime = json.loads(json.dumps(dead.as_dict(), allow_nan=False))["figures"]["downtime"]
 
     assert dead.summary.headline.startswith("The cluster does not recover once in 10 years")
     assert (downtime["mean"], downtime["low"], downtime["censored"]) == (None, 0, True)
     assert math.isnan(dead.table["mean"]["downtime"])
     assert dead.worst()["downtime"] is None
-    assert dead._trial(Mitigation("protocol.heartbeat_interval=4s", "")).objection
+    assert dead._trial(Mitigation("protocol.lease_duration=20s", "")).objection
 
 
 def test_violated_invariant_is_the_headline(monkeypatch: pytest.MonkeyPatch) -> None:

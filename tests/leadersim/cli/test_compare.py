@@ -16,7 +16,7 @@ def test_brackets_are_explained_only_if_there_are_any(
 ) -> None:
     """Too few runs give no confidence interval."""
     (tmp_path / "toy.yaml").write_text("duration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n")
-    arguments = f"compare toy.yaml --protocol raft,multi-paxos --seeds {seeds} --jobs 1"
+    arguments = f"compare toy.yaml --protocol raft,bully --seeds {seeds} --jobs 1"
     text = leadersim(*arguments.split(), folder=tmp_path).stdout
 
     assert "the same faults and seeds" in text

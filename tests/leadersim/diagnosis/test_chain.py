@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -11,11 +12,11 @@ from leadersim import run
 from leadersim._diagnosis.chain import MAX_EVENTS, MAX_STEPS, Chain, Link, causal_chain
 from leadersim._diagnosis.failure import signature_of
 from leadersim._loading import loads
-from protocols.classic.paxos import MultiPaxos, Promise
 from protocols.etcd import election
 from protocols.etcd.client import Deleted
 from protocols.etcd.messages import Get
 from protocols.lease.database_row import Row, Surrender
+from protocols.raft.server import Raft
 from protocols.raft.transfer import Transfer
 from sim.run import Replay, replay, simulate
 
@@ -44,14 +45,14 @@ faults:
   - {at: 2s, transfer: leader}
   - {at: 2480ms, isolate: leader, for: 1s}
 """
-LATE_PROMISES = """
+LATE_VOTES = """
 duration: 2s
-protocol: {name: multi-paxos, nodes: 3}
+protocol: {name: raft, nodes: 3}
 network: {latency: 1ms}
 faults:
-  - {at: 1s, degrade: {message: promise, latency: 400ms}, for: 1s}
+  - {at: 1s, degrade: {message: request_vote_reply, latency: 400ms}, for: 1s}
   - {at: 1s, campaign: a follower}
-  - {at: 1010ms, degrade: {message: prepare, loss: 100%}, for: 1s}
+  - {at: 1010ms, degrade: {message: request_vote, loss: 100%}, for: 1s}
 """
 
 
@@ -120,17 +121,17 @@ def test_a_step_that_only_changes_a_variable_is_shown_with_it(monkeypatch: pytes
 def test_the_violating_step_stays_although_another_message_could_replace_it(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Either of two late promises for an old ballot makes the proposer lead."""
-    on_promise = MultiPaxos.on_promise
+    """Either of two late votes for an old term makes the candidate lead."""
+    on_reply = Raft.on_request_vote_reply
     monkeypatch.setattr(
-        MultiPaxos,
-        "on_promise",
-        lambda self, source, message: self.trying and on_promise(self, source, Promise(self.trying)),
+        Raft,
+        "on_request_vote_reply",
+        lambda self, source, reply: on_reply(self, source, replace(reply, term=self.current_term)),
     )
-    chain = chain_of(LATE_PROMISES)
+    chain = chain_of(LATE_VOTES)
 
-    promise = only(chain, "receives Promise.* 0.40 s after it was sent")
-    assert ("leads in term" in promise.effects, promise.decisive) == (True, False)
+    vote = only(chain, "receives RequestVoteReply.* 0.40 s after it was sent")
+    assert ("leads in term" in vote.effects, vote.decisive) == (True, False)
 
 
 def test_the_chain_says_what_it_could_not_see(monkeypatch: pytest.MonkeyPatch) -> None:

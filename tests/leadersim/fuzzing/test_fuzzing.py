@@ -133,9 +133,7 @@ def test_a_cluster_that_misses_one_server_is_found_at_once(monkeypatch: pytest.M
     assert not leadersim.fuzz("raft", cases=3)
 
 
-@pytest.mark.parametrize(
-    "protocol", ["raft", "kubernetes", "etcd-election", "zookeeper-election", "viewstamped-replication"]
-)
+@pytest.mark.parametrize("protocol", ["raft", "kubernetes", "etcd-election", "zookeeper-election", "bully"])
 def test_cases_are_valid_and_follow_from_their_number(protocol: str) -> None:
     """Plain values that a file could hold; the same number draws the same case."""
     cases, others = CaseGenerator(protocol), CaseGenerator(protocol)

@@ -12,12 +12,9 @@ from protocols.lease.base import shortened
 
 PROTOCOLS = (
     "lock-server",
-    "replicated-lock",
     "database-row",
     "kubernetes",
     "redlock",
-    "dynamodb",
-    "paxos-lease",
 )
 
 REFUSED: list[tuple[str, dict[str, Any], str]] = [
@@ -28,8 +25,6 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("lock-server", {"server_clock": "wall"}, "a wall clock can step"),
     ("lock-server", {"restart_wait": False}, "must wait for the longest"),
     ("lock-server", {"durable": "nothing"}, "issues the same token again"),
-    ("replicated-lock", {"request_timeout": 1000, "batch_delay": 1000}, "longer than batch_delay"),
-    ("replicated-lock", {"renew_fraction": 1.0}, "before its first renewal"),
     ("database-row", {"renew_interval": 30 * SECOND}, "before its first renewal"),
     ("database-row", {"time": "client"}, "use the database's clock"),
     ("database-row", {"validity_from": "reply"}, "before the reply arrives"),
@@ -45,11 +40,6 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("redlock", {"node_timeout": 2 * SECOND}, "small compared with ttl"),
     ("redlock", {"count_elapsed": False}, "elapsed time must be subtracted"),
     ("redlock", {"client_clock": "wall"}, "a wall clock can step"),
-    ("dynamodb", {"heartbeat_period": 11 * SECOND}, "a single lost heartbeat"),
-    ("dynamodb", {"clock": "wall"}, "a wall clock can step"),
-    ("paxos-lease", {"renew_interval": 7 * SECOND}, "before its first renewal"),
-    ("paxos-lease", {"max_lease": 7 * SECOND}, "must be shorter than max_lease"),
-    ("paxos-lease", {"silent_restart": False}, "must not vote for max_lease"),
 ]
 ALWAYS: list[tuple[str, dict[str, Any]]] = [
     ("lock-server", {"validity_from": "middle"}),
@@ -62,7 +52,6 @@ ALWAYS: list[tuple[str, dict[str, Any]]] = [
     ("kubernetes", {"lease_duration": 1}),
     ("kubernetes", {"is_leader": "me"}),
     ("redlock", {"persistence": "sometimes"}),
-    ("dynamodb", {"clock": "sun"}),
 ]
 
 

@@ -250,19 +250,30 @@ def test_examples_in_the_docstrings() -> None:
     assert doctest.testmod(sim.cluster.fault_model).failed == 0
 
 
-def forgetful(crashes: int) -> Result:
-    """Return a run of Viewstamped Replication in which so many of three members lose their memory."""
-    faults = [{"at": "2s", "crash": ["n1", "n2", "n3"][:crashes], "restart_after": "100ms"}]
-    protocol = {"name": "viewstamped-replication", "nodes": 3}
-    return run(scenario(faults, protocol=protocol, liveness={"heal_at": "3s", "within": "6s"}))
+@pytest.mark.parametrize("stable_storage", [True, False])
+@pytest.mark.parametrize("crashed", [["n1"], ["n1", "n2"]])
+def test_more_nodes_down_than_the_protocol_tolerates(crashed: list[str], stable_storage: bool) -> None:
+    """The excuse for a violation says how many there were."""
+    assumptions = Assumptions(stable_storage=stable_storage, down_at_once=1)
+    crash = {"at": "2s", "crash": crashed, "restart_after": "100ms"}
+    excuse = "2 nodes were down at once; raft tolerates 1" if len(crashed) == 2 else ""
+
+    assert judged(assuming(assumptions, crash), 9000) == (excuse, "")
 
 
-def test_more_nodes_down_than_the_protocol_tolerates() -> None:
-    """It says how many there were, and that excuses a cluster that does not come back."""
-    assert forgetful(1).violations == []
-    (found,) = forgetful(2).violations
-    assert found.property == "convergence"
-    assert found.broken_assumption == "2 nodes were down at once; viewstamped-replication tolerates 1"
+@pytest.mark.parametrize(("stable_storage", "is_excused"), [(True, False), (False, True)])
+def test_without_stable_storage_a_node_is_down_until_it_knows_a_leader(
+    stable_storage: bool, is_excused: bool
+) -> None:
+    """n1 has restarted when n2 crashes, but is isolated and has not heard of a leader."""
+    faults = (
+        {"at": "2s", "crash": "n1", "restart_after": "100ms"},
+        {"at": "2s", "isolate": "n1", "for": "3s"},
+        {"at": "3s", "crash": "n2", "restart_after": "100ms"},
+    )
+    excuse, _ = judged(assuming(Assumptions(stable_storage=stable_storage, down_at_once=1), *faults), 9000)
+
+    assert bool(excuse) is is_excused
 
 
 @pytest.mark.parametrize(("pause", "violated"), [("100ms", {"exclusive_leadership"}), ("300ms", set())])

@@ -266,7 +266,7 @@ def test_zookeeper_guarantees_no_leader_where_followers_connect_only_once() -> N
 
 def test_a_lock_guarantees_no_holder_where_its_servers_guarantee_no_leader() -> None:
     """Connections are idle at once, and lose the requests for votes."""
-    idle = {"name": "replicated-lock", "idle_timeout": "1us"}
+    idle = {"name": "etcd-election", "idle_timeout": "1us"}
 
     assert violations([{"at": "1s", "crash": "servers"}], idle) == []
 

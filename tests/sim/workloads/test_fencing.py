@@ -111,7 +111,6 @@ def test_a_leader_that_is_refused_resigns(term: int, accepted: bool, resigned: i
     ("protocol", "fenced", "claims"),
     [
         ("redlock", True, True),
-        ("dynamodb", True, True),
         ("redlock", False, False),
         ("lock-server", True, False),
     ],
