@@ -324,7 +324,10 @@ class CaseGenerator:
             long_delay = rng.choice(context.timeouts) * log_uniform(rng, 0.1, 2)
             by = us(4 * latency if recovers or rng.chance(0.4) else long_delay)
             network["duplicate"] = rng.choice(("0%", "5%", "30%"))
-            network["reorder"] = {"share": rng.choice(("2%", "20%", "50%")), "by": {"uniform": ["0s", by]}}
+            network["reorder"] = {
+                "probability": rng.choice(("2%", "20%", "50%")),
+                "by": {"uniform": ["0s", by]},
+            }
         return network
 
     def _clocks(self, rng: Stream, context: FaultContext, parameters: Any) -> Entry:
