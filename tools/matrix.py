@@ -38,7 +38,10 @@ NOT_FOR_A_RUN = {
     "scipy",
 }
 SEED = 1
-PATRONI = ROOT / "scenarios" / "patroni"
+FOLDERS = sorted(
+    {path.parent for root in ("scenarios", "tests/data/scenarios") for path in (ROOT / root).rglob("*.yaml")}
+)
+PATRONI = [str(folder) for folder in FOLDERS if folder.name == "patroni"]
 
 Digests = Mapping[str, str]
 """Of one environment: scenario -> digest."""
@@ -144,11 +147,7 @@ def build_wheel() -> Path:
 def digests(environment: Environment) -> dict[str, str]:
     """Return the digest of each scenario; what a scenario's verdict is does not matter here."""
     program = environment.folder / "bin" / "leadersim"
-    shipped = [path for path in (ROOT / "scenarios").iterdir() if any(path.glob("*.yaml"))]
-    folders = [
-        *(str(path) for path in shipped if path != PATRONI),
-        str(ROOT / "tests" / "data" / "scenarios"),
-    ]
+    folders = [str(folder) for folder in FOLDERS if folder.name != "patroni"]
     command = [str(program), "run", *folders, "--seed", str(SEED), "--json"]
     done = subprocess.run(command, cwd=environment.folder, stdout=subprocess.PIPE, text=True, check=False)
     runs = [json.loads(line) for line in done.stdout.splitlines()]
@@ -167,7 +166,7 @@ def patroni_passes(environment: Environment, extra: Sequence[str]) -> bool:
     target = environment.folder / "patroni"
     shutil.rmtree(target, ignore_errors=True)
     subprocess.run([environment.python, "-m", "pip", "install", "-q", "--target", target, *names], check=True)
-    command = [str(environment.folder / "bin" / "leadersim"), "run", str(PATRONI), "--seed", str(SEED), "-q"]
+    command = [str(environment.folder / "bin" / "leadersim"), "run", *PATRONI, "--seed", str(SEED), "-q"]
     variables = os.environ | {"PYTHONPATH": str(target)}
     return not subprocess.run(command, cwd=environment.folder, env=variables, check=False).returncode
 

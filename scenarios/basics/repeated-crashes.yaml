@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: repeated-crashes
-description: The current leader is killed every 5 s and restarts 2 s later.
+description: The current leader is killed every 5 s and restarts 2 s later. The short outages of the elections add up.
 duration: 30s
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
 network: {latency: {uniform: [1ms, 5ms]}}

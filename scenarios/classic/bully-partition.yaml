@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: bully-partition
-description: "Across a partition each side has its own coordinator, by design."
+description: In the Bully algorithm, each side of a partition has its own coordinator, by design.
 duration: 30s
 protocol: {name: bully, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: ring-crash
-description: The leader is killed. The ring skips it, and the largest remaining id is elected.
+description: The leader of a ring election is killed. The ring skips it, and the largest remaining id is elected.
 duration: 20s
 protocol: {name: ring, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}

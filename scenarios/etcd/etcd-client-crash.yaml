@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: etcd-client-crash
-description: The leading client is killed. The next in the queue takes over when the lease expires.
+description: The leader of an etcd election is killed. The next client in the queue takes over when the lease expires.
 duration: 25s
 protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [200us, 1ms]}}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: consul-leader-killed
-description: Consul's own leader is killed. The holder's three retries end before Consul has elected another one.
+description: Consul's own leader is killed. The lock's holder gives up, because its three retries end before Consul has elected another one.
 duration: 90s
 protocol: {name: consul-lock, nodes: 2}
 faults:

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: shedlock-long-job
-description: A job of 5 min is scheduled every minute, under a lock of 1 min that is never renewed.
+description: A job of 5 min is scheduled every minute, under a lock of 1 min that is never renewed. It runs on several nodes at once.
 duration: 30min
 protocol: {name: shedlock, lock_at_most_for: 1min, job_duration: 5min, interval: 1min}
 preconditions: [leader_changes >= 1]

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: sentinel-wait
-description: In the same partition, a client that sends WAIT after each write loses nothing, because the old master confirms nothing.
+description: A client is cut off together with the master. It sends WAIT after each write and loses nothing, because the old master confirms nothing.
 duration: 35s
 protocol: {name: redis-sentinel, down_after_milliseconds: 5s, wait_replicas: 1}
 workload: {name: database-primary, rate: 10/s, arrival: steady, clients: 1}

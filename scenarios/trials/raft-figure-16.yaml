@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: raft-figure-16
-description: The leader of five servers crashes within one heartbeat interval of a broadcast. Two of the four survivors lack a log entry.
+description: The experiment of Figure 16 in the Raft paper, which measures how long five servers take to replace a crashed leader. Two of the four survivors lack a log entry.
 duration: 60s
 # Raft Figure 16 and Dissertation §9.3: five servers, heartbeats at half the shortest timeout.
 protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 75ms}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: zk-client-crash
-description: The leading client is killed. The ensemble expires its session, and the next in the queue takes over.
+description: The leader of a ZooKeeper election is killed. The ensemble expires its session, and the next client in the queue takes over.
 duration: 30s
 protocol: {name: zookeeper-election, preset: zookeeper-3.8, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}

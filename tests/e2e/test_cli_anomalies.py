@@ -8,6 +8,7 @@ import re
 import pytest
 
 from tests.support.program import leadersim
+from tests.support.scenarios import scenario_file
 
 
 def test_run_prints_the_anomalies_and_the_exceeded_assumption() -> None:
@@ -64,7 +65,7 @@ def test_workloads_are_listed_with_what_they_measure() -> None:
 )
 def test_run_says_which_fence_it_is(scenario: str, fence: str) -> None:
     """A user asks for `fenced: true`; what that means depends on whether the protocol's tokens rise."""
-    done = leadersim("run", f"scenarios/leases/{scenario}.yaml", "-v")
+    done = leadersim("run", str(scenario_file(scenario)), "-v")
 
     assert done.returncode == 0
     assert f"fencing {fence}" in done.stdout
@@ -72,7 +73,7 @@ def test_run_says_which_fence_it_is(scenario: str, fence: str) -> None:
 
 def test_run_without_a_fence_speaks_of_none() -> None:
     """Nor where the leader's own log is its store."""
-    unfenced = leadersim("run", "scenarios/leases/redlock-paused-unfenced.yaml", "-v")
+    unfenced = leadersim("run", str(scenario_file("redlock-paused-unfenced")), "-v")
     log = leadersim("run", "scenarios/basics/leader-crash.yaml", "--set", "workload.fenced=true", "-v")
 
     assert (unfenced.returncode, log.returncode) == (0, 0)

@@ -27,6 +27,7 @@ from leadersim._cli import status
 from sim.engine import run_limits
 from tests.fuzz.damage import damaged
 from tests.support.paths import ROOT
+from tests.support.scenarios import all_scenarios
 
 FILES = int(os.environ.get("FILES", "2000"))
 SECONDS_MAX = 20
@@ -99,7 +100,7 @@ def _cases(folder: Path) -> list[tuple[int, Case]]:
             "-q",
         ]
     )
-    scenarios = [path.read_bytes() for path in sorted((ROOT / "scenarios").rglob("*.yaml"))]
+    scenarios = [path.read_bytes() for path in all_scenarios()]
     tables = [
         b"latency_ms\n1\n2\n",
         b"from,to,rtt_ms\neu,us,80\nus,eu,82\n",

@@ -22,9 +22,9 @@ from protocols.etcd.election import Election, Mutex, ask, wait_deletes
 from protocols.etcd.leases import NOT_FOUND, Answer, Lessor, Renewals
 from protocols.etcd.messages import Compact, Delete, Get, LeaseId, LeaseRevoke, Put
 from protocols.etcd.parameters import EtcdParameters
-from sim.scenario import find
 from tests.mutants.patching import mutant
 from tests.support.etcd import EtcdBench, Played, S, campaign, store
+from tests.support.scenarios import scenario_file
 
 
 def led_by_n1(**parameters: Any) -> EtcdBench:
@@ -46,7 +46,7 @@ def count(result: Result, metric: str) -> float:
 @pytest.mark.parametrize("kind", ["key-per-node", "blind-put"])
 def test_e01_and_e02_tutorials_elect_several(kind: str) -> None:
     """E01: a key per node; E02: a put without a condition. In the same scenario the recipe elects one."""
-    scenario = find([f"etcd-naive-{kind}-start"])[0]
+    scenario = scenario_file(f"etcd-naive-{kind}-start")
     found = [run(load(scenario, protocol=name)) for name in ("etcd-election", f"etcd-naive-{kind}")]
 
     assert [count(each, "detail.stale_leaders") for each in found] == [0, 1]
@@ -221,7 +221,7 @@ def test_e17_a_leader_stops_when_its_session_is_over(obey: bool, leaders: list[s
 @pytest.mark.parametrize(("fenced", "harm"), [("true", False), ("false", True)])
 def test_e18_writes_need_a_fence(fenced: str, harm: bool) -> None:
     """Jepsen: pauses of 5 s, TTL 2 s."""
-    found = run(load(find(["etcd-lock-unfenced"])[0], [f"workload.fenced={fenced}"]))
+    found = run(load(scenario_file("etcd-lock-unfenced"), [f"workload.fenced={fenced}"]))
 
     assert (count(found, "stale_writes") > 0) is harm
 
@@ -263,7 +263,7 @@ def begin_anew(lessor: Lessor, lease: LeaseId, extra_ns: int, begin: Any = Lesso
 @mutant(Lessor, _begin=begin_anew)
 def test_e09_while_leaders_change_a_lease_ends_only_by_its_checkpoints(mutated: bool) -> None:
     """The lock of a dead client stays held as long as leaders change every TTL / 2."""
-    scenario = load(find(["etcd-lease-outlives-leaders-checkpointed"])[0])
+    scenario = load(scenario_file("etcd-lease-outlives-leaders-checkpointed"))
 
     assert run(scenario, seed=1).verdict.status == ("fail" if mutated else "pass")
 

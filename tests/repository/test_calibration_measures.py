@@ -24,6 +24,7 @@ from sim.trace.records import (
     RunEnded,
     RunStarted,
 )
+from tests.support.scenarios import scenario_file
 from tools.calibration import measures
 
 NODES = ("n1", "n2", "n3")
@@ -104,7 +105,7 @@ def test_a_partition_for_good_ends_with_the_run() -> None:
 )
 def test_outage_is_that_of_the_partition(variant: str, down: bool) -> None:
     """Quorum loss for 20 s."""
-    share = measures.outage_share(run(f"partial/quorum-loss-{variant}"))
+    share = measures.outage_share(run(scenario_file(f"partial/quorum-loss-{variant}")))
 
     assert 0 < share <= 1
     assert (share > 0.95) == down
@@ -112,8 +113,8 @@ def test_outage_is_that_of_the_partition(variant: str, down: bool) -> None:
 
 def test_no_outage_is_none() -> None:
     """Neither the one at the start of the run nor one after the heal counts."""
-    assert measures.outage_share(run("partial/chain-pre-vote")) == 0.0
-    assert measures.outage_share(run("partial/chain-check-quorum")) == 0.0
+    assert measures.outage_share(run(scenario_file("partial/chain-pre-vote"))) == 0.0
+    assert measures.outage_share(run(scenario_file("partial/chain-check-quorum"))) == 0.0
 
 
 # After each fault ------------------------------------------------------------------------------------

@@ -17,6 +17,7 @@ import yaml
 import leadersim
 from sim.trace.records import Led
 from tests.support.paths import ROOT
+from tests.support.scenarios import scenario_file
 
 DOCS = ROOT / "docs"
 RUNS = 40
@@ -159,7 +160,7 @@ def test_same_crash(protocol: str) -> None:
 
 def test_overlapping_leaders_are_reported_without_writes() -> None:
     """Two put their names into etcd at the same time, and lead to the end of the run."""
-    found = leadersim.run("etcd-naive-blind-put-start", seed=1)
+    found = leadersim.run(scenario_file("etcd-naive-blind-put-start"), seed=1)
     _, second, *_ = sorted(record.at_ns for record in found.records if type(record) is Led)
 
     assert found.metrics["split_brain_time"] == pytest.approx((found.records[-1].at_ns - second) / 1e9)

@@ -14,6 +14,7 @@ import pytest
 import leadersim
 from analysis.confidence import quantile
 from analysis.result import Result
+from tests.support.scenarios import scenario_file
 
 SEEDS = range(4)
 
@@ -47,7 +48,7 @@ SCENARIOS: dict[str, Callable[[int], dict[str, Any]]] = {
 def results(name: str) -> list[Result]:
     """Return six runs of a scenario: one of these, or a shipped one."""
     made = SCENARIOS.get(name)
-    return [leadersim.run(name if made is None else made(seed), seed=seed) for seed in SEEDS]
+    return [leadersim.run(scenario_file(name) if made is None else made(seed), seed=seed) for seed in SEEDS]
 
 
 def lengths_s(name: str, kind: str) -> list[list[float]]:

@@ -7,13 +7,14 @@ import pytest
 from analysis.linearizability import check_run
 from leadersim import run
 from leadersim._loading import load
+from tests.support.scenarios import scenario_file
 
 SEEDS = (1, 2)
 
 
 def verdicts(reads: str) -> list[str]:
     """Return what the checker says of each seed."""
-    scenario = load(f"scenarios/reads/cut-off-leader-{reads}.yaml")
+    scenario = load(scenario_file(f"cut-off-leader-{reads}"))
     return [check_run(run(scenario, seed=seed, trace="summary")).verdict for seed in SEEDS]
 
 

@@ -14,11 +14,11 @@ LONG_LEADER_CRASH = TEST_SCENARIOS / "benchmarks" / "leader-crash-30s.yaml"
 
 def all_scenarios() -> list[Path]:
     """Return the shipped scenario files, followed by those in tests/data. Patroni may be absent."""
-    shipped = [path for path in library() if path.parent.name != "patroni" or patroni.is_installed()]
-    return [*shipped, *find([TEST_SCENARIOS])]
+    paths = [*library(), *find([TEST_SCENARIOS])]
+    return [path for path in paths if path.parent.name != "patroni" or patroni.is_installed()]
 
 
 def scenario_file(name: str) -> Path:
-    """Return the file of a test scenario such as `calibration/zk-kill`, or else of a shipped one."""
-    path = TEST_SCENARIOS / f"{name}.yaml"
-    return path if path.is_file() else find([name])[0]
+    """Return the file of a scenario, shipped or not, such as `zk-kill` or `calibration/zk-kill`."""
+    (path,) = (path for path in [*library(), *find([TEST_SCENARIOS])] if path.match(f"{name}.yaml"))
+    return path

@@ -22,6 +22,7 @@ from tests.support.cli_fakes import (
     toys,
     words,
 )
+from tests.support.scenarios import scenario_file
 
 Capture = pytest.CaptureFixture[str]
 
@@ -267,8 +268,9 @@ def test_exception_in_code_of_users_fails_their_runs(
 
 def test_scenario_that_a_protocol_cannot_run_is_skipped(capsys: pytest.CaptureFixture[str]) -> None:
     """Of several; with the reason. One alone is refused."""
-    assert status(["run", "api-hangs-60s", "leader-crash", "--protocol", "raft"]) == 0
+    hangs = str(scenario_file("api-hangs-60s"))
+    assert status(["run", hangs, "leader-crash", "--protocol", "raft"]) == 0
     told = capsys.readouterr().err
     assert "skipped" in told
     assert "api-hangs-60s.yaml with raft: found 's1'" in told
-    assert status(["run", "api-hangs-60s", "--protocol", "raft"]) == 2
+    assert status(["run", hangs, "--protocol", "raft"]) == 2

@@ -23,6 +23,7 @@ from sim.rng.streams import Seed
 from sim.schema.yaml_document import to_yaml
 from sim.trace.records import Crashed
 from tests.support.faults import scenario
+from tests.support.scenarios import all_scenarios
 from tools.corpus.alarms import PROTOCOLS
 
 SOURCE = '''\
@@ -251,13 +252,17 @@ def test_wrong_paths_are_refused_before_the_search(tmp_path: Path) -> None:
 def test_shipped_scenarios_of_the_protocol_are_seeds() -> None:
     seeds = list(Seeds("ring").shipped(Seed(1).stream("test")))
 
-    assert {"ring-crash", "ring-partition"} <= {trial.case["name"] for trial in seeds}
+    assert "ring-crash" in {trial.case["name"] for trial in seeds}
     assert {trial.case["protocol"]["name"] for trial in seeds} == {"ring"}
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("protocol", PROTOCOLS)
-def test_no_shipped_scenario_is_a_counterexample_of_a_correct_protocol(protocol: str) -> None:
+def test_no_scenario_is_a_counterexample_of_a_correct_protocol(
+    protocol: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The scenarios in tests/data are tried as seeds too."""
+    monkeypatch.setattr("leadersim._fuzzing.corpus.library", all_scenarios)
     alarms = {}
     for trial in Seeds(protocol).shipped(Seed(1).stream("test")):
         alarms[trial.case["name"]] = judge(trial.case, steps=trial.steps)

@@ -11,6 +11,7 @@ import pytest
 from leadersim import run
 from protocols.api import MS
 from sim.engine.clock import WALL_EPOCH_NS
+from tests.support.scenarios import scenario_file
 from tests.support.workload_bench import Bench
 
 FENCED = pytest.mark.parametrize("fenced", [False, True], ids=["unfenced", "fenced"])
@@ -275,7 +276,7 @@ def test_repeated_request_is_served_once() -> None:
 
 def test_replicated_log_that_loses_committed_entries_is_counted() -> None:
     """Disks that lie, and a power failure: what was committed is gone. Without that nothing is counted."""
-    lies = run("lying-fsync")
+    lies = run(scenario_file("lying-fsync"))
     honest = run("leader-crash-2s", overrides=["workload={name: database-primary}"])
 
     assert lies.metrics["lost_writes"] == lies.metrics["lost_writes"]

@@ -1,0 +1,17 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: chained-zab
+description: The link between the leader n3 and n1 fails; n2 reaches both. In Zab, n1 enters the LOOKING state, which only asks for votes and deposes no leader.
+duration: 30s
+protocol: {name: zookeeper-ensemble, nodes: 3, tick_time: 100ms, sync_limit: 5}
+network: {latency: {uniform: [1ms, 5ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 20/s}
+faults:
+  # At the start all histories are empty, so the highest server id wins: n3.
+  - {at: 10s, partition: [[n1], [n3]], for: 15s, description: n2 hears both}
+preconditions: [detail.elections >= 1]
+expect:
+  # n2 keeps following n3, which therefore keeps its quorum. The calibration (partial-connectivity) explains why.
+  leader_changes: 0
+  longest_outage: < 4s  # 8 times the leader timeout of 500 ms

@@ -1,0 +1,14 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: ring-no-repair
+description: As in Chang and Roberts' algorithm, the ring does not skip crashed nodes. After one crash, no leader is ever elected again.
+duration: 20s
+protocol: {name: ring, nodes: 5, fault_tolerant: false}
+network: {latency: {uniform: [1ms, 5ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+faults:
+  - {at: 10s, crash: leader}
+preconditions: [detail.elections >= 2]
+expect:
+  not_recovered: 1
+  availability: < 60%

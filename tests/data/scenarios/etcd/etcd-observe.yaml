@@ -1,0 +1,17 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: etcd-observe
+description: Contenders that call Observe learn of the next leader at once. Those that only call Campaign never do.
+duration: 30s
+protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, observe: true}
+network: {latency: {uniform: [200us, 1ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
+faults:
+  - {at: 12s, crash: leader}
+preconditions: [leader_changes >= 1]
+expect:
+  stale_leader_time: 0s
+  not_recovered: 0
+  # At most the TTL plus the lessor's 0.5 s scan. Observers see the deletion at the same time as the next leader,
+  # and then read the key.
+  detail.election.announced.longest: [">= 3s", "<= 5.6s"]

@@ -1,0 +1,17 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: distributed-lock-partition
+description: The lock holder is partitioned from the lock server. It leaves the critical section before a waiter enters.
+duration: 16s
+protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: distributed-lock, hold: [50ms, 150ms], resign: false}
+faults:
+  - {at: 8s, cut: {from: leader, to: s1}, for: 6s}
+  - {at: 8s, cut: {from: s1, to: leader}, for: 6s}
+preconditions: [leader_changes >= 1]
+expect:
+  detail.violations.assumptions_broken: 0
+  # A holder whose lease expires leaves the critical section without writing.
+  detail.anomalies.two_in_critical_section: 0
+  detail.anomalies.hand_over.max: < 400ms

@@ -1,0 +1,15 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: hand-over-polled
+description: Five contenders take turns in a critical section. Waiters poll to learn that the lock was released.
+duration: 30s
+protocol: {name: lock-server, nodes: 5, ttl: 5s, poll_interval: 500ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: distributed-lock, hold: [0s, 400ms]}
+preconditions: [leader_changes >= 20]
+expect:
+  detail.anomalies.two_in_critical_section: 0
+  detail.anomalies.missed_notifications: 0
+  # Four waiters poll every 500 ms, at different offsets.
+  detail.anomalies.hand_over.mean: [40ms, 200ms]
+  detail.anomalies.hand_over.max: < 600ms

@@ -1,0 +1,13 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: jepsen-set-guarded
+description: Jepsen's set test under a lock, with each write guarded by the lock's version. No update is lost.
+duration: 60s
+protocol: {name: lock-server, nodes: 5, ttl: 2s, poll_interval: 100ms, waiters: notify}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: distributed-lock, hold: [0s, 2s], fenced: true}
+faults:
+  - {every: 10s, until: 50s, pause: leader, for: 5s}
+preconditions: [leader_changes >= 10, stale_leader_time > 0s]
+expect:
+  detail.violations.stale_write: 0

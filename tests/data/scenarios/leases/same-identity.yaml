@@ -1,0 +1,15 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: same-identity
+description: Two pods share an identity and call IsLeader(), which only compares identities. Both act as leader.
+duration: 60s
+protocol:
+  {name: kubernetes, preset: controller-runtime, nodes: 2, identities: "web,web", is_leader: identity, unsafe: true}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: job-scheduler, interval: 1s}
+preconditions: [detail.leaderships >= 2]
+expect:
+  detail.violations.assumptions_broken: ">= 1"
+  # There is only one lease, so both pods lead in the same term and fencing cannot distinguish them.
+  same_term: ">= 1"
+  detail.anomalies.jobs_run_twice: ">= 1"

@@ -1,0 +1,16 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: server-crash-durable
+description: The lock server crashes and recovers its lock table from disk. The holder keeps its lock.
+duration: 20s
+protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+workload: {name: external-store, rate: 20/s}
+faults:
+  - {at: 8s, crash: s1, restart_after: 500ms}
+  - {at: 14s, crash: s1, restart_after: 500ms}
+preconditions: [detail.writes.accepted >= 100]
+expect:
+  detail.violations.assumptions_broken: 0
+  # The holder retries a renewal for as long as its lease is valid.
+  leader_changes: 0

@@ -1,0 +1,20 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: client-with-old-leader-check-quorum
+description: The leader and all clients are partitioned from the other servers. CheckQuorum makes it step down, so leaders overlap only briefly.
+duration: 18s
+# etcd's CheckQuorum combines two settings: a leader without a quorum steps down, and followers with a live leader
+# ignore vote requests.
+protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, check_quorum: true, voter_stickiness: true}
+network: {latency: {uniform: [1ms, 5ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 50/s}
+faults:
+  - {at: 0s, campaign: n1}
+  - {at: 3s, partition: [[n1, clients], [n2, n3, n4, n5]], for: 10s}
+preconditions: [leader_changes >= 1]
+expect:
+  # The old leader steps down within two timeouts of 150 ms.
+  stale_leader_time: < 300ms
+  failed_writes: ">= 40%"
+liveness: {heal_at: 14s, within: 4s}

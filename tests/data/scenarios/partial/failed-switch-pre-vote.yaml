@@ -1,0 +1,19 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: failed-switch-pre-vote
+description: A switch stops forwarding between the leader and one of two followers. With pre-vote the leader stays.
+duration: 75s
+# etcd's defaults of 2020: 100 ms ticks, an election timeout of ten ticks, and pre-vote off by default.
+protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1, pre_vote: true}
+network: {latency: {uniform: [1ms, 5ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 10/s}
+faults:
+  - {at: 0s, campaign: n3}
+  - {at: 5s, partition: [[n1], [n3]], for: 60s}
+preconditions: [detail.elections >= 1]
+expect:
+  # Servers that receive heartbeats reject pre-votes, and the rest are not a majority.
+  detail.elections: 1
+  detail.highest_term: 1
+liveness: {heal_at: 66s, within: 8s}

@@ -1,0 +1,18 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: failed-switch
+description: A switch stops forwarding between the leader and one of two followers (Cloudflare, 2020); the leader is deposed.
+duration: 75s
+# etcd's defaults of 2020: 100 ms ticks, an election timeout of ten ticks, and pre-vote off by default.
+protocol: {name: raft, nodes: 3, tick: 100ms, election_ticks: 10, heartbeat_ticks: 1}
+network: {latency: {uniform: [1ms, 5ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 10/s}
+faults:
+  - {at: 0s, campaign: n3}
+  - {at: 5s, partition: [[n1], [n3]], for: 60s}
+preconditions: [detail.elections >= 2]
+expect:
+  # Each outage is short, because the third server votes for whichever side campaigns.
+  longest_outage: < 8s
+liveness: {heal_at: 66s, within: 8s}

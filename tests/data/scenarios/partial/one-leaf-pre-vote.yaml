@@ -1,0 +1,21 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: one-leaf-pre-vote
+description: One of five servers is down, and the leader reaches only one follower. That follower rejects pre-votes, so no leader is elected until the partition heals.
+duration: 27s
+protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms, pre_vote: true}
+network: {latency: {uniform: [1ms, 5ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 20/s}
+faults:
+  - {at: 0s, campaign: n4}
+  - {at: 1s, power_off: n5}
+  # n1, n2 and n3 are fully connected. Only n2 also reaches the leader.
+  - {at: 2s, partition: [[n4], [n1, n3]], for: 20s}
+preconditions: [outages >= 1]
+expect:
+  # Howard and Abraham, 2020, second example. The outage lasts for at least 95 % of the 20 s partition.
+  longest_outage: ">= 19s"
+  leader_changes: 0
+  detail.elections: 1
+liveness: {heal_at: 23s, within: 4s}

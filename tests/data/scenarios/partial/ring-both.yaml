@@ -1,0 +1,19 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: ring-both
+description: Every server reaches a majority, but no two reach the same one. With pre-vote and CheckQuorum the leader stays.
+duration: 18s
+# etcd's CheckQuorum combines two settings: a leader without a quorum steps down, and followers with a live leader
+# ignore vote requests.
+protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms, pre_vote: true, check_quorum: true, voter_stickiness: true}
+network: {latency: {uniform: [1ms, 5ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 50/s}
+faults:
+  - {at: 3s, ring: true, for: 10s}
+preconditions: [detail.elections >= 1]
+expect:
+  # The leader keeps its two neighbours. The other two servers get pre-votes only from each other.
+  detail.elections: 1
+  leader_changes: 0
+liveness: {heal_at: 14s, within: 4s}

@@ -1,0 +1,22 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: two-leaves-plain
+description: Two servers each reach a different member of a clique of three, and one of them cannot reach the leader. In plain Raft one of the two always campaigns, so no leader is stable.
+duration: 27s
+protocol: {name: raft, nodes: 5, election_timeout: [500ms, 1s], heartbeat_interval: 100ms}
+network: {latency: {uniform: [1ms, 5ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+workload: {name: database-primary, rate: 20/s}
+faults:
+  - {at: 0s, campaign: n3}
+  # n1, n2 and n3 are fully connected. n4 reaches only n2, and n5 only n3.
+  - {at: 2s, partition: [[n4], [n1, n3, n5]], for: 20s}
+  - {at: 2s, cut: {from: n5, to: [n1, n2]}, for: 20s}
+  - {at: 2s, cut: {from: [n1, n2], to: n5}, for: 20s}
+preconditions: [detail.elections >= 2]
+expect:
+  # Howard and Abraham, 2020, first example. Whichever member of the clique leads, n4 or n5 receives no heartbeats
+  # and campaigns within 1 s, and its neighbour passes the term on.
+  detail.highest_term: ">= 15"
+  detail.gaps.no_majority: 0s
+liveness: {heal_at: 23s, within: 4s}

@@ -1,0 +1,16 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: zk-connection-loss-after-create
+description: A server crashes after creating a candidate's znode but before replying. The candidate must find that znode again.
+duration: 60s
+protocol: {name: zookeeper-election, preset: zookeeper-3.8, nodes: 5, session_timeout: 4s}
+network: {latency: {uniform: [200us, 1ms]}}
+faults:
+  # The ensemble's leader is the first to apply a transaction.
+  - {when: {event: znode_created, nth: 2}, crash: that node, restart_after: 5s}
+  - {at: 30s, crash: leader, restart_after: 15s}
+preconditions: [leader_changes >= 1]
+expect:
+  stale_leader_time: 0s
+  # A second znode of the same candidate would block the queue for as long as that candidate lives.
+  election_time: "< 10s"

@@ -1,0 +1,17 @@
+# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+schema: 2
+name: zk-rolling-restart
+description: The servers are restarted one at a time. Sessions move between servers, and the leading client stays the same.
+duration: 60s
+protocol: {name: zookeeper-election, preset: zookeeper-3.8, session_timeout: 10s}
+network: {latency: {uniform: [200us, 1ms]}}
+disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
+faults:
+  - {at: 15s, crash: s1, restart_after: 2s}
+  - {at: 27s, crash: s2, restart_after: 2s}
+  - {at: 39s, crash: s3, restart_after: 2s}
+# The leader is occasionally Disconnected, and continues in the same term when it reconnects.
+preconditions: [detail.leaderships >= 2]
+expect:
+  stale_leader_time: 0s
+  leader_changes: 0
