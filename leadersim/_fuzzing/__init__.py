@@ -9,7 +9,7 @@
 3. Shrinking. `shrink` reduces the first counterexample; `fuzzer.minimize` supplies its predicate.
 
 `oracle` and `shrink` are in `leadersim._cases`, because `leadersim._diagnosis`, which explains why a
-counterexample fails, needs them too. docs/corpus.md measures which bugs the fuzzer finds.
+counterexample fails, needs them too. tests/mutants/corpus.md measures which bugs the fuzzer finds.
 """
 
 from leadersim._fuzzing.fuzzer import fuzz

@@ -7,13 +7,14 @@ import pytest
 from analysis.linearizability import Conflict, Linearizable, check
 from leadersim import run
 from leadersim._loading import load
+from tests.support.scenarios import scenario_file
 
 SEEDS = (1, 2)
 
 
 def verdicts(reads: str) -> list[type]:
     """Return what the checker says of each seed."""
-    scenario = load(f"scenarios/reads/cut-off-leader-{reads}.yaml")
+    scenario = load(scenario_file(f"cut-off-leader-{reads}"))
     return [type(check(run(scenario, seed=seed, trace="summary").details)) for seed in SEEDS]
 
 
