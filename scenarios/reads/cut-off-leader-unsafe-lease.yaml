@@ -6,7 +6,8 @@ duration: 12s
 protocol:
   name: raft
   nodes: 3
-  tick: 100ms
+  election_timeout: [1s, 2s]
+  heartbeat_interval: 100ms
   pre_vote: true
   check_quorum: true
   voter_stickiness: true
@@ -17,7 +18,6 @@ faults:
   - {at: 5s, partition: [[leader, c1], [others, c2]], for: 4s}
 preconditions: [leader_changes >= 1]
 expect:
-  # The leader is replaced one election timeout (10 ticks) after the partition at the earliest, and steps down after
-  # two at the latest. It may therefore serve stale reads for 11 ticks (2 x 10 - 9, since a follower's first tick
-  # may come at once).
+  # The leader is replaced one election timeout after its last heartbeat at the earliest, which is 0.9 s after the
+  # partition, and steps down after two timeouts at the latest. It may therefore serve stale reads for 1.1 s.
   stale_leader_time: < 1.15s

@@ -182,7 +182,7 @@ partial-connectivity:
     # The first two cuts of a constrained election begin 300 ms before the others, and end with them.
     classic/constrained-zab:
       {set: {duration: 71s, faults.0.for: 60300ms, faults.1.for: 60300ms, faults.2.for: 60s}, expect: *is-down}
-    classic/chained-zab:
+    partial/chained-zab:
       set: *first
       claims: *is-down
       reason: >-

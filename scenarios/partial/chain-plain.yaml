@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
+# yaml-language-server: $schema=../scenario.schema.json
 schema: 2
 name: chain-plain
 description: In a cluster of three, the link between the leader and one follower fails. In plain Raft the follower deposes the leader, possibly several times.
