@@ -273,6 +273,8 @@ class ClientService(Service):
             self.tracker.close(txn.session)
             if client is not None:
                 self._dismiss(client)
+        elif client is not None and outcome.error == "session_moved":
+            self._dismiss(client)  # otherwise all its writes would fail, until it reconnects (ZOOKEEPER-710)
         elif client is not None:
             self._done(client, txn.xid, outcome.error, outcome.value)
 

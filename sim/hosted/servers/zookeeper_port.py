@@ -37,7 +37,7 @@ PING, AUTHENTICATION, SET_WATCHES = 11, 100, 101
 CLOSE_SESSION = -11
 ERRORS = {
     "": 0, "no_node": -101, "bad_version": -103, "no_children_for_ephemerals": -108, "node_exists": -110,
-    "not_empty": -111, "session_expired": -112, "session_moved": -118,
+    "not_empty": -111, "session_expired": -112,
 }  # fmt: skip
 EVENTS = {"created": 1, "deleted": 2, "changed": 3, "children": 4}
 EPHEMERAL, SEQUENTIAL = 1, 2

@@ -11,7 +11,7 @@ from protocols.api import MS
 from protocols.testing import Bench
 from protocols.zookeeper import SPEC
 from protocols.zookeeper.client import CONNECTED, DISCONNECTED, ZooKeeperClient
-from protocols.zookeeper.messages import Forward, WatchedEvent
+from protocols.zookeeper.messages import Forward, Revalidate, WatchedEvent
 from protocols.zookeeper.parameters import ZooKeeperParameters
 from protocols.zookeeper.recipes import Contender
 from protocols.zookeeper.server import Leader, QuorumPeer
@@ -174,6 +174,23 @@ def test_a_session_moves_with_its_client() -> None:
     service.on_request(stranger, Forward(session, 1, ("delete", "/x", -1)), lambda answer: None)
 
     assert log.entry(log.last_index).command.operation == ("error", "session_moved")
+
+
+def test_a_server_disconnects_a_client_whose_session_has_moved() -> None:
+    """ZOOKEEPER-710: a late revalidation names the former server. Only reconnecting corrects that."""
+    bench = Service()
+    bench.move("s1")
+    session = bench.client.session
+    bench.service("s3").on_request(2, Revalidate(session, 5 * TICK), lambda answer: None)
+
+    bench.call("create", "/x", None, False, False)
+    bench.settle()
+    assert bench.client.state != CONNECTED
+
+    bench.reconnect()
+    answers = bench.call("create", "/x", None, False, False)
+    bench.settle()
+    assert (bench.client.session, [error for error, _ in answers]) == (session, [""])
 
 
 def test_an_event_comes_before_the_news() -> None:
