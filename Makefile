@@ -11,10 +11,11 @@ PYTHON ?= python3
 WORKERS ?= auto
 
 BIN := .venv/bin
-PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check
+# Most of the installed modules are never imported, so compiling them would waste time.
+PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile
 PYTEST := $(BIN)/python -m pytest
 
-.PHONY: help setup demo test lint verify fix browser notebook bench soak corpus alarms calibrate conformance gallery servers matrix wheel page docs site clean
+.PHONY: help setup demo test slow lint verify fix browser notebook bench soak corpus alarms calibrate conformance gallery servers matrix wheel page docs site clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -25,8 +26,11 @@ demo: .venv/.installed-user ## run a leader crash, print what happened, leave th
 	$(BIN)/leadersim run scenarios/basics/leader-crash.yaml --trace summary --out out
 	@echo "Now break it yourself, in the browser: $(BIN)/leadersim play"
 
-test: .venv/.installed-dev ## run all tests, except those of pages and the soak
-	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal
+test: .venv/.installed-dev ## run the tests that take less than a second each (a few minutes)
+	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal -m "not slow and not soak and not browser"
+
+slow: .venv/.installed-dev ## run the tests that take longer, except those of pages and the soak (a quarter of an hour)
+	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal -m "slow and not soak and not browser"
 
 lint: .venv/.installed-dev ## check format, lint, types and imports; changes nothing
 	$(BIN)/ruff format --check .
@@ -115,10 +119,9 @@ SOURCES := $(if $(PACKAGES),$(shell find $(PACKAGES) -name __pycache__ -prune -o
 	  echo "Installing leadersim into .venv; the first time takes a minute."; $(PIP) .; fi
 	@touch $@
 
-# Most of the installed modules are never imported, so compiling them would waste time.
 .venv/.installed-dev: .venv/.created pyproject.toml
 	@echo "Installing leadersim and its development tools into .venv; the first time takes minutes."
-	@$(PIP) --no-compile --editable '.[dev]'
+	@$(PIP) --editable '.[dev]'
 	@touch $@
 
 .venv/.created:
