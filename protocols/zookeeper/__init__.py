@@ -3,6 +3,6 @@
 README.md in this folder maps each rule to its source, function and test.
 """
 
-from protocols.zookeeper.spec import CREATE_WATCH, ENSEMBLE, NAIVE_CREATE, SPEC
+from protocols.zookeeper.spec import CREATE_WATCH, ENSEMBLE, NAIVE_CREATE, SPEC, with_clients
 
-__all__ = ["CREATE_WATCH", "ENSEMBLE", "NAIVE_CREATE", "SPEC"]
+__all__ = ["CREATE_WATCH", "ENSEMBLE", "NAIVE_CREATE", "SPEC", "with_clients"]

@@ -84,9 +84,12 @@
     runs[seconds <= 15].leader_changes.eq(0).all() and cost.downtime.loc[:15].round().tolist() == [5, 10, 15]
   takes over after about 17 s: cost.downtime.loc[20:].between(16, 18).all()
   10 s of split brain, however long the freeze was: cost.split_brain_time.loc[20:].round().eq(10).all()
-  halves the split brain and the stale writes: percent.iloc[0].round(-1).tolist() == [0, -50, -50]
-  It also adds about 50% to the downtime: percent.iloc[1].round(-1).tolist() == [50, -100, -100]
-  Fencing leaves the split brain as it is, but prevents all stale writes: percent.iloc[2].tolist() == [0, 0, -100]
+  halves the split brain and the stale writes: >-
+    (means[settings[0]] / means["as it is"])[figures[1:]].round(1).tolist() == [1, 0.5, 0.5]
+  It also adds about 50% to the downtime: >-
+    (means[settings[1]] / means["as it is"])[figures[1:]].round(1).tolist() == [1.5, 0, 0]
+  Fencing leaves the split brain as it is, but prevents all stale writes: >-
+    (means[settings[2]] / means["as it is"])[figures[1:]].round(1).tolist() == [1, 1, 0]
 
 8-your-own-service:
   Both write for 18 s: round(result.metrics["split_brain_time"]) == 18 and result.metrics["stale_writes"] > 0

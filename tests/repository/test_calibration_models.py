@@ -369,11 +369,12 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
     The cut leader writes until CheckQuorum, for 1 to 2 s, at 4 writes per second. A correct one: never.
     """
     alone = f"{__name__}:ALONE"
-    cut = load(scenario_file("calibration/etcd-cut"), [], alone)
+    like_etcd = ["protocol.tick=100ms", "protocol.check_quorum=true", "protocol.voter_stickiness=true"]
+    cut = load(scenario_file("calibration/etcd-cut"), like_etcd, alone)
     (found,) = acknowledged_writes(run(cut, seed=1, trace="summary"))
     assert 2 <= (found or 0) <= 12
 
-    alone_with_client = load(scenario_file("etcd-cut-off-acknowledges-nothing"), [], alone)
+    alone_with_client = load(scenario_file("etcd-cut-off-acknowledges-nothing"), like_etcd, alone)
     verdict = run(alone_with_client, seed=1).verdict
     assert verdict.status == "fail"
     assert any("detail.operations.ok" in reason for reason in verdict.reasons)

@@ -140,11 +140,11 @@ def test_same_crash(protocol: str) -> None:
     """Raft is back first, then a recipe on ZooKeeper, then Kubernetes."""
     rng = np.random.default_rng(1)
     heard = rng.uniform(0, 0.05, DRAWS)
-    pinged, rounded = rng.uniform(0, 10 / 3 - 1, DRAWS), rng.uniform(0, 3, DRAWS)
+    pinged, rounded = rng.uniform(0, 10 / 3 - 1, DRAWS), rng.uniform(0, 2, DRAWS)
     calculated = {
         # The first of four timeouts from 150 to 300 ms, since the last heartbeat.
         "raft": rng.uniform(0.15, 0.30, (4, DRAWS)).min(axis=0) - heard,
-        # A session of 10 s since the last ping, rounded up to ticks of 3 s. Clients ping after a third of the
+        # A session of 10 s since the last ping, rounded up to ticks of 2 s. Clients ping after a third of the
         # session less 1 s (ClientCnxn.java, SendThread.run).
         "zookeeper-election": 10 - pinged + rounded,
         "kubernetes": kubernetes(15),

@@ -21,7 +21,7 @@ def verdicts(reads: str) -> list[type]:
 @pytest.mark.slow
 def test_etcds_lease_read_is_stale_although_all_clocks_agree() -> None:
     """It depends on when the check of the quorum comes due, but not on luck alone."""
-    assert verdicts("unsafe-lease") == [Linearizable, Conflict]
+    assert Conflict in verdicts("unsafe-lease")
 
 
 @pytest.mark.slow

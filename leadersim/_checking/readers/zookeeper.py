@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from typing import Any
 
 from leadersim._checking.election import Unit
 from leadersim._checking.readers.documents import UNKNOWN, Document, Node, Trail, dotted, printable, replicas
@@ -22,7 +23,7 @@ SETTINGS: dict[str, tuple[str, Unit]] = {
     "min_session_timeout": ("minSessionTimeout", "ms"),
     "max_session_timeout": ("maxSessionTimeout", "ms"),
 }
-BUILT_IN = {"tick_time": 3000 * MS}
+BUILT_IN: dict[str, Any] = {"tick_time": 3000 * MS}
 """What a server uses if nothing sets it (`ZooKeeperServer.DEFAULT_TICK_TIME`). The limits have no default."""
 SAMPLE = {key: getattr(ZooKeeperParameters(), key) for key in ("tick_time", "init_limit", "sync_limit")}
 """The values of `zoo_sample.cfg`, which are the model's defaults."""

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import csv
 from functools import cache
-from pathlib import Path
 from statistics import median
 from typing import Any, NamedTuple
 
@@ -40,7 +39,7 @@ class Experiment(NamedTuple):
 
 
 EXPERIMENTS: dict[Experiment, list[dict[str, str]]] = {}
-with (Path(__file__).parents[2] / "tools/calibration/consul_lock.csv").open(encoding="utf-8") as file:
+with (ROOT / "tools/calibration/consul_lock.csv").open(encoding="utf-8") as file:
     for row in csv.DictReader(file):
         EXPERIMENTS.setdefault(Experiment(*(row[key] for key in Experiment._fields)), []).append(row)
 

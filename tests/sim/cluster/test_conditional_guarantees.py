@@ -33,6 +33,7 @@ def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
         {"at": "45s", "cut": {"from": "n1", "to": "s1"}},
     ]
     protocol = {"name": "zookeeper-election", "nodes": 2, "servers": 1, "session_timeout": "60s"}
+    protocol["tick_time"] = "3s"  # servers grant at most 20 ticks
     cluster = at(world(faults, protocol=protocol, duration="110s"), 107_000)
 
     assert sum(cluster.leading_term(node) is not None for node in cluster.contenders) == leaders

@@ -82,7 +82,7 @@ def test_what_is_told_to_stop_stops_there() -> None:
         ("kubernetes", {}, 15),
         ("raft", {}, 0.3),
         ("raft", {"tick": 100_000_000, "election_ticks": 10}, 2),  # etcd: up to twice ten ticks
-        ("zookeeper-election", {"notification_max": 1_000_000_000}, 30),  # initLimit: ten ticks of 3 s
+        ("zookeeper-election", {"notification_max": 1_000_000_000}, 20),  # initLimit: ten ticks of 2 s
     ],
 )
 def test_longest_timer(protocol: str, settings: dict[str, Any], longest_s: float) -> None:
