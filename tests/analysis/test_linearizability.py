@@ -178,6 +178,7 @@ def histories(draw: st.DrawFn) -> list[Operation]:
     return draw(st.permutations(history))
 
 
+@pytest.mark.slow
 @settings(max_examples=1000)
 @given(histories())
 def test_the_check_agrees_with_a_search_of_all_orders(history: list[Operation]) -> None:

@@ -82,6 +82,7 @@ def test_version_names_what_decides_a_run() -> None:
     assert f"Python {python}" in leadersim("--version").stdout
 
 
+@pytest.mark.slow
 def test_run_prints_answer_verdict_and_with_v_the_rest(toy: Path) -> None:
     """One run of a real engine, piped: no colour, no message on stderr, 80 columns."""
     done, more = started("run", toy), started("run", toy, "-v")
@@ -162,6 +163,7 @@ def test_missing_file_empty_directory_and_unknown_protocol(toy: Path, tmp_path: 
         assert message in done.stderr
 
 
+@pytest.mark.slow
 def test_reader_that_stops_ends_the_program_silently() -> None:
     """`leadersim run ... | head -1` prints its line, and neither traceback nor message."""
     script = f"'{sys.executable}' -m leadersim run basics | head -1"
@@ -185,6 +187,7 @@ def test_closed_pipe_keeps_the_verdict(toy: Path) -> None:
     assert (done.returncode, done.stderr) == (1, "")
 
 
+@pytest.mark.slow
 def test_interrupt_ends_with_what_is_done() -> None:
     """Ctrl-C in a folder of scenarios: whole lines, one message, 130."""
     process = subprocess.Popen(

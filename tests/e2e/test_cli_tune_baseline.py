@@ -43,6 +43,7 @@ def tune(folder: Path, *more: str) -> CompletedProcess[str]:
     return leadersim(folder, "tune", "toy.yaml", "--vary", TIMEOUTS, "--set", unforced, *more)
 
 
+@pytest.mark.slow
 def test_tune_finds_the_fastest_timeout_that_passes(folder: Path) -> None:
     """25 ms are too short for messages of up to 20 ms after heartbeats of 20 ms; 5 ms are not allowed."""
     done = tune(folder)
@@ -56,6 +57,7 @@ def test_tune_finds_the_fastest_timeout_that_passes(folder: Path) -> None:
     assert "No failure in 100 runs still allows a failure rate of 3 %" in done.stdout
 
 
+@pytest.mark.slow
 def test_tune_does_not_say_that_a_setting_failed_if_it_only_was_not_tested(folder: Path) -> None:
     """With the longer timeout, the first election takes over a third of the run."""
     timeouts = "protocol.election_timeout=[100ms,200ms],[1500ms,2s]"
@@ -66,6 +68,7 @@ def test_tune_does_not_say_that_a_setting_failed_if_it_only_was_not_tested(folde
     assert lines[1] == "Late first leader: election_timeout=[1500ms,2s]."
 
 
+@pytest.mark.slow
 def test_tune_does_not_advise_after_few_runs(folder: Path) -> None:
     """It says how many it needs; exit code 3. Where nothing passes, it is 1."""
     few, hopeless = tune(folder, "--seeds", "20", "--json"), tune(folder, "--set", "expect.leader_changes=9")
@@ -105,6 +108,7 @@ def test_bad_input_is_one_line(arguments: str, message: str, folder: Path) -> No
     assert [path.name for path in folder.iterdir()] == ["toy.yaml"]
 
 
+@pytest.mark.slow
 def test_baseline_passes_the_same_runs_and_fails_slower_ones(folder: Path) -> None:
     """Timeouts twice as long are worse by far."""
     saved = leadersim(folder, "run", "toy.yaml", "--save-baseline", "b.json", "--seeds", "120")

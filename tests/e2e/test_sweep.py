@@ -124,6 +124,7 @@ def wait_until(holds: Any, what: str, process: subprocess.Popen[Any], patience_s
         time.sleep(0.01)
 
 
+@pytest.mark.slow
 def test_rows_are_the_same_for_any_number_of_jobs(toy: Path, tmp_path: Path) -> None:
     """Same scenario, seed and version, same digest; and rows come in seed order."""
     arguments = (toy, "--seeds", "5..104", "--vary", "network.loss=0%,2%")
@@ -186,6 +187,7 @@ def test_killed_client_is_resumed(toy: Path, tmp_path: Path) -> None:
     assert [pid for pid in left if Path(f"/proc/{pid}").exists()] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_interruption_keeps_what_is_finished(toy: Path, tmp_path: Path, number: int) -> None:
     """Ctrl-C: exit code 130, finished parts stay, and a summary of them is printed."""

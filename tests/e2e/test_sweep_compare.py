@@ -36,6 +36,7 @@ def compare(path: str, *arguments: str) -> subprocess.CompletedProcess[str]:
     )  # fmt: skip
 
 
+@pytest.mark.slow
 def test_compare_pairs_the_runs_of_two_protocols(toy: Path, tmp_path: Path) -> None:
     """A protocol against itself under another name: the same seeds make the same runs, no difference."""
     (tmp_path / "other.py").write_text(OTHER)

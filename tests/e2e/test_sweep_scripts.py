@@ -49,6 +49,7 @@ def run(tmp_path: Path, end: str) -> subprocess.CompletedProcess[str]:
     )
 
 
+@pytest.mark.slow
 def test_a_script_need_not_be_guarded(tmp_path: Path) -> None:
     """A sweep at its top level does not begin anew in each worker, as multiprocessing would have it."""
     done = run(tmp_path, UNGUARDED)

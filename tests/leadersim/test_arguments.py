@@ -40,6 +40,7 @@ CARELESS: list[Any] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", VALID)
 def test_no_argument_raises_a_foreign_error(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

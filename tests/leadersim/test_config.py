@@ -96,6 +96,7 @@ def test_objects_yaml_pickles_and_the_replay_command_give_the_same_run(tmp_path:
     ]
 
 
+@pytest.mark.slow
 def test_every_scenario_of_the_repository_can_be_built_from_objects_and_written_back() -> None:
     """This covers every protocol, workload, block and fault that a scenario uses."""
     classes = {name.lower(): getattr(config, name) for name in config.__all__} | {"stopwhen": Trigger}

@@ -15,6 +15,7 @@ from protocols.api import SECOND
 RUN = ("run", "leader-crash", "--seeds", "8", "--set", "workload.rate=10/s")
 
 
+@pytest.mark.slow
 def test_everybody_says_the_same_of_the_same_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Two faults, eight runs: median and maximum of each, and the mean time without a leader."""
     runs, baseline = tmp_path / "runs", tmp_path / "baseline.json"

@@ -26,6 +26,7 @@ def scenario(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     return str(tmp_path / "update.yaml")
 
 
+@pytest.mark.slow
 def test_the_page_does_what_it_says(scenario: str) -> None:
     """Every server restarts in its turn, clients count on, and a second run is the same."""
     result = run(scenario, trace="summary")
@@ -44,6 +45,7 @@ def test_the_page_does_what_it_says(scenario: str) -> None:
     assert run(scenario).digest == result.digest
 
 
+@pytest.mark.slow
 def test_a_fault_that_ends_before_its_process_cleans_up(scenario: str) -> None:
     """When its time is over, and also at the end of the run: never later, when Python collects it."""
     shorter = run(scenario, overrides=["faults.0.for=500ms", "preconditions=[]"])
@@ -55,6 +57,7 @@ def test_a_fault_that_ends_before_its_process_cleans_up(scenario: str) -> None:
     assert [type(record) for record in shortened.records[-2:]] == [Started, RunEnded]
 
 
+@pytest.mark.slow
 def test_a_fault_may_be_over_at_once(scenario: str) -> None:
     """Its start event says so, and it has no end event."""
     Path(scenario).with_name("quick_faults.py").write_text(

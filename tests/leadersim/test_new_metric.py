@@ -35,6 +35,7 @@ assert leadersim.runs(leadersim.run("own.yaml"))["detail.run_duration"].tolist()
 '''
 
 
+@pytest.mark.slow
 def test_one_function_is_listed_checked_and_tabulated(tmp_path: Path) -> None:
     """The metric is in `show metrics`, `run --verbose`, `expect:`, sweeps and tables."""
     (tmp_path / "own.yaml").write_text(SCENARIO % "detail.run_duration", encoding="utf-8")

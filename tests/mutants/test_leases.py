@@ -33,6 +33,7 @@ def test_check_then_act_needs_a_fence(fenced: bool, anomaly: bool) -> None:
     assert anomaly == ("stale_write" in found.violated)
 
 
+@pytest.mark.slow
 def test_a_fence_by_tokens_without_an_order_is_none(monkeypatch: pytest.MonkeyPatch) -> None:
     """L07: a store that compares random values as numbers refuses the rightful leader."""
     work = {"name": "external-store", "rate": "2/s", "work": "450ms", "fenced": True}

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -165,6 +166,7 @@ def intervals(records: list[Record], holds: Callable[[Truth], bool]) -> list[tup
     return found
 
 
+@pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(records=runs())
 def test_timeline_is_the_predicate_asked_at_every_moment(records: list[Record]) -> None:
@@ -177,6 +179,7 @@ def test_timeline_is_the_predicate_asked_at_every_moment(records: list[Record]) 
     assert list(line.split_brain) == intervals(records, Truth.split_brain)
 
 
+@pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(records=runs())
 def test_outages_are_the_gaps_after_the_first_leader(records: list[Record]) -> None:
@@ -191,6 +194,7 @@ def test_outages_are_the_gaps_after_the_first_leader(records: list[Record]) -> N
     assert sum(each.recovery_ns for each in found) == 2 * sum(t.quorum() and not t.system() for t in truths)
 
 
+@pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(records=runs())
 def test_leaderships_are_the_beliefs_at_every_moment(records: list[Record]) -> None:
@@ -203,6 +207,7 @@ def test_leaderships_are_the_beliefs_at_every_moment(records: list[Record]) -> N
         assert set(covering) == Truth(records, moment).beliefs()
 
 
+@pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(records=runs())
 def test_there_is_a_stale_leader_whenever_two_nodes_lead(records: list[Record]) -> None:
@@ -214,6 +219,7 @@ def test_there_is_a_stale_leader_whenever_two_nodes_lead(records: list[Record]) 
         assert leaders == 1 or any(since <= moment < to for since, to in stale) == (leaders > 1)
 
 
+@pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(records=runs())
 def test_durations_of_elections_are_in_order_and_add_up(records: list[Record]) -> None:

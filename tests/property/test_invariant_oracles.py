@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -47,6 +48,7 @@ def logs_match(states: list[Log]) -> bool:
     )
 
 
+@pytest.mark.slow
 @settings(max_examples=300)
 @given(writes)
 def test_log_matching_agrees_with_the_definition(writes: list[tuple[str, int, Log]]) -> None:
@@ -68,6 +70,7 @@ def applies_safely(applied: list[tuple[str, int, Log]]) -> bool:
     return in_order and all(entry == found[0] for found in at.values() for entry in found)
 
 
+@pytest.mark.slow
 @settings(max_examples=300)
 @given(st.data())
 def test_state_machine_safety_agrees_with_the_definition(data: st.DataObject) -> None:

@@ -119,6 +119,7 @@ def played(steps: list[Step], fsync: str = "0s") -> tuple[list[Contender], list[
     return contenders, of(cluster, Violated)
 
 
+@pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(STEPS, st.sampled_from(["0s", "20ms"]))
 def test_what_is_let_in_follows_the_order_of_beliefs(steps: list[Step], fsync: str) -> None:

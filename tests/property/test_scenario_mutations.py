@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -135,6 +136,7 @@ def test_the_sample_is_valid() -> None:
     assert loads(VALID).name == "sample"
 
 
+@pytest.mark.slow
 @settings(max_examples=300)
 @given(at=positions, length=st.integers(0, 12), scrap=scraps)
 def test_texts_with_a_scrap_in_them(at: int, length: int, scrap: str) -> None:
@@ -148,6 +150,7 @@ def test_shuffled_lines(lines: list[str], keep: int) -> None:
     check(lambda: loads("".join(lines[:keep])))
 
 
+@pytest.mark.slow
 @settings(max_examples=200)
 @given(
     path=st.sampled_from(
@@ -194,6 +197,7 @@ def test_overrides(path: str, value: str) -> None:
     check(lambda: loads(VALID, overrides=[f"{path}={value}"]))
 
 
+@pytest.mark.slow
 @settings(max_examples=200)
 @given(
     key=st.sampled_from(

@@ -76,6 +76,7 @@ def test_stranger_in_a_protocol_is_found() -> None:
     assert strangers(parse("protocols/x.py", "def f():\n    import numpy.random")) == {"numpy"}
 
 
+@pytest.mark.slow
 def test_expensive_libraries_are_imported_on_request() -> None:
     """A run of 0.1 s must not start by importing pandas (0.4 s) or matplotlib (0.5 s)."""
     offences = {
@@ -113,6 +114,7 @@ print(*sorted(set(sys.argv[1:]) & set(sys.modules)))
 """
 
 
+@pytest.mark.slow
 def test_whole_engine_loads_without_expensive_libraries() -> None:
     """What the source promises holds in a fresh interpreter, third parties included."""
     done = subprocess.run(
@@ -256,6 +258,7 @@ def every_import() -> dict[str, set[str]]:
     return found
 
 
+@pytest.mark.slow
 def test_no_two_files_need_each_other() -> None:
     """Not for types either: a stranger can read each file before those that use it."""
     assert circles(every_import()) == []

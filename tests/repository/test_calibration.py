@@ -215,6 +215,7 @@ def test_quick_calibration_passes(names: tuple[str, ...], capsys: pytest.Capture
     assert shown >= {*names, "raft-figure-16", "e3_default_b"}
 
 
+@pytest.mark.slow
 def test_each_experiment_has_a_picture(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     """Named like it."""
     names = {"no-randomness", "liveness"}

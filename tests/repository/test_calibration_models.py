@@ -274,6 +274,7 @@ def test_kills_scale_with_the_timeouts_of_etcd() -> None:
     assert [round(value / 2) for value in usual] == pytest.approx(half, abs=3)
 
 
+@pytest.mark.slow
 def test_one_way_cuts_of_etcd() -> None:
     """A leader whose connections are cut is heard for four heartbeats, then missed like one that was killed.
 

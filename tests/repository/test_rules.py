@@ -58,6 +58,7 @@ def lines(rule: FileRule, snippet: str, path: str = "sim/snippet.py") -> list[in
     return [finding.line for finding in rule(parse(path, dedent(snippet)))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rule", RULES, ids=name_of)
 def test_repository_keeps_the_rule(rule: FileRule) -> None:
     """No file breaks the rule; what is printed on failure says where and what to do instead."""

@@ -68,6 +68,7 @@ def etcd(tick: float, heard: Sequence[float], trip: float) -> Times:
     return np.asarray(leads + 4 * trip)  # pre-vote and vote, there and back
 
 
+@pytest.mark.slow
 def test_etcd_on_one_site() -> None:
     """etcd 3.5 with three members loses its leader: how long?"""
     found = failovers(page("etcd", "etcd.yaml"))
@@ -106,6 +107,7 @@ def kubernetes(lease: float) -> Times:
     return np.asarray(np.where(looks > seen + lease, looks, np.inf).min(axis=0))
 
 
+@pytest.mark.slow
 def test_kubernetes_frozen_for_20_s() -> None:
     """The lease runs out, another one takes over, and the old leader goes on when it wakes up.
 
@@ -124,6 +126,7 @@ def test_kubernetes_frozen_for_20_s() -> None:
     assert np.median(split_brain_times) == pytest.approx(10, abs=0.5)
 
 
+@pytest.mark.slow
 def test_best_of_three_leases() -> None:
     """A lease that outlives the freeze is safe, and costs the freeze; a longer one gains nothing."""
     scenario = page("kubernetes", "freeze.yaml")

@@ -88,6 +88,7 @@ def test_a_fault_costs_what_the_protocol_waits_for(
     assert max(length for run in found for length in run) <= worst
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "count"), [("graceful-stop", 4), ("leadership-transfer", 5)])
 def test_a_planned_hand_over_costs_a_few_messages(name: str, count: int) -> None:
     """The next leader asks for votes at once, and commits: two round trips of 2 to 10 ms."""

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import gc
 
+import pytest
+
 from leadersim import run
 from sim.cluster.cluster import Cluster
 
@@ -13,6 +15,7 @@ def worlds() -> int:
     return sum(type(each) is Cluster for each in gc.get_objects())
 
 
+@pytest.mark.slow
 def test_nothing_is_left_of_a_world_but_its_result() -> None:
     """Not even as garbage: one big cycle, which the collector would hardly ever look at."""
     gc.collect()  # what other tests left
@@ -30,6 +33,7 @@ class Knot:
         self.myself = self
 
 
+@pytest.mark.slow
 def test_garbage_between_runs_goes_too() -> None:
     """Reading a scenario leaves some. In a long series of runs it filled gigabytes."""
     for seed in range(100):

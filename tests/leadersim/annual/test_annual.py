@@ -312,6 +312,7 @@ def test_numbers_are_written_as_people_say_them() -> None:
 # The tail of fsync times, and the first leader ------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_the_tail_of_an_fsync_histogram_becomes_elections() -> None:
     """Six fsyncs in a million take 4 to 5 s. Each of them deposes the leader, and none matters to a follower.
 
@@ -330,6 +331,7 @@ def test_the_tail_of_an_fsync_histogram_becomes_elections() -> None:
     assert estimate.figures["failovers"].causes["slow fsync"] > 0.95
 
 
+@pytest.mark.slow
 def test_a_histogram_without_fsyncs_or_faults_is_refused() -> None:
     """An idle etcd never syncs, so nothing would be estimated."""
     disk = {"fsync": {"histogram": {"buckets": {"2ms": 999, "5s": 1000}}}}

@@ -57,6 +57,7 @@ def test_the_ratchet_finds_the_least_threshold_and_its_seed(thresholds: list[int
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("lease", "deadline", "retry"), [(15, 10, 2), pytest.param(30, 22, 5, marks=pytest.mark.soak)]
 )

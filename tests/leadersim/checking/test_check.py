@@ -54,6 +54,7 @@ def run(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp
     return command
 
 
+@pytest.mark.slow
 def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run: Run) -> None:
     code, text, errors = run("a.yaml")
     lines = text.splitlines()
@@ -69,6 +70,7 @@ def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run: Run) -
     assert max(map(len, lines)) <= 80
 
 
+@pytest.mark.slow
 def test_each_row_replays_and_no_output_has_a_secret(run: Run) -> None:
     _, text, errors = run("a.yaml", "--json", "--out", "out", "--html", "out/report.html")
     (election,) = json.loads(text)["elections"]
@@ -91,6 +93,7 @@ def test_each_row_replays_and_no_output_has_a_secret(run: Run) -> None:
     assert "hunter2" not in "".join([text, errors, *saved, *run("a.yaml", "--markdown")[1:]])
 
 
+@pytest.mark.slow
 def test_the_recommended_values_meet_the_requirements(run: Run) -> None:
     wanted = ("--require", "survives.coordinator_latency >= 7s", "--require", "failover.p99 < 40s")
     code, text, _ = run("a.yaml", *wanted, "--json")
@@ -154,6 +157,7 @@ def test_a_cluster_of_two_has_no_failover(run: Run) -> None:
     assert run(*arguments, "--require", "failover.p99 < 1min")[0] == 1
 
 
+@pytest.mark.slow
 def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run: Run) -> None:
     Path("etcd.conf.yml").write_text("heartbeat-interval: 100\nelection-timeout: 500")
     code, text, _ = run("etcd.conf.yml", "--rtt", "10s", "--require", "failover.p99 < 1min")

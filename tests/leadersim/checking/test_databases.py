@@ -61,6 +61,7 @@ def assert_replays(path: Path) -> None:
         assert value == pytest.approx(float(text), abs=0.051), path
 
 
+@pytest.mark.slow
 def test_sentinel_loses_a_whole_partition_unless_min_replicas_bounds_it(sentinel: Run) -> None:
     (election,) = json.loads(sentinel("--json")[1])["elections"]
     guarded = alternative(election, "min-replicas")
@@ -96,6 +97,7 @@ def test_the_screen_fits_and_the_saved_runs_replay_without_secrets(sentinel: Run
     assert leadersim.load("out/year.yaml").workload
 
 
+@pytest.mark.slow
 def test_a_failed_requirement_gets_the_setting_that_meets_it(sentinel: Run) -> None:
     wanted = ("--require", "lost_write_period.partition < 15s", "--require", "survives.pause >= 1s")
     code, text, _ = sentinel(*wanted, "--json")

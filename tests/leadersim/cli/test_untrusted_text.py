@@ -58,6 +58,7 @@ def test_texts_of_scenarios_are_printable(description: str) -> None:
         from_dict(TOY | {"description": description})
 
 
+@pytest.mark.slow
 def test_the_command_guards_its_output(tmp_path: Path) -> None:
     """The whole program, in a folder with a file whose name is a command."""
     (tmp_path / "x\n::error::no\x1b[2J.yaml").write_text("schema: 2\n", encoding="utf-8")

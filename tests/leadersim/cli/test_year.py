@@ -100,6 +100,7 @@ def test_a_table_that_a_fault_names_is_read_beside_the_scenario(tmp_path: Path) 
     assert status(["year", str(tmp_path / "slow.yaml"), "--show", "1", "-o", str(tmp_path / "1.yaml")]) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("first_round")
 def test_an_interrupted_year_is_resumed_without_repeating_an_incident(
     run: Run, file: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

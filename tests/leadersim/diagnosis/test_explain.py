@@ -48,6 +48,7 @@ def incident(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     return "frozen.yaml"
 
 
+@pytest.mark.slow
 def test_the_pause_was_necessary_and_the_cut_was_not(
     incident: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -96,6 +97,7 @@ def explained(text: str, capsys: pytest.CaptureFixture[str]) -> dict[str, Any]:
     return output
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("incident")
 def test_a_fault_that_only_moves_a_rare_failure_to_other_seeds_is_irrelevant(
     capsys: pytest.CaptureFixture[str],
@@ -110,6 +112,7 @@ def test_a_fault_that_only_moves_a_rare_failure_to_other_seeds_is_irrelevant(
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("incident")
 def test_too_few_failures_prove_nothing(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
@@ -191,6 +194,7 @@ def test_without_a_budget_each_fault_is_left_out_once_and_then_all() -> None:
     assert not any(part.irrelevant for part in found.ablations)
 
 
+@pytest.mark.slow
 def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
     """It takes two crashes of the leader to have three leaders."""
     faults = "faults=[{at: 20s, crash: leader}, {at: 80s, crash: leader}]"
@@ -225,6 +229,7 @@ class Loops(Raises):
         self.slip.set(0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("process", "output"),
     [(Raises, "not written yet"), (CannotRestart, "no way back"), (Loops, "time does not advance")],
@@ -254,6 +259,7 @@ def test_a_run_that_cannot_end_fails_and_is_explained(
     assert output in Path("page.html").read_text("utf-8")
 
 
+@pytest.mark.slow
 def test_a_setting_that_ends_in_an_exception_is_no_mitigation(
     incident: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -289,6 +295,7 @@ class FaultWithBug(Fault):
         raise TypeError("a bug in the fault")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "parts",
     [

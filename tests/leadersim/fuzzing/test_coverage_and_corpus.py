@@ -168,6 +168,7 @@ def test_nothing_counts_once_a_case_has_left_the_fault_model(mine: str, tmp_path
     assert result.skipped[0].startswith(f"{file}: clock_rate")
 
 
+@pytest.mark.slow
 def test_workers_and_the_corpus_folder_do_not_change_the_result(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:

@@ -48,6 +48,7 @@ MUTANT = replace(
 )
 
 
+@pytest.mark.slow
 def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(tmp_path: Path) -> None:
     """Two clients hold the lock at once, although the lock server is correct."""
     found = leadersim.fuzz("lock-mutant", cases=200, out=tmp_path / "mutant.yaml")
@@ -123,6 +124,7 @@ class NeedsEverybody(Raft):
         return all(voter in acks for voter in self.configuration.voters)
 
 
+@pytest.mark.slow
 def test_a_cluster_that_misses_one_server_is_found_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """The opening cases have the default settings, and up to two servers die permanently."""
     spec = make_spec("needs-everybody", process=NeedsEverybody)
@@ -152,6 +154,7 @@ def test_only_some_cases_have_event_triggered_faults() -> None:
     assert 10 < sum("'when'" in str(cases.case(number)) for number in range(60)) < 50
 
 
+@pytest.mark.slow
 def test_a_cluster_that_must_recover_has_a_network_and_disks_to_do_so() -> None:
     """Votes are saved long before an election is given up, and commands before the next ones come."""
     cases = CaseGenerator("raft")
@@ -167,6 +170,7 @@ def test_a_cluster_that_must_recover_has_a_network_and_disks_to_do_so() -> None:
         assert 60e9 / int(case["workload"]["rate"].removesuffix("/min")) > 4.5 * fsync_ns
 
 
+@pytest.mark.slow
 def test_faults_target_only_messages_that_the_settings_produce() -> None:
     """No pre-vote is sent if `pre_vote` is off."""
     cases = map(CaseGenerator("raft").case, range(200))

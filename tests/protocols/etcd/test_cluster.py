@@ -85,6 +85,7 @@ def test_a_leader_that_stops_does_not_choose_a_dead_successor() -> None:
     assert max(measured(scenario, "downtime", seed) for seed in range(12)) < 0.1
 
 
+@pytest.mark.slow
 def test_heavy_packet_loss_blocks_the_streams_and_deposes_leaders() -> None:
     """In two such runs, etcd 3.4.23 had seven elections. The limits are the 95 % interval of that rate."""
     faults = [{"at": "10s", "degrade": {"loss": "20%"}, "for": "4min"}]

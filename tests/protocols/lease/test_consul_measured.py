@@ -16,6 +16,7 @@ from leadersim._loading import from_dict
 from sim.run import simulate
 from sim.scenario import Scenario
 from sim.trace.records import FaultStarted, Followed, Led
+from tests.support.paths import ROOT
 
 FAULTS: dict[str, list[dict[str, Any]]] = {
     "kill": [{"crash": "leader"}],

@@ -31,6 +31,7 @@ def findings(fault: dict[str, Any], **settings: Any) -> str:
     return " ".join(finding.text for finding in leadersim.run(scenario(fault, **settings)).summary.findings)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("killed", "settings", "reason"),
     [

@@ -265,6 +265,7 @@ print(_busy_run("digest").digest(), _busy_run("full", seed=3, seeded_ties=True).
 """
 
 
+@pytest.mark.slow
 def test_the_digest_does_not_depend_on_the_hash_seed() -> None:
     """The same in other processes, whatever the order of their sets (PYTHONHASHSEED 0, 1 and 42)."""
     here = f"{_busy_run('digest').digest()} {_busy_run('full', seed=3, seeded_ties=True).digest()}"

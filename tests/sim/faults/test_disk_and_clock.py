@@ -138,6 +138,7 @@ def test_disk_that_stops_lying_has_everything() -> None:
     assert alive.last_index - durable.last_index < 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("torn", "expected"), [("n1", {0, 1, 2, 3}), ("n2", {0})])
 def test_torn_write_leaves_a_part_of_what_was_not_durable(torn: str, expected: set[int]) -> None:
     """The crash draws how many of the three records survive, in order; without the fault none does."""

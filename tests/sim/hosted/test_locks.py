@@ -34,6 +34,7 @@ def scenario(lock: str, faults: list[dict[str, Any]], **settings: Any) -> dict[s
 CUT = [{"at": "20s", "isolate": "leader", "for": "20s"}]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lock", LOCKS)
 def test_a_run_is_the_same_alone_in_a_sequence_and_in_another_process(lock: str) -> None:
     """Also under another hash seed."""
@@ -73,6 +74,7 @@ def test_a_slow_clock_stretches_the_timers_of_real_code(lock: str) -> None:
         assert result.metrics["leader_changes"] == changes
 
 
+@pytest.mark.slow
 def test_checking_the_lease_on_the_local_clock_prevents_stale_writes() -> None:
     """Without the check, the service considers itself leader until its Redis client gives up."""
     seeds = range(3)

@@ -40,6 +40,7 @@ def returned(result: leadersim.Result) -> dict[str, Any]:
     }
 
 
+@pytest.mark.slow
 def test_environment_logging_packages_and_files_belong_to_one_node() -> None:
     """The handler that the module adds on import is there once, although the simulator imports it too."""
     assert returned(run("configuration")) == {

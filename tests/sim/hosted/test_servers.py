@@ -34,6 +34,7 @@ def main() -> None:
 SPEC = service(main, {"zookeeper": servers.zookeeper})
 
 
+@pytest.mark.slow
 def test_servers_answer_what_libraries_ask_first() -> None:
     """A wrong response makes the service raise, and the run reports the line."""
     asked = scenario("", []) | {"protocol": {"name": f"{__name__}:SPEC", "nodes": 1}, "duration": "10s"}
@@ -41,6 +42,7 @@ def test_servers_answer_what_libraries_ask_first() -> None:
     assert any(type(record) is Led for record in leadersim.run(asked).records)
 
 
+@pytest.mark.slow
 def test_library_whose_sockets_are_in_c_is_refused_by_name(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -22,6 +22,7 @@ from tests.sim.hosted.test_locks import CUT, scenario
 TWO = FailureSignature("exclusive_leadership")
 
 
+@pytest.mark.slow
 def test_the_partition_explains_the_split_brain() -> None:
     """A long isolation of the holder of an unchecked lock causes split brain. A short pause does not."""
     case = scenario("THREAD", [{"at": "5s", "pause": "leader", "for": "1s"}, *CUT]) | {"seed": 3}
@@ -46,6 +47,7 @@ def test_shrinking_a_service_ends_with_its_budget() -> None:
     assert 1 < len(tried) < 12
 
 
+@pytest.mark.slow
 def test_fuzz_finds_split_brain_and_its_scenario_fails_in_a_run() -> None:
     """Redis forgets the lock in a crash, and a lease ends while its holder is cut off."""
     stats = FuzzStats()
@@ -67,6 +69,7 @@ def test_refused_run_is_counted_in_real_time() -> None:
     assert RunLimits.elsewhere_s < 3600
 
 
+@pytest.mark.slow
 def test_a_service_is_found_from_other_folders(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """`explain` works in the folder of the scenario, and the service is in that of the user."""
     (tmp_path / "in_this_folder.py").write_text("from tests.sim.hosted.lock import COROUTINE as SPEC\n")

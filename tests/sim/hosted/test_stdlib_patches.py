@@ -37,6 +37,7 @@ def test_at_least_forty_kinds_of_calls_are_covered() -> None:
     assert len(ANSWERED) + len(REFUSED) >= 40
 
 
+@pytest.mark.slow
 def test_answers_are_the_same_in_another_process(
     capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -56,6 +57,7 @@ def test_answers_are_the_same_in_another_process(
     assert {line.split("  ")[-1].split(" |")[0] for line in outputs[0]} == set(ANSWERED)
 
 
+@pytest.mark.slow
 def test_answers_depend_on_the_seed_and_on_the_node(capfd: pytest.CaptureFixture[str]) -> None:
     """A uuid that all nodes share would hide bugs."""
     for seed in (1, 2):
@@ -101,6 +103,7 @@ SPEC = service(main)
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("module", ["billing_service", "simple_service", "analysis_job"])
 def test_no_name_of_a_service_makes_its_objects_hash_by_address(
     module: str, tmp_path: Path, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch

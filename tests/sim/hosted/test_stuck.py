@@ -66,6 +66,7 @@ def case(**settings: Any) -> dict[str, Any]:
     }
 
 
+@pytest.mark.slow
 def test_each_thread_and_task_is_shown_once_with_its_nodes() -> None:
     (finding,) = (each for each in leadersim.run(case(nodes=2)).summary.findings if each.kind == "no_leader")
     lines = finding.detail.splitlines()[1:]

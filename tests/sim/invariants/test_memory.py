@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from protocols.api import Entry
 from sim.invariants import GENERIC
 from sim.invariants.base import PRUNE_EVERY, RETAINED_MAX, RETAINED_MIN, History, Window
@@ -53,6 +55,7 @@ def test_retention_is_bounded_over_a_hundred_thousand_events() -> None:
     assert min(largest[:3]) >= RETAINED_MIN
 
 
+@pytest.mark.slow
 def test_retention_is_capped_while_a_server_is_down() -> None:
     """The slowest server holds the window back, but only up to the cap."""
     run = CompactingReplay(GENERIC, SERVERS)

@@ -54,6 +54,7 @@ def test_words_are_the_same_across_the_boundaries_of_blocks(key: int) -> None:
     assert _splitmix64(key, 1000) == [stream.word() for _ in range(1000)]
 
 
+@pytest.mark.slow
 @given(U64, st.integers(0, 2**40), st.integers(1, BLOCK))
 def test_a_block_equals_its_words_one_by_one(key: int, start: int, size: int) -> None:
     """`words` has words start+1 ... start+size, the last first."""

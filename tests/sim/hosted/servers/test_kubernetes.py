@@ -7,6 +7,8 @@ import time
 from http.client import HTTPConnection
 from typing import Any
 
+import pytest
+
 from leadersim import leading, node, servers, service
 from tests.sim.hosted.servers.support import run
 
@@ -40,6 +42,7 @@ def main() -> None:
 SPEC = service(main, {"kubernetes": servers.kubernetes})
 
 
+@pytest.mark.slow
 def test_only_one_of_the_simultaneous_patches_succeeds() -> None:
     result = run(f"{__name__}:SPEC", duration_s=20)
 

@@ -25,6 +25,7 @@ SPEC = service(main, {"redis": servers.redis})
 """
 
 
+@pytest.mark.slow
 def test_server_runs_beside_an_old_redis_py(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Version 2.10 has no `redis.asyncio`, which fakeredis imports."""
     monkeypatch.setattr(sys, "path", [str(tmp_path), *sys.path])
