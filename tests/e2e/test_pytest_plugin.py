@@ -15,6 +15,8 @@ from leadersim._pytest_plugin import SCENARIO_KEYS
 from sim.scenario import Scenario
 from tests.support.paths import ROOT
 
+pytestmark = pytest.mark.slow  # each test starts pytest in a process of its own
+
 ALONE = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
 GOOD = """\
 schema: 2
