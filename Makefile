@@ -39,8 +39,7 @@ lint: .venv/.installed-dev ## check format, lint, types and imports; changes not
 	$(BIN)/mypy
 	$(BIN)/lint-imports --no-logo --cache-dir .cache/import-linter
 
-verify: lint ## do that and run the fast unit tests
-	$(PYTEST) --quiet --numprocesses $(WORKERS) -m "not slow and not soak" tests/protocols tests/sim tests/analysis tests/leadersim
+verify: lint test ## lint and test
 
 fix: .venv/.installed-dev ## format, repair what can be repaired, and renew the schema and the stubs of scenarios
 	$(BIN)/ruff check --fix .

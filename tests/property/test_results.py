@@ -7,7 +7,7 @@
 5. The first three lines report split brain, anomalies and the lack of a leader.
 6. No configuration with a failed or unrecovered run is ranked first or recommended.
 
-The first few scenarios of each test are part of `make test`, and the others of `make soak`. A failed test
+The first few scenarios of each test run in CI, and the others in `make soak`. A failed test
 prints its scenario.
 """
 
@@ -56,7 +56,7 @@ HARM = {
 
 
 def sample(always: int, soak: int) -> pytest.MarkDecorator:
-    """Parametrise a test with the scenario numbers below `soak`. Those below `always` run in `make test`."""
+    """Parametrise a test with the scenario numbers below `soak`. Those below `always` run in CI."""
     numbers = [pytest.param(n, marks=() if n < always else pytest.mark.soak) for n in range(soak)]
     return pytest.mark.parametrize("number", numbers)
 
