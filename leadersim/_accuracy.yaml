@@ -164,6 +164,8 @@ zookeeper-ensemble:
     server takes to change its role was fitted to other trials. Network partitions were not measured.
   deviations:
     - A server has one thread, so a stalled disk also delays its pings.
+    - The workload's reads go through the leader's log, and are linearizable. A real server answers reads from its own
+      copy, which can be stale.
     - There are no observers, no reconfiguration and no local sessions.
 
 zookeeper-election:

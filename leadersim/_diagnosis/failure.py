@@ -42,6 +42,7 @@ PHRASES = {
 
 _METRIC_PHRASES = {
     **{metric: plural for metric, (_, plural) in ANOMALY_NOUNS.items()},
+    linearizability.METRIC: PHRASES[linearizability.PROPERTY],
     "detail.anomalies": "anomalies",
     "detail.operations.unexplained": "failed requests",
     "split_brain_incidents": "split brain",
@@ -148,6 +149,14 @@ def signature_of_exception(scenario: Scenario, error: Exception) -> FailureSigna
     return FailureSignature(EXCEPTION, loops=isinstance(error, BusyLoop), extended=extended)
 
 
+def _is_waived(property: str, scenario: Scenario | None) -> bool:
+    """Return whether the settings give up this guarantee, so that only an expectation has it checked."""
+    if scenario is None:
+        return False
+    conditions = scenario.protocol.spec.conditions(scenario.protocol.parameters)
+    return property in conditions and conditions[property] is None
+
+
 def signature_of(result: Result) -> FailureSignature | None:
     """Return the worst finding of a run as a signature, or None if it has no serious one.
 
@@ -167,6 +176,7 @@ def signature_of(result: Result) -> FailureSignature | None:
     metric = findings[0].metric
     # The violation of `stale_write` has evidence and a time, which the count of stale writes lacks.
     name = "stale_write" if metric == "stale_writes" else metric.removeprefix(VIOLATION_PREFIX)
-    if violations := [violation for violation in verdict.violations if violation.property == name]:
+    violations = [violation for violation in verdict.violations if violation.property == name]
+    if violations and not _is_waived(name, result.scenario):
         return FailureSignature(name, excused=all(violation.broken_assumption for violation in violations))
     return FailureSignature(metric, Condition(metric, "==", 0, "0"))

@@ -3,6 +3,7 @@ schema: 2
 name: cut-off-leader-unsafe-lease
 description: A partitioned leader serves stale reads until CheckQuorum makes it step down, even with perfect clocks (ReadOnlyLeaseBased of etcd's Raft library, which the etcd server does not use).
 duration: 12s
+seed: 1  # whether a read is stale depends on when CheckQuorum comes due; it is in about a third of the seeds
 protocol:
   name: raft
   nodes: 3
@@ -21,3 +22,4 @@ expect:
   # The leader is replaced one election timeout after its last heartbeat at the earliest, which is 0.9 s after the
   # partition, and steps down after two timeouts at the latest. It may therefore serve stale reads for 1.1 s.
   stale_leader_time: < 1.15s
+  detail.violations.linearizability: 1

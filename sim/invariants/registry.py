@@ -55,7 +55,8 @@ CHECKED_ELSEWHERE = {
     "stability": "The leader does not change while the cluster is quiescent (`liveness: steady`).",
     "linearizability": (
         "The client history is linearizable: each operation appears to take effect at one instant between "
-        "its call and its return (Herlihy and Wing, 1990)."
+        "its call and its return (Herlihy and Wing, 1990). `fuzz` checks it where it is guaranteed. A run "
+        "checks it only with `expect: {detail.violations.linearizability: 0}`."
     ),
 }
 """The properties that `sim.cluster.liveness` and `analysis.linearizability` check."""

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Annotated, Any
 
 from protocols.api import SECOND
+from sim.invariants import PROPERTIES
 from sim.schema import quantities
 from sim.schema.base import Context, collect_errors, nearest
 from sim.schema.quantities import Syntax, describe
@@ -81,8 +82,13 @@ def _conditions(
         return
     if metric in metrics:
         unit: str = metrics[metric].unit
-    elif re.fullmatch(_VIOLATION, metric):
+    elif metric.startswith(VIOLATION_PREFIX):
+        name = metric.removeprefix(VIOLATION_PREFIX)
+        if name not in PROPERTIES:  # nothing could violate it, so the condition would always hold
+            raise ValueError(f"unknown property '{name}'{nearest(name, PROPERTIES)}")
         unit = "count"
+    elif metric in PROPERTIES:
+        raise ValueError(f"'{metric}' is a property; did you mean '{VIOLATION_PREFIX}{metric}'?")
     else:
         prefixed = metric if metric.startswith(DETAIL) else DETAIL + metric
         candidates = sorted(name for name in metrics if name == prefixed or name.startswith(f"{prefixed}."))

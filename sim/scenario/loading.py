@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import fields
+from dataclasses import Field, fields
 from functools import cache
 from pathlib import Path as FilePath
 from typing import Any, TypeVar
@@ -75,7 +75,8 @@ def build(
         raise ScenarioError(_problems(error, document)) from None
     if document.problems:
         raise ScenarioError(document.problems)
-    scenario._dropped = dropped
+    # An override may have set a dropped key again.
+    scenario._dropped = tuple(key for key in dropped if key not in document.values["protocol"])
     scenario._notices = tuple(context.notices)
     scenario._source = document.name
     scenario._needs_trust = trust.used
@@ -177,15 +178,22 @@ def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, 
     if "preset" in known and written.get("preset") not in [preset.name for preset in spec.presets]:
         known.remove("preset")  # it is a preset of the protocol that is replaced
     if name in BUILT_IN and name != written.get("name"):
-        # What is a setting of one protocol can be internal in another: etcd has no switch for CheckQuorum.
-        internal = [field.name for field in fields(spec.parameters) if field.metadata["internal"]]
-        known = [key for key in known if key not in internal]
+        unfit = [field.name for field in fields(spec.parameters) if not _fits(field, written.get(field.name))]
+        known = [key for key in known if key not in unfit]
     kept = {key: value for key, value in written.items() if key in known}
     document.values["protocol"] = {**kept, "name": name}
     document.places[("protocol", "name")] = Place(1, 1, 1, 12, argument)
     document.places.setdefault(("protocol",), Place(1, 1, 1, 1, argument))
     document.refused -= {("protocol",), ("protocol", "name")}
     return tuple(key for key in written if key not in known)
+
+
+def _fits(field: Field[Any], value: Any) -> bool:
+    """Return whether the value of another protocol's setting can be used for this one of the same name."""
+    if field.metadata["internal"]:  # etcd has no switch for CheckQuorum, although its model has
+        return False
+    # Raft's election_timeout is a range, and etcd's is a single duration.
+    return isinstance(value, tuple) == (field.metadata["unit"] == "duration_range")
 
 
 def _override(document: Document, argument: str) -> None:

@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 
 from analysis.linearizability import Conflict, Linearizable, check
-from leadersim import run
+from leadersim import explain, run
 from leadersim._loading import load
+from sim.errors import ScenarioError
 from tests.support.scenarios import scenario_file
 
 SEEDS = (1, 2)
@@ -29,3 +30,20 @@ def test_etcds_lease_read_is_stale_although_all_clocks_agree() -> None:
 def test_every_other_read_is_linearizable(reads: str) -> None:
     """Dissertation §6.4: ReadIndex without clocks, a lease with clocks whose rates differ little."""
     assert verdicts(reads) == [Linearizable] * len(SEEDS)
+
+
+@pytest.mark.parametrize("metric", ["detail.violations.linearisability", "linearizability"])
+def test_a_misnamed_expectation_is_refused(metric: str) -> None:
+    """Nothing violates a property that does not exist, so the run would pass."""
+    with pytest.raises(ScenarioError, match=r"did you mean '(detail\.violations\.)?linearizability'"):
+        load(scenario_file("cut-off-leader-unsafe-lease"), [f"expect={{{metric}: 0}}"])
+
+
+@pytest.mark.slow
+def test_explain_does_not_blame_raft_for_the_reads_that_its_settings_allow() -> None:
+    expect = "expect={detail.violations.linearizability: 0}"
+    text = str(explain(load(scenario_file("cut-off-leader-unsafe-lease"), [expect]), jobs=1))
+
+    assert "led to a history that is not linearizable" in " ".join(text.split())
+    assert "bug in raft" not in text
+    assert "did not recur" not in text

@@ -119,3 +119,12 @@ def test_the_preset_of_a_replaced_protocol_is_dropped() -> None:
 def test_a_product_that_has_a_protocol_is_no_preset_of_raft(preset: str, advice: str) -> None:
     """Raft with etcd's timers lacks etcd's TCP streams, and gave another answer under packet loss."""
     assert message(name="raft", preset=preset).endswith(advice)
+
+
+def test_a_setting_of_another_shape_is_dropped_with_its_protocol() -> None:
+    """Raft's election_timeout is a range, and etcd's is a single duration."""
+    values = {"duration": "1min", "protocol": {"name": "raft", "election_timeout": ["1s", "2s"]}}
+    again = ["protocol.election_timeout=2s"]
+
+    assert from_dict(values, protocol="etcd-cluster").dropped == ("election_timeout",)
+    assert from_dict(values, protocol="etcd-cluster", overrides=again).dropped == ()
