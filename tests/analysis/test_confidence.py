@@ -105,7 +105,7 @@ def test_nothing_in_a_hundred_runs_can_still_be_four_in_a_hundred() -> None:
 
 # How often the intervals hold ---------------------------------------------------------------------
 
-REPETITIONS = pytest.mark.parametrize("repetitions", [200, pytest.param(1000, marks=pytest.mark.soak)])
+REPETITIONS = pytest.mark.parametrize("repetitions", [200, pytest.param(1000, marks=pytest.mark.slow)])
 RARE = 0.05
 """The share of losses that last 3 to 8 s; the others last some 0.2 s."""
 

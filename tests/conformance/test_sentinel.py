@@ -17,7 +17,7 @@ def cases() -> list[Any]:
     return [
         *(pytest.param(group, 3, id=group.fault) for group in fast),
         *(
-            pytest.param(group, 21, id=f"{group.fault} {group.settings}", marks=pytest.mark.soak)
+            pytest.param(group, 21, id=f"{group.fault} {group.settings}", marks=pytest.mark.slow)
             for group in groups
         ),
     ]

@@ -5,7 +5,7 @@
 - A file is a block after its name and a colon: `` `my.yaml`: ``. It is written before the commands run.
 - `python` runs from the top of the page to its end, and then `pycon` (with `>>>`) as a doctest.
 - `yaml` is loaded as a scenario, or as a change to the last scenario above it.
-- `sh` blocks, CI workflows and tables that call leadersim or pytest run in bash, in the soak. pip does not.
+- `sh` blocks, CI workflows and tables that call leadersim or pytest run in bash. pip does not.
 - There, and in indented blocks and inline code, commands of leadersim are parsed and make targets must exist.
 - `{lanes}` runs when the site is built, in tests/e2e/test_site.py.
 """
@@ -35,8 +35,8 @@ from sim.schema import distributions, quantities, selectors
 from tests.support.paths import ROOT
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
-LONG = ("check", "year", "patroni")
-"""Their commands simulate for up to half a minute."""
+LONG = ("check",)
+"""Their commands simulate for minutes, so they are left to the soak."""
 FILE = re.compile(r"^`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 COMMAND = re.compile(r"^\$ ((?:leadersim|pytest) (?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
@@ -212,7 +212,7 @@ SMALLER = {
 }
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize("page", [page for page in PAGES if shell_steps(page)], ids=lambda page: page.stem)
 def test_shell_commands_run(page: Path, shown: Shown) -> None:
     """They succeed as they are written, but on this machine and with fewer runs."""

@@ -196,23 +196,14 @@ def test_a_wrong_simulation_misses() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "names",
-    [
-        pytest.param(
-            ("raft-figure-16", "liveness", "e3_default_b", "kz_tick2000_s4_b", "lock_ttl5"), id="some"
-        ),
-        pytest.param((), id="all", marks=pytest.mark.soak),
-    ],
-)
-def test_quick_calibration_passes(names: tuple[str, ...], capsys: pytest.CaptureFixture[str]) -> None:
+def test_quick_calibration_passes(capsys: pytest.CaptureFixture[str]) -> None:
     """Published experiments and measured ones, with few trials."""
-    code = main(["--quick", *names])
+    code = main(["--quick"])
     lines = capsys.readouterr().out.splitlines()
     shown = {line.partition(":")[0] for line in lines if line and not line.startswith(" ")}
 
     assert code == 0, [line for line in lines if line.endswith("miss")]
-    assert shown >= {*names, "raft-figure-16", "e3_default_b"}
+    assert shown >= {"raft-figure-16", "liveness", "e3_default_b", "kz_tick2000_s4_b", "lock_ttl5"}
 
 
 @pytest.mark.slow

@@ -381,7 +381,7 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
     assert any("detail.operations.ok" in reason for reason in verdict.reasons)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_models_agree_with_what_was_measured() -> None:
     """In all trials: hundreds of runs of each."""
     found = calibrate([experiment(group) for group in (*read(OWN), *read(UNSEEN), *read(CONSUL))])

@@ -24,7 +24,7 @@ def found() -> Year:
     return year(SCENARIOS["kubernetes"], relative_error=0.4, jobs=1)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_incidents_do_what_every_hour_does(rows: list[dict[str, float]], found: Year) -> None:
     compared = compare("kubernetes", rows, found)
 
@@ -33,7 +33,7 @@ def test_incidents_do_what_every_hour_does(rows: list[dict[str, float]], found: 
     assert is_chance(compared), compared
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_twice_as_many_incidents_would_be_noticed(rows: list[dict[str, float]], found: Year) -> None:
     usual = found.samples
     found.samples = [replace(s, kind=replace(s.kind, per_year=2 * s.kind.per_year)) for s in usual]

@@ -257,7 +257,7 @@ def test_shipped_scenarios_of_the_protocol_are_seeds() -> None:
     assert {trial.case["protocol"]["name"] for trial in seeds} == {"ring"}
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_no_scenario_is_a_counterexample_of_a_correct_protocol(
     protocol: str, monkeypatch: pytest.MonkeyPatch

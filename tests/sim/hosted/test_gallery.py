@@ -33,14 +33,8 @@ def same_elsewhere(row: Row, seeds: range) -> None:
     assert here == there[::-1]
 
 
-@pytest.mark.parametrize(
-    "row",
-    [
-        pytest.param(row, marks=pytest.mark.slow if row in ROWS[15:20:2] else pytest.mark.soak)
-        for row in ROWS[1::2]
-    ],
-    ids=lambda row: row.module,
-)
+@pytest.mark.slow
+@pytest.mark.parametrize("row", ROWS[1::2], ids=lambda row: row.module)
 def test_a_library_survives_a_crash_a_stop_a_partition_and_a_pause(row: Row) -> None:
     """Each fault ends a leadership. The leaders of kazoo and python-redis-lock do not check the clock."""
     faults = [
@@ -117,7 +111,7 @@ def test_a_cell_does_not_show_the_length_of_the_fault() -> None:
     assert cell(ROWS[0], FAULTS["paused for 30 s"], [10], observed_s=40) == "until the old leader is back"
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_the_fault_times_find_the_worst_case_of_a_lock_that_is_not_renewed() -> None:
     """If the holder dies just after acquiring pottery's lock, nobody leads until it expires after 10 s.
 

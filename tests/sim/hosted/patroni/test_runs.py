@@ -40,7 +40,7 @@ def test_patroni_restarts_a_killed_postgres_within_one_cycle() -> None:
     assert following == {(node, first, term) for node in {"n1", "n2", "n3"} - {first}}
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_a_recovery_longer_than_primary_start_timeout_causes_a_failover() -> None:
     fault = {"at": "15s", "crash": "leader", "process": "postgres"}
     result = run(short(fault, recovery_time="10min", primary_start_timeout="10s", duration="30s"))
@@ -136,7 +136,7 @@ def test_a_planned_change_on_zookeeper_does_not_wait_for_the_lock(action: str) -
     assert 0 < (result.metrics["handover_time"] or 0) < 5
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_the_phase_of_the_loop_depends_on_the_seed() -> None:
     killed = short({"at": "15s", "crash": "leader", "process": "postgres"}, duration="16s")
     times_s = [primaries(run(killed, seed=seed))[1][0] for seed in range(3)]
@@ -180,7 +180,7 @@ def test_a_gap_ends_the_run_although_patroni_would_go_on(gap: str, phrase: str) 
         fork_server.call(PROGRAM, partial(simulate_with_gap, gap=gap), short(), 1, echo=False)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize("store", ["etcd", "zookeeper"])
 @pytest.mark.parametrize("mode", ["true", "quorum"])
 def test_strict_synchronous_replication_loses_nothing_under_random_faults(store: str, mode: str) -> None:
@@ -229,7 +229,7 @@ def test_the_headline_names_the_tag_of_the_only_standby() -> None:
     assert result.summary.headline.endswith("No replica that may be promoted is running (nofailover: n2).")
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_the_headline_quotes_why_no_standby_was_promoted() -> None:
     lags = {"at": "6s", "cut": {"from": "leader", "to": "followers"}, "for": "11s"}
     result = run(short(lags, {"at": "16s", "power_off": "leader"}, duration="20s", maximum_lag_on_failover=1))
