@@ -72,6 +72,8 @@ def load(
     loaded._file = model.File(str(scenario), protocol, tuple(changes))
     for notice in loaded.notices:
         _log.info("%s: %s", loaded.name, notice)
+    if loaded.dropped:
+        _log.info("the scenario's %s cannot be applied to %s; left out", ", ".join(loaded.dropped), protocol)
     return loaded
 
 

@@ -70,7 +70,8 @@ def run(
 
 def simulate(scenario: Scenario, seed: int, trace: Level = "digest", **options: Any) -> Run:
     """Simulate one run, and check its client history for linearizability if the scenario expects that."""
-    is_expected = any(condition.metric == linearizability.METRIC for condition in scenario.expect)
+    conditions = (*scenario.expect, *scenario.preconditions)
+    is_expected = any(condition.metric == linearizability.METRIC for condition in conditions)
     if trace == "off" or not is_expected:
         return simulation.simulate(scenario, seed, trace, **options)
     # The check needs the client operations, which the level `digest` does not keep.

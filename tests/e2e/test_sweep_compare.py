@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from leadersim._cli import status
 from tests.e2e.test_sweep import TOY, environment
 from tests.support.paths import ROOT
 
@@ -56,3 +57,13 @@ def test_compare_needs_two_protocols(toy: Path) -> None:
     done = compare(os.pathsep.join([str(ROOT), *sys.path]), str(toy), "--protocol", "raft")
 
     assert (done.returncode, "two or more names" in done.stderr) == (2, True)
+
+
+def test_compare_names_the_settings_left_out(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """Otherwise the ranking would seem to compare the protocols with the same timeout."""
+    file = tmp_path / "raft.yaml"
+    file.write_text("{duration: 4s, protocol: {name: raft, election_timeout: [400ms, 800ms]}}", "utf-8")
+
+    status(["compare", str(file), "--protocol", "raft,etcd-cluster", "--seeds", "1", "--jobs", "1"])
+
+    assert "election_timeout cannot be applied to etcd-cluster" in capsys.readouterr().err

@@ -47,3 +47,9 @@ def test_explain_does_not_blame_raft_for_the_reads_that_its_settings_allow() -> 
     assert "led to a history that is not linearizable" in " ".join(text.split())
     assert "bug in raft" not in text
     assert "did not recur" not in text
+
+
+def test_a_precondition_has_the_history_checked_too() -> None:
+    overrides = ["expect={}", "preconditions=[detail.violations.linearizability == 0]"]
+
+    assert run(scenario_file("cut-off-leader-read-index"), overrides=overrides).verdict.status == "pass"

@@ -46,7 +46,6 @@ class FakeScenario:
     description: str = "A toy."
     seed: int = 7
     protocol: FakeProtocol = field(default_factory=FakeProtocol)
-    dropped: tuple[str, ...] = ()
     needs_trust: bool = False
 
 

@@ -145,9 +145,6 @@ def _run_each(request: Request, trace: Level, verify: bool) -> Exit:
     files = find(request.paths)
     skipped: list[str] = []
     files, scenarios = _load_all(files, request, protocol, skipped)
-    dropped = dict.fromkeys(name for scenario in scenarios for name in scenario.dropped)
-    if dropped and not request.quiet:
-        warn(f"the scenario's {', '.join(dropped)} cannot be applied to {protocol}; left out")
     out = request.out
     if out is not None:
         _check_folder(out, scenarios)

@@ -137,11 +137,12 @@ def test_files_of_one_run_are_in_the_directory_itself(
     assert list(out.iterdir()) == []
 
 
-def test_parameters_left_out_are_named(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
+def test_parameters_left_out_are_named(tmp_path: Path, capsys: Capture) -> None:
     """Who compares protocols must know what the other one does not have."""
-    install(monkeypatch, passing, [FakeScenario(dropped=("snapshot_entries",))])
+    file = tmp_path / "toy.yaml"
+    file.write_text("{duration: 1s, protocol: {name: raft, snapshot_entries: 10}}", "utf-8")
 
-    status(words("run toy --protocol bully --json"))
+    status(["run", str(file), "--protocol", "bully", "--json"])
     assert (
         capsys.readouterr().err
         == "leadersim: the scenario's snapshot_entries cannot be applied to bully; left out\n"
