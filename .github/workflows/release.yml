@@ -12,7 +12,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with: {python-version: "3.11"}
-      - run: make lint wheel test site
+      - run: make lint wheel test slow site
       - name: The tag is the version
         run: test "v$(.venv/bin/python -c 'from importlib.metadata import version; print(version("leadersim"))')" = "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4

@@ -418,14 +418,13 @@ class Contender:
         """
         yield from ()
 
-    def settle(self, term: int, renewed: bool, until_ns: int, reason: str = "not renewed") -> bool:
+    def settle(self, term: int, renewed: bool, until_ns: int) -> bool:
         """Apply the reply to a renewal: extend the lease, or stop leading.
 
         Args:
             term: The term for which the renewal was requested.
             renewed: Whether the service granted it.
             until_ns: The new expiry time, in nanoseconds on `clock`.
-            reason: The text for the trace if it was refused.
 
         Returns:
             False if that term had already ended, so that the reply was ignored.
@@ -435,7 +434,7 @@ class Contender:
         if renewed:
             self.hold(term, until_ns)
         else:
-            self.lose(reason)
+            self.lose("not renewed")
         return True
 
     def resign(self) -> None:
@@ -551,6 +550,7 @@ def hold_for_parameter() -> Any:
         "How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.",
         0,
         kind="hold_time",
+        internal=True,
     )
 
 

@@ -84,7 +84,8 @@ class KubernetesParameters:
     request_timeout: int = parameter(
         0,
         "duration",
-        "How long a contender waits for a reply (Timeout in rest.Config). 0 derives it by timeout_rule.",
+        "How long a contender waits for a reply (Timeout in rest.Config). 0 derives it as the program of the "
+        "preset does, which by default is half of renew_deadline but at least 1 s.",
         0,
     )
     timeout_rule: str = parameter(
@@ -95,6 +96,7 @@ class KubernetesParameters:
         "does (renew-deadline), or not at all, which leaves the API server's limit of 60 s (none).",
         choices=TIMEOUT_RULES,
         requires="not request_timeout",
+        internal=True,
     )
     http2: bool = parameter(
         True,

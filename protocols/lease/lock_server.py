@@ -91,6 +91,7 @@ class LockServerParameters:
         "text",
         "The clock on which the server measures leases: monotonic, or wall (unsafe).",
         choices=CLOCKS,
+        internal=True,
     )
     request_timeout: int = parameter(
         SECOND,

@@ -16,7 +16,7 @@ from sim.trace.expectation import DETAIL, PERCENTILES, VIOLATION_PREFIX, Conditi
 
 _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>)\s*(.*?)\s*")
 _LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*((?:==|!=|<=|>=|<|>).*)")
-_VIOLATION = re.escape(VIOLATION_PREFIX) + "[a-z][a-z0-9_]*"
+_VIOLATION = re.escape(VIOLATION_PREFIX) + f"({'|'.join(PROPERTIES)})"
 
 
 def _count(value: Any) -> float:

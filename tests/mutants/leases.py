@@ -523,10 +523,10 @@ class DeletesAnything(RedisNode):
         self._answer(source, asked.request, True, NO_KEY)
 
 
-def cut(one: str, *others: str, at: str = "0s", lasts: str = "60s") -> list[Entry]:
+def cut(one: str, *others: str, at: str = "0s") -> list[Entry]:
     """Return the faults that cut the ways of a node to others, and back."""
     ways = ({"from": one, "to": list(others)}, {"from": list(others), "to": one})
-    return [{"at": at, "cut": way, "for": lasts} for way in ways]
+    return [{"at": at, "cut": way, "for": "60s"} for way in ways]
 
 
 def forgetting(at: str) -> Entry:

@@ -49,9 +49,9 @@ class FakeScenario:
     needs_trust: bool = False
 
 
-def begun(seed: int = 7, duration_ns: int = 10 * S, nodes: tuple[str, ...] = NODES) -> RunStarted:
+def begun(duration_ns: int = 10 * S, nodes: tuple[str, ...] = NODES) -> RunStarted:
     """Return the first record of a run of so many nodes."""
-    return RunStarted(0, "toy", "raft", seed, duration_ns, nodes, nodes, ("c1",), (), S)
+    return RunStarted(0, "toy", "raft", 7, duration_ns, nodes, nodes, ("c1",), (), S)
 
 
 def all_started(nodes: Sequence[str] = NODES) -> list[Record]:

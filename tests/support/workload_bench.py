@@ -15,7 +15,7 @@ from tests.support.faults import at, of, world
 
 
 class Bench:
-    """A world whose contenders are dead: `effect` and `inquire` speak in their names.
+    """A world whose contenders are dead: `write` and `read` speak in their names.
 
     `judged` are (term, accepted) of the writes in order, `answered` when each answer left, in ms.
     """
@@ -39,14 +39,14 @@ class Bench:
         self.answers[reply.number] = reply
         self.answered.append(self.cluster.now // MS)
 
-    def effect(
+    def write(
         self, time_ms: float, node: str, term: int, *action: Any, to: str = "r1", number: int = 0
     ) -> StoreReply:
-        """Let an effect arrive at that time; return the answer, a moment later."""
+        """Let a write arrive at that time; return the answer, a moment later."""
         return self.answers[self.send(time_ms, node, StoreWrite, term, action, to, number)]
 
     def read(self, time_ms: float, node: str, term: int, *question: Any) -> StoreReply:
-        """Let an inquiry arrive at that time; return the answer, a moment later."""
+        """Let a read arrive at that time; return the answer, a moment later."""
         return self.answers[self.send(time_ms, node, StoreRead, term, question)]
 
     def send(

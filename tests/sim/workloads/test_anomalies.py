@@ -36,9 +36,9 @@ def test_update_that_was_not_read_is_overwritten(fenced: bool) -> None:
     bench = database(fenced)
     assert bench.read(10, "n1", 1, 5, update(1)).result == (0, None, False)
     assert bench.read(20, "n2", 2, 5, update(2)).accepted
-    bench.effect(30, "n2", 2, 5, "a", 0, update(2))
-    bench.effect(40, "n2", 2, 5, "b", 1, update(3))
-    late = bench.effect(50, "n1", 1, 5, "c", 0, update(1))
+    bench.write(30, "n2", 2, 5, "a", 0, update(2))
+    bench.write(40, "n2", 2, 5, "b", 1, update(3))
+    late = bench.write(50, "n1", 1, 5, "c", 0, update(1))
     damaged = 0 if fenced else 1
 
     assert late.accepted is not fenced
@@ -54,10 +54,10 @@ def test_overwritten_update_is_lost_if_it_was_acknowledged(acknowledged_first: b
     """The acknowledgement may come before or after. An update that was not overwritten is not lost."""
     bench = database(fenced=False)
     client = bench.cluster.nodes["c1"].process
-    bench.effect(20, "n2", 2, 5, "a", 0, update(2))
+    bench.write(20, "n2", 2, 5, "a", 0, update(2))
     if acknowledged_first:
         client._on_acknowledged("c1", 2)  # type: ignore[union-attr]
-    bench.effect(30, "n1", 1, 5, "c", 0, update(1))
+    bench.write(30, "n1", 1, 5, "c", 0, update(1))
     if not acknowledged_first:
         client._on_acknowledged("c1", 2)  # type: ignore[union-attr]
     client._on_acknowledged("c1", 1)  # type: ignore[union-attr]
@@ -68,9 +68,9 @@ def test_overwritten_update_is_lost_if_it_was_acknowledged(acknowledged_first: b
 def test_write_based_on_what_is_there_overwrites_nothing() -> None:
     """Also by another node and in another term; keys are independent."""
     bench = database(fenced=False)
-    bench.effect(10, "n1", 1, 5, "a", 0, update(1))
-    bench.effect(20, "n2", 2, 5, "b", 1, update(2))
-    bench.effect(30, "n2", 2, 6, "b", 0, update(3))
+    bench.write(10, "n1", 1, 5, "a", 0, update(1))
+    bench.write(20, "n2", 2, 5, "b", 1, update(2))
+    bench.write(30, "n2", 2, 6, "b", 0, update(3))
 
     assert set(bench.anomalies().values()) == {0}
 
@@ -78,8 +78,8 @@ def test_write_based_on_what_is_there_overwrites_nothing() -> None:
 def test_duplicate_request_is_executed_once() -> None:
     """A retry does not write again, and the command is reported as executed."""
     bench = database(fenced=False)
-    assert bench.effect(10, "n1", 1, 5, "a", 0, update(1), number=7).result == 0
-    assert bench.effect(20, "n1", 1, 5, "a", 0, update(1), number=7).result is None
+    assert bench.write(10, "n1", 1, 5, "a", 0, update(1), number=7).result == 0
+    assert bench.write(20, "n1", 1, 5, "a", 0, update(1), number=7).result is None
 
     assert bench.read(30, "n2", 2, 5, update(1)).result == (1, "a", True)
     assert set(bench.anomalies().values()) == {0}
@@ -97,10 +97,10 @@ def executor(fenced: bool) -> Bench:
 def test_job_that_two_leaders_start_runs_twice(fenced: bool) -> None:
     """n2 asks for the last job before n1 starts it."""
     bench = executor(fenced)
-    bench.effect(1000, "n1", 1, 1)
+    bench.write(1000, "n1", 1, 1)
     assert bench.read(1500, "n2", 2, "last job").result == 1
-    bench.effect(2000, "n2", 2, 2)
-    bench.effect(2050, "n1", 1, 2)
+    bench.write(2000, "n2", 2, 2)
+    bench.write(2050, "n1", 1, 2)
 
     assert bench.anomalies(2100) == {
         "jobs_run_twice": 0 if fenced else 1,
@@ -114,7 +114,7 @@ def test_job_that_starts_late_or_never_is_counted() -> None:
     """Job 2 is 150 ms late, job 4 never ran, and job 5 may still come in time."""
     bench = executor(fenced=False)
     for time, job in ((1000, 1), (2150, 2), (3100, 3)):
-        bench.effect(time, "n1", 1, job)
+        bench.write(time, "n1", 1, job)
 
     assert bench.anomalies(5050) == {
         "jobs_run_twice": 0,
@@ -127,8 +127,8 @@ def test_job_that_starts_late_or_never_is_counted() -> None:
 def test_repeated_request_starts_a_job_once() -> None:
     """A leader that got no answer asks again: that is not a second run."""
     bench = executor(fenced=False)
-    bench.effect(1000, "n1", 1, 1)
-    bench.effect(1050, "n1", 1, 1)
+    bench.write(1000, "n1", 1, 1)
+    bench.write(1050, "n1", 1, 1)
 
     assert bench.anomalies(1090)["jobs_run_twice"] == 0
 
@@ -143,10 +143,10 @@ def test_two_in_the_critical_section(fenced: bool) -> None:
     Where the section is fenced, n1 can do no harm any more once n2 has entered.
     """
     bench = Bench("distributed-lock", fenced)
-    assert bench.effect(10, "n1", 1, "enter", 1).result == 0
-    assert bench.effect(20, "n2", 2, "enter", 1).result == 0
-    bench.effect(30, "n2", 2, "leave", 1, 0)
-    late = bench.effect(40, "n1", 1, "leave", 1, 0)
+    assert bench.write(10, "n1", 1, "enter", 1).result == 0
+    assert bench.write(20, "n2", 2, "enter", 1).result == 0
+    bench.write(30, "n2", 2, "leave", 1, 0)
+    late = bench.write(40, "n1", 1, "leave", 1, 0)
     found = bench.anomalies()
 
     assert late.accepted is not fenced
@@ -159,10 +159,10 @@ def test_one_after_the_other_in_the_critical_section() -> None:
     bench = Bench("distributed-lock", False)
     for time, node, term in ((10, "n1", 1), (30, "n2", 2), (50, "n1", 3)):
         visit = term
-        read = bench.effect(time, node, term, "enter", visit).result
-        bench.effect(time + 5, node, term, "enter", visit)
-        bench.effect(time + 10, node, term, "leave", visit, read)
-        assert bench.effect(time + 15, node, term, "leave", visit, read).result is None
+        read = bench.write(time, node, term, "enter", visit).result
+        bench.write(time + 5, node, term, "enter", visit)
+        bench.write(time + 10, node, term, "leave", visit, read)
+        assert bench.write(time + 15, node, term, "leave", visit, read).result is None
     found = bench.anomalies()
 
     assert (found["two_in_critical_section"], found["updates_lost"]) == (0, 0)
@@ -172,10 +172,10 @@ def test_time_to_hand_over_is_from_the_loss_to_the_next_entry() -> None:
     """A lock that stays free beyond the limit also counts as a missed notification."""
     bench = Bench("distributed-lock", False, notification_timeout="2s")
     trace = bench.cluster.trace
-    bench.effect(10, "n1", 1, "enter", 1)
-    bench.effect(20, "n1", 1, "leave", 1, 0)
+    bench.write(10, "n1", 1, "enter", 1)
+    bench.write(20, "n1", 1, "leave", 1, 0)
     trace.emit("followed", "n1", "crashed")  # at 20.5 ms
-    bench.effect(520.5, "n2", 2, "enter", 1)
+    bench.write(520.5, "n2", 2, "enter", 1)
     trace.emit("followed", "n2", "crashed")  # at 521 ms
     found = bench.anomalies(3000)
 
@@ -190,10 +190,10 @@ def test_time_to_hand_over_is_from_the_loss_to_the_next_entry() -> None:
 def test_two_configurations_with_one_number(fenced: bool) -> None:
     """n2 learns that number 1 is the newest, and n1 publishes number 2 after it."""
     bench = Bench("config-updates", fenced)
-    bench.effect(10, "n1", 1, 1)
+    bench.write(10, "n1", 1, 1)
     assert bench.read(20, "n2", 2, "newest").result == (1, "n1", 1)
-    bench.effect(30, "n2", 2, 2)
-    bench.effect(40, "n1", 1, 2)
+    bench.write(30, "n2", 2, 2)
+    bench.write(40, "n1", 1, 2)
 
     assert bench.anomalies()["duplicate_numbers"] == (0 if fenced else 1)
 
@@ -202,9 +202,9 @@ def test_two_configurations_with_one_number(fenced: bool) -> None:
 def test_subscriber_takes_an_older_configuration_after_a_newer_one(fenced: bool) -> None:
     """The old leader's push comes after the new one's."""
     bench = Bench("config-updates", fenced, subscribers=1)
-    bench.effect(10, "n1", 1, 1, "n1", 1, to="c1")
-    bench.effect(20, "n2", 2, 3, "n2", 2, to="c1")
-    bench.effect(30, "n1", 1, 2, "n1", 1, to="c1")
+    bench.write(10, "n1", 1, 1, "n1", 1, to="c1")
+    bench.write(20, "n2", 2, 3, "n2", 2, to="c1")
+    bench.write(30, "n1", 1, 2, "n1", 1, to="c1")
     found = bench.anomalies(2000)
 
     assert found["older_after_newer"] == (0 if fenced else 1)
@@ -215,11 +215,11 @@ def test_subscriber_takes_an_older_configuration_after_a_newer_one(fenced: bool)
 def test_configuration_that_comes_again_is_the_same() -> None:
     """A new leader pushes the current configuration, under its own term; numbers go up."""
     bench = Bench("config-updates", False, subscribers=1)
-    bench.effect(10, "n1", 1, 1)
-    bench.effect(11, "n1", 1, 1)
-    bench.effect(12, "n1", 1, 1, "n1", 1, to="c1")
-    bench.effect(20, "n2", 2, 1, "n1", 1, to="c1")
-    bench.effect(30, "n2", 2, 2, "n2", 2, to="c1")
+    bench.write(10, "n1", 1, 1)
+    bench.write(11, "n1", 1, 1)
+    bench.write(12, "n1", 1, 1, "n1", 1, to="c1")
+    bench.write(20, "n2", 2, 1, "n1", 1, to="c1")
+    bench.write(30, "n2", 2, 2, "n2", 2, to="c1")
     found = bench.anomalies(2000)
 
     assert (found["duplicate_numbers"], found["older_after_newer"]) == (0, 0)
@@ -239,11 +239,11 @@ def limiter(fenced: bool) -> Bench:
 def test_request_over_the_limit_is_counted(fenced: bool) -> None:
     """n2 learns of one request, admits one more, and then n1 has admitted one that is on its way."""
     bench = limiter(fenced)
-    bench.effect(10, "n1", 1, WINDOW)
+    bench.write(10, "n1", 1, WINDOW)
     assert bench.read(20, "n2", 2, WINDOW - 1).result == ((WINDOW, 1),)
-    bench.effect(30, "n2", 2, WINDOW)
-    bench.effect(40, "n1", 1, WINDOW)
-    bench.effect(50, "n2", 2, WINDOW + 1)
+    bench.write(30, "n2", 2, WINDOW)
+    bench.write(40, "n1", 1, WINDOW)
+    bench.write(50, "n2", 2, WINDOW + 1)
 
     assert bench.anomalies() == {"admitted_over_limit": 0 if fenced else 1, "refused_below_limit": 0}
 
@@ -255,7 +255,7 @@ def test_refusals_count_up_to_the_unused_capacity(served: int, refused: int, wro
     """Of three refusals in a window with room for one, one was wrong."""
     bench = limiter(fenced=False)
     for number in range(served):
-        bench.effect(10 + 2 * number, "n1", 1, WINDOW)
+        bench.write(10 + 2 * number, "n1", 1, WINDOW)
     bench.cluster.nodes["r1"].process.checker.refused[WINDOW] = refused  # type: ignore[union-attr]
 
     assert bench.anomalies()["refused_below_limit"] == wrongly
@@ -265,7 +265,7 @@ def test_repeated_request_is_served_once() -> None:
     """Its answer may have been lost, or the network has duplicated it."""
     bench = limiter(fenced=False)
     for time in (10, 20, 30):
-        bench.effect(time, "n1", 1, WINDOW, number=7)
+        bench.write(time, "n1", 1, WINDOW, number=7)
 
     assert bench.read(40, "n2", 2, WINDOW).result == ((WINDOW, 1),)
     assert bench.anomalies()["admitted_over_limit"] == 0

@@ -22,7 +22,7 @@ def test_unfenced_store_accepts_a_stale_write() -> None:
     """The anomaly that split brain causes is reported as stale_write."""
     bench = Bench("external-store", False)
     for time, term in ((10, 1), (20, 2), (30, 1), (40, 1)):
-        bench.effect(time, "n1", term)
+        bench.write(time, "n1", term)
 
     assert bench.judged == [(1, True), (2, True), (1, True), (1, True)]
     assert [record.property for record in of(bench.cluster, Violated)] == ["stale_write"]
@@ -34,9 +34,9 @@ def test_unfenced_store_accepts_a_stale_write() -> None:
 def test_write_is_stale_from_the_successors_first_read_on() -> None:
     """The new leader acts on what it has read; it would miss a later write by the old one."""
     bench = Bench("external-store", False)
-    bench.effect(10, "n1", 1)
+    bench.write(10, "n1", 1)
     bench.read(20, "n2", 2)
-    bench.effect(30, "n1", 1)
+    bench.write(30, "n1", 1)
 
     assert [record.property for record in of(bench.cluster, Violated)] == ["stale_write"]
     assert [(record.term, record.highest) for record in of(bench.cluster, WriteJudged)] == [(1, 2)]
@@ -45,7 +45,7 @@ def test_write_is_stale_from_the_successors_first_read_on() -> None:
 
 def test_fenced_store_rejects_a_stale_write_and_says_so() -> None:
     bench = Bench("external-store", True)
-    answers = [bench.effect(time, "n1", term) for time, term in ((10, 1), (20, 2), (30, 1), (40, 2))]
+    answers = [bench.write(time, "n1", term) for time, term in ((10, 1), (20, 2), (30, 1), (40, 2))]
 
     assert answers == [
         StoreReply(1, True),
@@ -73,8 +73,8 @@ def test_fence_waits_for_the_disk_before_a_write_takes_effect() -> None:
 
 def test_fence_survives_a_crash_of_the_store() -> None:
     bench = Bench("external-store", True, {"at": "50ms", "crash": "r1", "restart_after": "10ms"})
-    bench.effect(10, "n1", 5)
-    bench.effect(70, "n1", 4)
+    bench.write(10, "n1", 5)
+    bench.write(70, "n1", 4)
 
     assert bench.judged == [(5, True), (4, False)]
 
