@@ -1,4 +1,4 @@
-"""What each protocol and preset was compared with, and how well it agrees. The data is in `_accuracy.yaml`."""
+"""What each protocol and preset was compared with, and how well it agrees, from `_accuracy.yaml`."""
 
 from __future__ import annotations
 
