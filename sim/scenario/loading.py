@@ -193,7 +193,8 @@ def _fits(field: Field[Any], value: Any) -> bool:
     if field.metadata["internal"]:  # etcd has no switch for CheckQuorum, although its model has
         return False
     # Raft's election_timeout is a range, and etcd's is a single duration.
-    return isinstance(value, tuple) == (field.metadata["unit"] == "duration_range")
+    is_range: bool = field.metadata["unit"] == "duration_range"
+    return isinstance(value, tuple) == is_range
 
 
 def _override(document: Document, argument: str) -> None:
