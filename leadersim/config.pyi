@@ -114,7 +114,7 @@ class ConsulLock(_Protocol):
         """
 
 class DatabaseRow(_Protocol):
-    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_interval: str | None = None, poll_interval: str | None = None, request_timeout: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, clock_error: str | None = None, time: str | None = None, validity_from: str | None = None, method: str | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: str | None = None, promote_after: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_interval: str | None = None, poll_interval: str | None = None, request_timeout: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, clock_error: str | None = None, time: str | None = None, validity_from: str | None = None, method: str | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: str | None = None, promote_after: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
         r"""A lease in a database row (UPDATE ... WHERE expires_at < now), with a fencing token
 
         Args:
@@ -133,7 +133,6 @@ class DatabaseRow(_Protocol):
             synchronous: Use synchronous replication: the primary acknowledges a commit only after the connected standby has stored it. PostgreSQL does not by default, so a failover can lose the lease.
             replication_delay: Delay before the primary sends a commit to the standby.
             promote_after: How long the standby waits without hearing from the primary before it promotes itself.
-            hold_for: How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
@@ -227,7 +226,7 @@ class HashicorpRaft(_Protocol):
         """
 
 class Kubernetes(_Protocol):
-    def __init__(self, *, nodes: int | None = None, lease_duration: str | None = None, renew_deadline: str | None = None, retry_period: str | None = None, request_timeout: str | None = None, timeout_rule: str | None = None, http2: bool | None = None, release_on_cancel: bool | None = None, identities: str | None = None, is_leader: str | None = None, unsafe: bool | None = None, preset: Literal['controller-runtime', 'kube-controller-manager', 'kube-scheduler', 'client-go', 'openshift', 'openshift-single-node'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, lease_duration: str | None = None, renew_deadline: str | None = None, retry_period: str | None = None, request_timeout: str | None = None, http2: bool | None = None, release_on_cancel: bool | None = None, identities: str | None = None, is_leader: str | None = None, unsafe: bool | None = None, preset: Literal['controller-runtime', 'kube-controller-manager', 'kube-scheduler', 'client-go', 'openshift', 'openshift-single-node'] | None = None) -> None:
         r"""Kubernetes client-go leaderelection: compare-and-swap on a Lease, timed by local clocks
 
         Args:
@@ -235,8 +234,7 @@ class Kubernetes(_Protocol):
             lease_duration: How long other contenders wait after the last observed renewal before they take over (LeaseDuration). Must be greater than renew_deadline, and is rounded down to whole seconds.
             renew_deadline: How long the leader retries a renewal before it steps down (RenewDeadline). Must be greater than 1.2 x retry_period.
             retry_period: Interval between attempts to renew the Lease (RetryPeriod). Attempts to acquire it are 1 to 2.2 times as far apart.
-            request_timeout: How long a contender waits for a reply (Timeout in rest.Config). 0 derives it by timeout_rule.
-            timeout_rule: How the program derives its request timeout: half of renew_deadline but at least 1 s, as Kubernetes' components and controller-runtime do (half-renew-deadline), all of it as OpenShift does (renew-deadline), or not at all, which leaves the API server's limit of 60 s (none).
+            request_timeout: How long a contender waits for a reply (Timeout in rest.Config). 0 derives it as the program of the preset does, which by default is half of renew_deadline but at least 1 s.
             http2: Use HTTP/2, which keeps its connection after a request has timed out, until a ping fails. HTTP/1.1 (DISABLE_HTTP2) opens a new one.
             release_on_cancel: Release the Lease when the leader gets SIGTERM or fails to renew (ReleaseOnCancel), so that its successor need not wait for it to expire.
             identities: Comma-separated fixed identities of the contenders, which must be distinct. If empty, each process start generates a new identity.
@@ -246,7 +244,7 @@ class Kubernetes(_Protocol):
         """
 
 class LockServer(_Protocol):
-    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_fraction: float | str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, validity_from: str | None = None, client_clock: str | None = None, server_clock: str | None = None, request_timeout: str | None = None, poll_interval: str | None = None, waiters: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, durable: str | None = None, restart_wait: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_fraction: float | str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, validity_from: str | None = None, client_clock: str | None = None, request_timeout: str | None = None, poll_interval: str | None = None, waiters: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, durable: str | None = None, restart_wait: bool | None = None) -> None:
         r"""A single lock server that grants leases with increasing fencing tokens
 
         Args:
@@ -257,11 +255,9 @@ class LockServer(_Protocol):
             pause_bound: Longest process pause to tolerate. The holder subtracts it from its lease.
             validity_from: When the holder starts counting its lease: when it sends the request (send), or when the reply arrives (reply, unsafe).
             client_clock: The clock on which the holder measures its lease: monotonic, or wall (unsafe).
-            server_clock: The clock on which the server measures leases: monotonic, or wall (unsafe).
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
             poll_interval: Interval between a waiting contender's attempts to acquire the lock.
             waiters: How waiting contenders learn that the lock is free: by asking every poll_interval (poll), or from a notification that the server sends to the longest waiter (notify).
-            hold_for: How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
             durable: What the server persists across a crash: the current grant (table), only the last fencing token (token), or nothing (unsafe).
@@ -353,7 +349,7 @@ class RedisSentinel(_Protocol):
         """
 
 class Redlock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, servers: int | None = None, ttl: str | None = None, node_timeout: str | None = None, drift_factor: float | str | None = None, retry_delay: str | None = None, renew_fraction: float | str | None = None, persistence: str | None = None, restart_wait: bool | None = None, client_clock: str | None = None, hold_for: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, servers: int | None = None, ttl: str | None = None, node_timeout: str | None = None, drift_factor: float | str | None = None, retry_delay: str | None = None, renew_fraction: float | str | None = None, persistence: str | None = None, restart_wait: bool | None = None, client_clock: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
         r"""Redlock: a lock on a majority of independent Redis nodes, without fencing tokens
 
         Args:
@@ -367,7 +363,6 @@ class Redlock(_Protocol):
             persistence: What a Redis node persists across a restart: nothing (none), a snapshot on SIGTERM only, as stock Redis does (snapshot), or an append-only file with all but the last second (everysec) or with every write (always).
             restart_wait: After a restart, a Redis node ignores requests for ttl (delayed restart). Redis has no such setting, so the operator must arrange it. It is required for safety unless persistence is always.
             client_clock: The clock on which the holder measures the lock's validity: monotonic, or wall (unsafe).
-            hold_for: How long a leader holds the lock before it releases it voluntarily. 0 means indefinitely.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
