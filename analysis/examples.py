@@ -39,7 +39,7 @@ def three_elections() -> Result:
 
     Example:
         >>> from leadersim import examples
-        >>> examples.three_elections().failovers["old_leader"].tolist()
+        >>> examples.three_elections().leader_changes["old_leader"].tolist()
         ['n1', 'n2']
     """
     return _run(
@@ -110,7 +110,7 @@ def _run(*events: Record, end: int, stores: tuple[str, ...] = ()) -> Result:
     start = RunStarted(0, "example", "raft", 1, end * MS, NODES, NODES, ("c1",), stores, 1000 * MS)
     records = [
         start,
-        *(Started(0, node, 0) for node in NODES + stores),
+        *(Started(0, node, 0) for node in (*NODES, *stores, "c1")),
         *events,
         RunEnded(end * MS, "duration"),
     ]

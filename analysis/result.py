@@ -40,7 +40,7 @@ _ALWAYS_RECORDED = frozenset(TRACE_EVENTS)
 class Result(Run):
     """The result of one run, as returned by `leadersim.run` and `leadersim.read`.
 
-    Start with `summary`, `metrics` and `outages`. These and the other tables are computed on first access.
+    Start with `summary`, `metrics` and `leader_changes`. These and all tables are computed on first access.
     In a notebook, a result is displayed as a summary with a timeline.
 
     Attributes:
@@ -64,7 +64,7 @@ class Result(Run):
     Example:
         >>> import leadersim
         >>> result = leadersim.examples.three_elections()
-        >>> result.metrics["leader_changes"], result.failovers["cause"].tolist()
+        >>> result.metrics["leader_changes"], result.leader_changes["cause"].tolist()
         (1, ['crash', 'crash'])
     """
 
@@ -123,25 +123,14 @@ class Result(Run):
 
     @cached_property
     @with_columns
-    def elections(self) -> pd.DataFrame:
-        """A DataFrame with one row per election, starting with the initial one.
+    def leader_changes(self) -> pd.DataFrame:
+        """A DataFrame with one row per change of leader, with its election time and failover time.
 
-        See `leadersim.elections` for details and an example. The columns are:
+        See `leadersim.leader_changes` for details and an example. The columns are:
 
-        {columns of elections}
+        {columns of leader_changes}
         """
-        return frame(self.metrics.facts, "elections")
-
-    @cached_property
-    @with_columns
-    def failovers(self) -> pd.DataFrame:
-        """A DataFrame with one row per failover or handover: the outages that are not interruptions.
-
-        See `leadersim.failovers` for details and an example. The columns are:
-
-        {columns of failovers}
-        """
-        return frame(self.metrics.facts, "failovers")
+        return frame(self.metrics.facts, "leader_changes")
 
     @cached_property
     @with_columns
@@ -190,7 +179,7 @@ class Result(Run):
     @cached_property
     @with_columns
     def outages(self) -> pd.DataFrame:
-        """A DataFrame with one row per period without an effective leader, after the first one.
+        """A DataFrame with one row per period in which some client reached no effective leader.
 
         See `leadersim.outages` for details and an example. The columns are:
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 STORED = (
-    "elections",
+    "leader_changes",
     "split_brain",
     "leaderships",
     "outages",
@@ -142,9 +142,16 @@ class Sweep:
         return self.table("outages")
 
     @cached_property
-    def failovers(self) -> pd.DataFrame:
-        """The rows of `outages` that are failovers or handovers."""
-        return self.outages[self.outages["kind"] != "interruption"].reset_index(drop=True)
+    @with_columns
+    def leader_changes(self) -> pd.DataFrame:
+        """A DataFrame with one row per change of leader in any run.
+
+        The columns are:
+
+        {columns of key}
+        {columns of leader_changes}
+        """
+        return self.table("leader_changes")
 
     @cached_property
     @with_columns
@@ -162,8 +169,8 @@ class Sweep:
         """Return one of the tables that a sweep keeps, for all runs.
 
         Args:
-            name: "runs", "outages", "split_brain", "elections", "leaderships", "faults", "violations",
-                "exceptions" or "assumptions".
+            name: "runs", "outages", "split_brain", "leader_changes", "leaderships", "faults",
+                "violations", "exceptions" or "assumptions".
 
         Raises:
             UserError: A sweep does not keep this table.

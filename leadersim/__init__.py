@@ -30,11 +30,11 @@ from typing import TYPE_CHECKING, Any
 # Names are imported on first use, so that `leadersim --help`, and pytest in a project that merely has
 # leadersim installed, do not wait for numpy. Type checkers read these imports; Python reads `_EXPORTS`.
 if TYPE_CHECKING:
+    from analysis.measures.distribution import Distribution as Distribution
     from analysis.measures.metrics import Metrics as Metrics
     from analysis.measures.verdict import Verdict as Verdict
     from analysis.result import Result as Result
     from analysis.summary.comparison import Comparison as Comparison
-    from analysis.summary.distribution import Distribution as Distribution
     from analysis.summary.findings import Finding as Finding
     from analysis.summary.summary import Summary as Summary
     from analysis.sweep import Sweep as Sweep
@@ -43,10 +43,9 @@ if TYPE_CHECKING:
     from analysis.tables import differences as differences
     from analysis.tables import distributions as distributions
     from analysis.tables import durations as durations
-    from analysis.tables import elections as elections
     from analysis.tables import events as events
     from analysis.tables import failover_phases as failover_phases
-    from analysis.tables import failovers as failovers
+    from analysis.tables import leader_changes as leader_changes
     from analysis.tables import leaderships as leaderships
     from analysis.tables import messages as messages
     from analysis.tables import nines as nines
@@ -101,7 +100,7 @@ _EXPORTS = {
     "leadersim._analysis.summary.summary": ("Summary",),
     "leadersim._analysis.summary.comparison": ("Comparison",),
     "leadersim._analysis.summary.findings": ("Finding",),
-    "leadersim._analysis.summary.distribution": ("Distribution",),
+    "leadersim._analysis.measures.distribution": ("Distribution",),
     "leadersim._checking.results": ("check", "Check"),
     "leadersim._annual": ("year", "Year"),
     "leadersim._annual.estimator": ("Yearly",),
@@ -120,12 +119,11 @@ _EXPORTS = {
         "differences",
         "distributions",
         "anomalies",
-        "elections",
         "events",
         "leaderships",
         "split_brain",
         "durations",
-        "failovers",
+        "leader_changes",
         "messages",
         "nines",
         "operations",

@@ -3,8 +3,8 @@
 Example:
     >>> import leadersim
     >>> from leadersim.examples import three_elections
-    >>> len(leadersim.elections(three_elections()))
-    3
+    >>> len(leadersim.leader_changes(three_elections()))
+    2
 """
 
 from __future__ import annotations

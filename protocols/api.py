@@ -675,6 +675,10 @@ class ProtocolSpec:
             as in Zab, so a replaced leader is harmless unless the workload writes to an external store.
             "to_elect": only for becoming leader, as with a lease. "none": for neither, as in Bully. In the
             last two cases, two running leaders are split brain. A replicated log implies "to_serve".
+        servers_needed: A function from the parameters to the number of servers that a leader needs, if that
+            is not a majority. For example, a database with replicas needs only one.
+        failsafe: A function from the parameters to whether a leader needs no server while it reaches all
+            other contenders, as in Patroni's failsafe mode.
         replication: Whether the contenders are a primary and its replicas, which store the clients' writes
             themselves and may lose confirmed ones in a failover, as PostgreSQL and Redis do.
         monitors: For servers that only watch a primary, which needs no lease from them, as with Sentinel. A
@@ -724,6 +728,8 @@ class ProtocolSpec:
     ordered_terms: bool = True
     independent_servers: bool = False
     quorum: Quorum = "to_elect"
+    servers_needed: Callable[[Any], int] | None = None
+    failsafe: Callable[[Any], bool] = lambda parameters: False
     replication: bool = False
     monitors: Callable[[Any], int] | None = None
     never_promoted: Callable[[Any], tuple[str, tuple[NodeId, ...]]] | None = None

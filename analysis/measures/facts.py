@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import cached_property
 
 from analysis import linearizability
-from analysis.measures.election_phases import Election, elections
-from analysis.measures.outages import Transition, transitions
+from analysis.measures.leader_changes import LeaderChange, leader_changes
+from analysis.measures.outages import Outage, outages
 from analysis.measures.split_brain import Leadership, SplitBrain, leaderships, split_brain
 from analysis.measures.state_history import FaultSpan, fault_spans, started
 from analysis.measures.timeline import Timeline, timeline
@@ -47,11 +47,10 @@ class Facts:
         """When there was an effective leader, a stale leader or split brain."""
         return timeline(self.run.records)
 
-    @property
+    @cached_property
     def first_leader_ns(self) -> int | None:
         """When the first leader became effective, or None if none ever did."""
-        changes = self.timeline.changes
-        return changes[1].at_ns if len(changes) > 1 else None
+        return next((moment.at_ns for moment in self.timeline.moments if moment.effective), None)
 
     @property
     def period_ns(self) -> int:
@@ -73,24 +72,14 @@ class Facts:
         return fault_spans(self.run.records)
 
     @cached_property
-    def transitions(self) -> list[Transition]:
-        """The changes from one effective leader to the next, with or without an outage."""
-        return list(transitions(self.run.records, self.timeline, self.faults))
+    def leader_changes(self) -> list[LeaderChange]:
+        """The elections that replaced a leader, and the one that was still due at the end, if any."""
+        return list(leader_changes(self.run.records, self.timeline, self.faults))
 
     @cached_property
-    def outages(self) -> list[Transition]:
-        """The periods without an effective leader after the first one, except for idle locks."""
-        return [t for t in self.transitions if t.kind != "idle" and (t.duration_ns or not t.recovered)]
-
-    @property
-    def failovers(self) -> list[Transition]:
-        """The outages that are failovers or handovers."""
-        return [outage for outage in self.outages if outage.kind != "interruption"]
-
-    @cached_property
-    def elections(self) -> list[Election]:
-        """The elections, starting with the initial one."""
-        return elections(self.run.records, self.timeline, self.transitions)
+    def outages(self) -> list[Outage]:
+        """The periods after the first effective leader in which some client was not served."""
+        return list(outages(self.start, self.timeline, self.faults, self.leader_changes))
 
     @cached_property
     def leaderships(self) -> list[Leadership]:
@@ -100,7 +89,8 @@ class Facts:
     @cached_property
     def split_brain(self) -> list[SplitBrain]:
         """The split-brain incidents."""
-        return list(split_brain(self.start, self.timeline, self.faults, self.of(WriteJudged)))
+        writes = self.of(WriteJudged)
+        return list(split_brain(self.start, self.timeline, self.faults, self.leader_changes, writes))
 
     @cached_property
     def stale_writes(self) -> list[WriteJudged]:

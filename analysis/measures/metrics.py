@@ -4,9 +4,9 @@ To add a metric, write one function in this module and decorate it with `metric`
 `leadersim show metrics`, `expect:`, sweeps, tables and reports, in the order of declaration.
 
 Headline metrics have short names. All other names start with `detail.` and are shown with `--verbose`. A
-metric is None if the run had nothing to measure, such as `failover_time` in a run without a failover.
+metric is None if the run had nothing to measure, such as `failover_time` in a run without a leader change.
 
-The descriptions use the terms that `analysis.measures.timeline` and `analysis.measures.outages` define.
+The descriptions use the terms that `timeline`, `leader_changes` and `outages` in `analysis.measures` define.
 """
 
 from __future__ import annotations
@@ -15,17 +15,15 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from itertools import pairwise
 from typing import TypeVar
 
 from analysis import linearizability
 from analysis.formatting import format_value
-from analysis.measures.election_phases import ELECTED, PHASES
+from analysis.measures.distribution import Observed
 from analysis.measures.facts import Facts
-from analysis.measures.outages import Kind, recovery_timeouts
-from analysis.measures.split_brain import Leadership
+from analysis.measures.outages import recovery_timeouts
 from analysis.measures.timeline import Interval, overlaps_ns, total_ns
-from protocols.api import RELEASED, SECOND
+from protocols.api import SECOND
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, MetricInfo, MetricUnit
 from sim.trace.records import (
     LOST_STATE,
@@ -33,7 +31,6 @@ from sim.trace.records import (
     AnomalyTotal,
     Campaigned,
     FaultStarted,
-    Followed,
     Led,
     Violated,
     WriteJudged,
@@ -174,59 +171,41 @@ class Metrics(Mapping[str, Value]):
         return count
 
 
-Observation = tuple[int, bool]
-"""A duration in nanoseconds, and whether it is right-censored."""
-
-
-def _longest(observations: Iterable[Observation]) -> Measurement:
+def _longest(observations: Iterable[Observed | None]) -> Measurement:
     """Return the maximum. It is censored if any observation is, since that one may have been the longest."""
-    listed = list(observations)
+    listed = [observed for observed in observations if observed is not None]
     if not listed:
         return None
-    seconds = max(listed)[0] / SECOND
-    return AtLeast(seconds) if any(censored for _, censored in listed) else seconds
-
-
-def _longest_of(kind: Kind, facts: Facts) -> Measurement:
-    transitions = facts.transitions if kind == "idle" else facts.outages
-    return _longest((t.duration_ns, not t.recovered) for t in transitions if t.kind == kind)
+    seconds = max(listed).value
+    return AtLeast(seconds) if any(observed.censored for observed in listed) else seconds
 
 
 # Headline metrics --------------------------------------------------------------------------------
 
 
-@metric("failover_time", unit="seconds", censored=True)
-def failover_time(facts: Facts) -> Measurement:
-    """Longest unplanned outage that ended with a new leadership, or did not end."""
-    return _longest_of("failover", facts)
-
-
 @metric("election_time", unit="seconds", censored=True)
 def election_time(facts: Facts) -> Measurement:
-    """Longest time from the start of an unplanned failover until the next leader was elected."""
-    return _longest(
-        (outage.duration_ns, True) if outage.election_ns is None else (outage.election_ns, False)
-        for outage in facts.outages
-        if outage.kind == "failover"
-    )
+    """Longest time from a fault of the leader to the next election, while an election was possible."""
+    return _longest(change.observed("election_time") for change in facts.leader_changes)
 
 
-@metric("recovery_time", unit="seconds", censored=True)
-def recovery_time(facts: Facts) -> Measurement:
-    """Longest unplanned failover, counting only the time in which a leader could be elected."""
-    return _longest((o.recovery_ns, not o.recovered) for o in facts.outages if o.kind == "failover")
+@metric("failover_time", unit="seconds", censored=True)
+def failover_time(facts: Facts) -> Measurement:
+    """Longest time from a fault of the leader until a new leader was effective."""
+    return _longest(change.observed("failover_time") for change in facts.leader_changes)
 
 
 @metric("handover_time", unit="seconds", censored=True)
 def handover_time(facts: Facts) -> Measurement:
-    """Longest failover that a graceful stop or a leadership transfer began."""
-    return _longest_of("handover", facts)
+    """Longest time from a graceful stop or a leadership transfer until a new leader was effective."""
+    return _longest(change.observed("handover_time") for change in facts.leader_changes)
 
 
 @metric("acquire_time", unit="seconds")
 def acquire_time(facts: Facts) -> Measurement:
-    """Longest time from the deliberate release of a lock to its next holder; this is not an outage."""
-    return _longest_of("idle", facts)
+    """Longest time from the deliberate release of a lock to its next holder; this is not a leader change."""
+    waits_ns = [acquired - released for released, acquired in facts.timeline.releases if acquired is not None]
+    return max(waits_ns) / SECOND if waits_ns else None
 
 
 @metric("startup_time", unit="seconds", censored=True)
@@ -238,7 +217,7 @@ def startup_time(facts: Facts) -> Measurement:
 
 @metric("outages", unit="count")
 def outages(facts: Facts) -> Value:
-    """Periods without an effective leader, after the first one."""
+    """Periods in which some client reached no effective leader, after the first one."""
     return len(facts.outages)
 
 
@@ -247,12 +226,15 @@ def longest_outage(facts: Facts) -> Measurement:
     """Duration of the longest outage, whether or not the leader changed; 0 if there was none."""
     if facts.first_leader_ns is None:
         return startup_time(facts)
-    return _longest((outage.duration_ns, not outage.recovered) for outage in facts.outages) or 0.0
+    return _longest(Observed(each.duration_ns / SECOND, not each.recovered) for each in facts.outages) or 0.0
 
 
 @metric("downtime", unit="seconds")
 def downtime(facts: Facts) -> Value:
-    """Total time of the outages up to the scenario's duration (all of it if no leader came by then)."""
+    """Time in which the average client reached no effective leader, from the first one to the duration.
+
+    If no leader came by the scenario's duration, it is all of that.
+    """
     first_ns = facts.first_leader_ns
     if first_ns is None and facts.was_stopped:
         return None
@@ -263,7 +245,7 @@ def downtime(facts: Facts) -> Value:
 
 @metric("availability", unit="fraction")
 def availability(facts: Facts) -> Value:
-    """Fraction of the time with an effective leader, from the first one to the scenario's duration."""
+    """Fraction of the time in which the average client reached an effective leader; see downtime."""
     down_s = downtime(facts)
     return 1 - down_s / (facts.period_ns / SECOND) if down_s is not None and facts.period_ns else None
 
@@ -271,12 +253,7 @@ def availability(facts: Facts) -> Value:
 @metric("not_recovered", unit="count")
 def not_recovered(facts: Facts) -> Value:
     """1 if the run ended without an effective leader even after its extension, and otherwise 0."""
-    last, start = facts.timeline.changes[-1], facts.start
-    # The extension looks for a leader once per client timeout, so it can miss every run of a short job.
-    is_idle = last.at_ns > max(start.duration_ns, facts.duration_ns - start.acquire_bound_ns) and any(
-        record.at_ns == last.at_ns and record.reason in RELEASED for record in facts.of(Followed)
-    )
-    return int(last.leader is None and not facts.was_stopped and not is_idle)
+    return int(not facts.timeline.moments[-1].served and not facts.was_stopped)
 
 
 @metric("recovery_timeouts", unit="count")
@@ -293,21 +270,13 @@ def leadership_lost(facts: Facts) -> Value:
     stale_at_end = (
         bool(facts.timeline.stale_leader) and facts.timeline.stale_leader[-1][1] == facts.duration_ns
     )
-    return ended + stale_at_end - sum(transition.kind == "idle" for transition in facts.transitions)
+    return ended + stale_at_end - len(facts.timeline.releases)
 
 
 @metric("leader_changes", unit="count")
 def leader_changes(facts: Facts) -> Value:
-    """Terms whose leader differs from the previous leader (the first leader is not a change)."""
-    return len(_leader_changes(facts))
-
-
-def _leader_changes(facts: Facts) -> list[Leadership]:
-    first_in_term: dict[int, Leadership] = {}
-    for leadership in facts.leaderships:
-        first_in_term.setdefault(leadership.term, leadership)
-    ordered = [first_in_term[term] for term in sorted(first_in_term)]
-    return [new for old, new in pairwise(ordered) if new.node != old.node]
+    """Elections that replaced a leader, even by the same node; acquiring a released lock does not count."""
+    return sum(change.new is not None for change in facts.leader_changes)
 
 
 @metric("split_brain_time", unit="seconds")
@@ -376,49 +345,19 @@ def messages_per_second(facts: Facts) -> Value:
 # Elections ---------------------------------------------------------------------------------------
 
 
-def _completed_ns(facts: Facts, stage: str) -> list[int]:
-    """Return the duration of a stage (a key of `ELECTED` or `PHASES`) in each election that completed it."""
-    durations = (getattr(election, f"{stage}_ns") for election in facts.elections)
-    return [duration_ns for duration_ns in durations if duration_ns is not None]
-
-
-def _shortest_election(stage: str, facts: Facts) -> Value:
-    durations = _completed_ns(facts, stage)
-    return min(durations) / SECOND if durations else None
-
-
-def _longest_election(stage: str, facts: Facts) -> Measurement:
-    durations = ((getattr(election, f"{stage}_ns"), election.end_ns) for election in facts.elections)
-    return _longest((end_ns, True) if ns is None else (ns, False) for ns, end_ns in durations)
-
-
-def _mean_phase(phase: str, facts: Facts) -> Value:
-    durations = _completed_ns(facts, phase)
-    return sum(durations) / len(durations) / SECOND if durations else None
-
-
-for _stage, _doc in ELECTED.items():
-    for _extreme, _compute in (("shortest", _shortest_election), ("longest", _longest_election)):
-        metric(
-            f"detail.election.{_stage}.{_extreme}",
-            unit="seconds",
-            doc=f"{_extreme} time from a fault {_doc}",
-            censored=_extreme == "longest",
-        )(partial(_compute, _stage))
-for _phase, _doc in PHASES.items():
-    metric(f"detail.election.{_phase}", unit="seconds", doc=f"mean time {_doc}")(partial(_mean_phase, _phase))
-
-
-@metric("detail.elections", unit="count")
-def elections(facts: Facts) -> Value:
-    """Times that a new leader was needed, including at the start of the run."""
-    return len(facts.elections)
+@metric("detail.untimed_changes", unit="count")
+def untimed_changes(facts: Facts) -> Value:
+    """Leader changes without an election time, because no fault is known to have begun them."""
+    return sum(change.onset is None for change in facts.leader_changes)
 
 
 @metric("detail.missed_faults", unit="count")
 def missed_faults(facts: Facts) -> Value:
-    """Entries of `faults:` that struck but never hit a node, such as `crash: leader` without a leader."""
-    struck = facts.of(FaultStarted)
+    """Entries of `faults:` that struck but never hit a node, such as `crash: leader` without a leader.
+
+    Random faults do not count: one that finds no target is a valid sample.
+    """
+    struck = [fault for fault in facts.of(FaultStarted) if not fault.random]
     return len({fault.fault for fault in struck} - {fault.fault for fault in struck if not fault.missed})
 
 
@@ -426,19 +365,6 @@ def missed_faults(facts: Facts) -> Value:
 def paused_leaders(facts: Facts) -> Value:
     """Leaders that are still paused when the run ends, and could cause split brain when they resume."""
     return 0 if facts.was_stopped else len(facts.timeline.paused_leaders)
-
-
-@metric("detail.at_end.without_majority", unit="count")
-def leaders_without_majority(facts: Facts) -> Value:
-    """1 if the run ends while its leader is cut off from the servers and may yet have to step down."""
-    lost_ns, start = facts.timeline.quorum_lost_ns, facts.start
-    if lost_ns is None or start.quorum == "none" or facts.was_stopped:
-        return 0
-    # A primary needs nothing from its monitors, so only a failover that is still to come can interrupt it.
-    if start.monitors_needed and (facts.timeline.obstacle or facts.timeline.ends_split):
-        return 0
-    # A leader that has outlived the longest timer, a tenth of the recovery bound, does not depend on them.
-    return int(facts.duration_ns - lost_ns < start.recovery_bound_ns / 8)
 
 
 @metric("detail.early_faults", unit="count")
@@ -453,15 +379,6 @@ def early_faults(facts: Facts) -> Value:
 def split_votes(facts: Facts) -> Value:
     """Terms with a candidate but no winner."""
     return len({campaign.term for campaign in facts.of(Campaigned)} - {led.term for led in facts.of(Led)})
-
-
-@metric("detail.unforced_changes", unit="count")
-def unforced_changes(facts: Facts) -> Value:
-    """Leader changes that no fault caused."""
-    return sum(
-        row.cause in ("none", "unknown") and row.serving_leader not in (None, row.old_leader)
-        for row in facts.elections
-    )
 
 
 @metric("detail.leaderships", unit="count")
@@ -562,7 +479,7 @@ def _client_gaps(facts: Facts) -> Sequence[Interval] | None:
 
 _interval_metrics(
     "detail.gaps.effective",
-    "there was no effective leader: outages, the start of the run and idle locks",
+    "there was no effective leader, including at the start of the run and while a lock was free",
     lambda facts: facts.timeline.gaps,
 )
 _interval_metrics(
@@ -609,7 +526,7 @@ def unexplained_failures(facts: Facts) -> Value:
     if failed is None or not facts.period_ns:
         return None
     # A command that is issued shortly before a gap, or while clients look for the new leader, fails too.
-    margins_ns = 2 * facts.start.client_timeout_ns * len(facts.timeline.gaps)
+    margins_ns = 2 * facts.start.client_timeout_ns * max(len(facts.timeline.gaps), len(facts.outages))
     explained = min(1.0, ((downtime(facts) or 0) * SECOND + margins_ns) / facts.period_ns)
     # Few commands sample the time coarsely. An excess of one, or within three standard deviations of the
     # number that arrive during the gaps, is chance.

@@ -7,8 +7,8 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from analysis.measures.outages import Causes
-from analysis.measures.state_history import FaultSpan
+from analysis.measures.leader_changes import LeaderChange
+from analysis.measures.state_history import FaultSpan, cause_name, only_fault
 from analysis.measures.timeline import Timeline
 from sim.trace.records import Crashed, FaultStarted, Followed, Led, Record, RunStarted, WriteJudged
 
@@ -106,7 +106,11 @@ class SplitBrain:
 
 
 def split_brain(
-    start: RunStarted, line: Timeline, faults: Sequence[FaultSpan], writes: Sequence[WriteJudged]
+    start: RunStarted,
+    line: Timeline,
+    faults: Sequence[FaultSpan],
+    changes: Sequence[LeaderChange],
+    writes: Sequence[WriteJudged],
 ) -> Iterator[SplitBrain]:
     """Yield the incidents in time order. `writes` are the stale and the rejected writes of the run.
 
@@ -118,8 +122,21 @@ def split_brain(
         earlier = range(bisect_right(starts, write.at_ns) - 1, -1, -1)
         index = next((i for i in earlier if (write.term, write.node) in line.rivals[starts[i]]), -1)
         counts[index, write.accepted] += 1
-    causes = Causes(start, faults)
     for index, (since, to) in enumerate(line.split_brain):
         terms, nodes = zip(*sorted(line.rivals[since]), strict=True)
-        cause = causes.at(since, nodes[0])
-        yield SplitBrain(since, to, nodes, terms, *cause, counts[index, True], counts[index, False])
+        fault = _fault_of(nodes, since, line, changes) or only_fault(start, faults, since, since)
+        cause = cause_name(fault, faults, since)
+        yield SplitBrain(since, to, nodes, terms, fault, cause, counts[index, True], counts[index, False])
+
+
+def _fault_of(
+    nodes: Sequence[str], since_ns: int, line: Timeline, changes: Sequence[LeaderChange]
+) -> FaultStarted | None:
+    """Return the fault that impairs one of the rivals, or else that for which one of them was replaced."""
+    for node in nodes:
+        impairment = line.impairments.latest(node, since_ns)
+        if impairment and impairment.fault and impairment.lasts_until(since_ns):
+            return impairment.fault
+    earlier = (c for c in reversed(changes) if c.new and c.new.since_ns <= since_ns and c.old.node in nodes)
+    change = next(earlier, None)
+    return change.fault if change and change.new and change.new.node in nodes else None

@@ -90,7 +90,7 @@ def state_spans(records: Sequence[Record]) -> list[StateSpan]:
     The state "partitioned" means that the node cannot reach a majority of the servers.
     """
     to_ns = end_ns(records)
-    nodes = _Nodes(nodes_of(records), State.of(started(records)))
+    nodes = _Nodes(nodes_of(records), State(started(records)))
     changes: dict[str, list[tuple[int, tuple[str, int | None]]]] = {node: [] for node in nodes.now}
     for at_ns, simultaneous in instants(records):
         for node, now in nodes.after(simultaneous):
@@ -196,3 +196,26 @@ def fault_spans(records: Sequence[Record]) -> list[FaultSpan]:
             occurrences.append(FaultSpan(active[record.fault, record.targets].pop(0), record.at_ns))
     occurrences += [FaultSpan(start, records[-1].at_ns) for starts in active.values() for start in starts]
     return sorted(occurrences, key=lambda span: (span.from_ns, span.start.fault))
+
+
+def only_fault(
+    start: RunStarted, faults: Sequence[FaultSpan], from_ns: int, to_ns: int
+) -> FaultStarted | None:
+    """Return the last occurrence of the scenario's only fault that was active between two times, if any.
+
+    Nothing else can then have disturbed the run. With several faults or with background faults, it is None.
+    """
+    entries = {*range(len(start.faults)), *(span.start.fault for span in faults)}
+    if len(entries) != 1 or start.background_faults:
+        return None
+    active = (span for span in reversed(faults) if span.from_ns <= to_ns and span.to_ns >= from_ns)
+    return next((span.start for span in active if not span.start.missed), None)
+
+
+def cause_name(fault: FaultStarted | None, faults: Sequence[FaultSpan], at_ns: int) -> str:
+    """Return the action of a fault. Without one, return "none" if none had hit by `at_ns`, or "unknown"."""
+    if fault is not None:
+        return fault.action
+    # Until the first fault, the run is identical to the fault-free run of its seed.
+    has_hit = any(span.from_ns <= at_ns and not span.start.missed for span in faults)
+    return "unknown" if has_hit else "none"

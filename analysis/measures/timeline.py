@@ -1,40 +1,46 @@
-"""Replay a trace to find when there was an effective leader, a stale leader or split brain.
+"""Replay a trace to find which clients were served, and when there was a stale leader or split brain.
 
-An *effective leader* runs, considers itself leader, has served in its term, reaches what it needs in order to
-serve (`State.is_effective`), and has no write that has waited for longer than the client timeout (`Stalled`).
+`sim.trace.cluster_state` defines an *effective* and an *impaired* leader. A client is *served* while it
+reaches an effective leader, or while a lock that was released on purpose can be acquired.
 
 *Split brain* is two running leaders, of which the older can act without anyone's consent. A *stale leader* is
 any node, paused or running, that still considers itself leader after a successor was elected.
 
-This is the only place where these conditions are evaluated. A state holds from one instant to the next, so a
-state that begins and ends within an instant has no duration.
+A state holds from one instant to the next, so a state that begins and ends within an instant has no duration.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from operator import attrgetter
 from typing import NamedTuple
 
 from analysis.measures.state_history import instants, started
-from sim.trace.cluster_state import State
-from sim.trace.records import Crashed, Followed, Led, Record, Stalled
+from analysis.measures.succession import Impairments, Leader, Release, Replacement, Succession
+from protocols.api import RELEASED
+from sim.trace.cluster_state import DISTURBANCES, State
+from sim.trace.records import Crashed, FaultStarted, Followed, Led, Record, Stalled
 
 Interval = tuple[int, int]
+_AT = attrgetter("at_ns")
 
 
-class Change(NamedTuple):
-    """A change of the effective leader. If several nodes qualify, the one with the highest term counts.
+class Moment(NamedTuple):
+    """What holds from `at_ns` until the next moment.
 
-    `leader` is the event that began the leadership, or None if there is no effective leader from now on.
-    `quorum_lost_ns` is when the previous one lost contact with a majority, or `at_ns` if it had not.
+    Attributes:
+        effective: The effective leaders.
+        served: The fraction of the clients that are served. Without clients it is 0 or 1.
+        can_elect: Whether any contender could be elected.
     """
 
     at_ns: int
-    leader: Led | None
-    quorum_lost_ns: int
+    effective: tuple[Leader, ...]
+    served: float
+    can_elect: bool
 
 
 class Spans(list[Interval]):
@@ -58,7 +64,11 @@ class Timeline:
     """The state of one run over time.
 
     Attributes:
-        changes: The changes of the effective leader. The first is at the start of the run, and has none.
+        moments: The states in time order. The last one holds when the run ends.
+        replacements: The leaders that were replaced, or were due to be when the run ended.
+        releases: The times that a lock was released on purpose.
+        impairments: When each contender was impaired.
+        setbacks: The faults that directly left more clients unserved, each with the time at which it did.
         gaps: There was no effective leader, including before the first one and while a lock was idle.
         unclaimed: No running node considered itself leader.
         electable: Some running contender reached the majority that it needs to become leader.
@@ -66,14 +76,16 @@ class Timeline:
         stale_leader: There was a stale leader.
         split_brain: There was split brain.
         rivals: The leaders that took part in each interval of `split_brain`, by its start.
-        quorum_lost_ns: When the last effective leader lost contact with a majority, unless it has one.
         paused_leaders: The leaders that are paused at the end, if they can act alone when they resume.
-        ends_split: Whether there is split brain at the end.
         obstacle: `State.obstacle` at the end.
     """
 
     to_ns: int
-    changes: list[Change] = field(default_factory=lambda: [Change(0, None, 0)])
+    moments: list[Moment] = field(default_factory=list)
+    replacements: list[Replacement] = field(default_factory=list)
+    releases: list[Release] = field(default_factory=list)
+    impairments: Impairments = field(default_factory=Impairments)
+    setbacks: list[tuple[int, FaultStarted]] = field(default_factory=list)
     gaps: Spans = field(default_factory=Spans)
     unclaimed: Spans = field(default_factory=Spans)
     electable: Spans = field(default_factory=Spans)
@@ -81,10 +93,31 @@ class Timeline:
     stale_leader: Spans = field(default_factory=Spans)
     split_brain: Spans = field(default_factory=Spans)
     rivals: dict[int, dict[tuple[int, str], None]] = field(default_factory=dict)
-    quorum_lost_ns: int | None = None
     paused_leaders: tuple[str, ...] = ()
-    ends_split: bool = False
     obstacle: str = ""
+
+    def between(self, from_ns: int, to_ns: int) -> Iterator[tuple[Moment, int, int]]:
+        """Yield the moments between two times, each with its start and its end within them."""
+        moments = self.moments
+        for index in range(self.index_at(from_ns), len(moments)):
+            since_ns = max(moments[index].at_ns, from_ns)
+            if since_ns >= to_ns:
+                return
+            next_ns = moments[index + 1].at_ns if index + 1 < len(moments) else self.to_ns
+            yield moments[index], since_ns, min(next_ns, to_ns)
+
+    def index_at(self, at_ns: int) -> int:
+        """Return the position in `moments` of the one that holds at a time."""
+        return bisect_right(self.moments, at_ns, key=_AT) - 1
+
+    def downtime_ns(self, from_ns: int, to_ns: int) -> int:
+        """Return for how long the average client was not served between two times."""
+        parts = self.between(from_ns, to_ns)
+        return sum(round((1 - moment.served) * (until - since)) for moment, since, until in parts)
+
+    def electable_ns(self, from_ns: int, to_ns: int) -> int:
+        """Return for how long a leader could be elected between two times."""
+        return sum(until - since for moment, since, until in self.between(from_ns, to_ns) if moment.can_elect)
 
 
 def timeline(records: Sequence[Record]) -> Timeline:
@@ -93,42 +126,38 @@ def timeline(records: Sequence[Record]) -> Timeline:
     Raises:
         ValueError: The records do not begin with RunStarted.
     """
-    line = Timeline(records[-1].at_ns)
-    cluster = State.of(started(records))
-    scan = _Scan(cluster, line)
-    scan.evaluate(0)
-    for at_ns, simultaneous in instants(_with_stalls(records)):
-        if any([scan.apply(record) for record in simultaneous]):
+    scan = _Scan(State(started(records)), Timeline(records[-1].at_ns))
+    for at_ns, simultaneous in instants(_with_marks(records)):
+        if any([scan.apply(record) for record in simultaneous]) or at_ns == 0:
             scan.evaluate(at_ns)
-    line.ends_split = line.split_brain.since is not None
-    for spans in (
-        line.gaps, line.unclaimed, line.electable, line.unobstructed, line.stale_leader, line.split_brain
-    ):  # fmt: skip
-        spans.update(line.to_ns, False)
-    line.obstacle = cluster.obstacle()
-    if cluster.leaders_act_alone:
-        line.paused_leaders = tuple(node for node in cluster.leader_terms if node not in cluster.running)
-    return line
+    return scan.finish()
 
 
-@dataclass(frozen=True, slots=True)
-class _StallBegan:
-    """The start of a stall. The trace has only `Stalled`, which is recorded when the stall ends."""
+class _Mark(NamedTuple):
+    """A time at which the state may change without a trace event.
+
+    The stalled writes of `leader`, a node and its term, go up or down by `step`. Or a free lock is overdue.
+    """
 
     at_ns: int
-    node: str
-    term: int
+    leader: tuple[str, int] = ("", 0)
+    step: int = 0
 
 
-def _with_stalls(records: Sequence[Record]) -> Sequence[Record]:
-    """Insert the start of each stall, and remove the end of those that only the end of the run cut short."""
-    stalls = [_StallBegan(r.since_ns, r.node, r.term) for r in records if type(r) is Stalled]
-    if not stalls:
-        return records
-    end = records[-1]
-    if getattr(end, "reason", "") != "duration":  # with that reason, the run ended with an effective leader
-        records = [r for r in records if type(r) is not Stalled or r.at_ns < end.at_ns]
-    return sorted([*records, *stalls], key=attrgetter("at_ns"))
+def _with_marks(records: Sequence[Record]) -> Sequence[Record]:
+    """Insert the start and end of each stall, and the deadlines for the acquisition of each released lock."""
+    start, end = started(records), records[-1]
+    marks = []
+    for record in records:
+        if type(record) is Stalled:
+            marks.append(_Mark(record.since_ns, (record.node, record.term), 1))
+            # Unless the run ended with an effective leader, its end has only cut the stall short.
+            if record.until_ns < end.at_ns or getattr(end, "reason", "") == "duration":
+                marks.append(_Mark(record.until_ns, (record.node, record.term), -1))
+        elif type(record) is Followed and record.reason in RELEASED:
+            deadlines = record.at_ns + start.acquire_bound_ns, record.at_ns + start.recovery_bound_ns
+            marks += [_Mark(at_ns) for at_ns in deadlines if at_ns <= end.at_ns]
+    return sorted([*records, *marks], key=_AT) if marks else records
 
 
 class _Scan:
@@ -136,75 +165,137 @@ class _Scan:
 
     def __init__(self, cluster: State, line: Timeline) -> None:
         self._cluster, self._line = cluster, line
-        self._stalled: Counter[tuple[str, int]] = Counter()  # stalled writes by (node, term)
-        self._led: dict[str, Led] = {}  # the event that began each current leadership
-        self._replaced: set[str] = set()
+        self._succession = Succession(cluster)
+        self._stalls: Counter[tuple[str, int]] = Counter()  # stalled writes by (node, term)
+        self._stale: set[str] = set()
+        self._faults: list[FaultStarted] = []  # those that have hit a node so far
 
     def apply(self, record: Record) -> bool:
         """Apply one event, and return whether it can change the timeline."""
-        kind, terms = type(record), self._cluster.leader_terms
-        if kind is _StallBegan or kind is Stalled:
-            self._stalled[record.node, record.term] += 1 if kind is _StallBegan else -1
+        kind = type(record)
+        if kind is _Mark:
+            self._stalls[record.leader] += record.step
             return True
-        if kind is Led and terms.get(record.node) != record.term:
-            self._led[record.node] = record
-            self._replaced.discard(record.node)
-            self._replaced.update(
-                node if term <= record.term else record.node
-                for node, term in terms.items()
-                if node != record.node
-            )
+        if kind is Led:
+            self._elected(record)
         elif kind is Followed or kind is Crashed:
-            self._replaced.discard(record.node)
-        return self._cluster.apply(record)
+            self._stale.discard(record.node)
+            self._succession.stepped_down(record.at_ns, record.node, getattr(record, "reason", ""))
+        elif kind is FaultStarted and not record.missed:
+            self._faults.append(record)
+        if kind not in DISTURBANCES:
+            return self._cluster.apply(record)
+        self._apply_with_cause(record)
+        return True
+
+    def _elected(self, led: Led) -> None:
+        terms = self._cluster.leader_terms
+        if terms.get(led.node) == led.term:
+            return
+        self._succession.elected(led)
+        self._stale.discard(led.node)
+        for node, term in terms.items():
+            if node != led.node:
+                self._stale.add(node if term <= led.term else led.node)
+
+    def _apply_with_cause(self, record: Record) -> None:
+        """Apply an event that may impair contenders or leave clients unserved, and note its fault."""
+        at_ns, fault = record.at_ns, self._cause_of(record)
+        served = self._served(at_ns, self._cluster.effective_leaders()) if fault else 0
+        self._cluster.apply(record)
+        exited = record.node if _is_own_exit(record) else None
+        self._line.impairments.update(at_ns, self._cluster, fault, exited)
+        if fault and self._served(at_ns, self._cluster.effective_leaders()) < served:
+            self._line.setbacks.append((at_ns, fault))
+
+    def _cause_of(self, record: Record) -> FaultStarted | None:
+        """Return the fault that directly brought an event about, if any.
+
+        A fault acts right after its `FaultStarted`. Only SIGTERM and a full disk end a process later.
+        """
+        if type(record) is Crashed:
+            if record.cause == "stop" and record.node in self._cluster.stopping:
+                return self._cluster.stopping[record.node]
+            if record.cause == "disk full":
+                of_disk = (
+                    f for f in reversed(self._faults) if f.category == "disk" and record.node in f.targets
+                )
+                return next(of_disk, None)
+        if self._faults and self._faults[-1].at_ns == record.at_ns and not _is_own_exit(record):
+            return self._faults[-1]
+        return None
 
     def evaluate(self, at_ns: int) -> None:
         """Record the state that holds from `at_ns` on."""
         cluster, line = self._cluster, self._line
+        stalled = [node for node, term in cluster.leader_terms.items() if self._stalls[node, term]]
+        cluster.raise_fence(stalled)
+        effective, can_elect = cluster.effective_leaders(stalled), cluster.can_elect()
+        named = tuple(self._succession.leaders[node] for node in effective)
+        line.moments.append(Moment(at_ns, named, self._served(at_ns, effective), can_elect))
         leaders = [(term, node) for node, term in cluster.leader_terms.items() if node in cluster.running]
-        effective = [(t, n) for t, n in leaders if not self._stalled[n, t] and cluster.is_effective(n)]
-        self._set_leader(at_ns, self._led[max(effective)[1]] if effective else None)
-        electable = cluster.can_elect()
         line.gaps.update(at_ns, not effective)
         line.unclaimed.update(at_ns, not leaders)
-        line.electable.update(at_ns, electable)
-        line.unobstructed.update(at_ns, not effective and electable and not self._is_obstructed(leaders))
-        line.stale_leader.update(at_ns, bool(self._replaced))
+        line.electable.update(at_ns, can_elect)
+        line.unobstructed.update(at_ns, not effective and can_elect and not self._is_obstructed(leaders))
+        line.stale_leader.update(at_ns, bool(self._stale))
         # Two leaders in one term can both commit, even where a leader needs a quorum.
         is_split = len(leaders) > 1 and (cluster.leaders_act_alone or len(dict(leaders)) < len(leaders))
         line.split_brain.update(at_ns, is_split)
         if line.split_brain.since is not None:
             line.rivals.setdefault(line.split_brain.since, {}).update(dict.fromkeys(leaders))
 
-    def _set_leader(self, at_ns: int, leader: Led | None) -> None:
-        if leader is not self._line.changes[-1].leader:
-            lost_ns = self._line.quorum_lost_ns
-            self._line.changes.append(Change(at_ns, leader, at_ns if lost_ns is None else lost_ns))
-            self._line.quorum_lost_ns = None
-        if leader is None or self._cluster.has_quorum(leader.node):
-            self._line.quorum_lost_ns = None
-        elif self._line.quorum_lost_ns is None:
-            self._line.quorum_lost_ns = at_ns
+    def _served(self, at_ns: int, effective: Collection[str]) -> float:
+        return 1.0 if self._is_free(at_ns) else self._cluster.share_reaching(effective)
+
+    def _is_free(self, at_ns: int) -> bool:
+        """Return whether the lock was released, can be acquired, and is not overdue."""
+        released_ns, cluster = self._succession.released_ns, self._cluster
+        if released_ns is None or not cluster.can_elect():
+            return False
+        if any(map(cluster.is_impaired, cluster.contenders)):  # that waiter may be holding up the others
+            return at_ns - released_ns < cluster.start.acquire_bound_ns
+        return at_ns - released_ns < cluster.start.recovery_bound_ns
 
     def _is_obstructed(self, leaders: Sequence[tuple[int, str]]) -> bool:
         """Return whether something other than the protocol may be why there is no effective leader.
 
         Many correct protocols cannot elect during a partial partition. None replaces a leader that keeps its
-        quorum but does not reach the store, or has had no occasion to write to it. A primary may
-        have to wait for its replicas, or for its clients to reach it.
+        quorum but reaches no client or not the store. A primary may have to wait for its replicas.
         """
-        cluster = self._cluster
-        if cluster.writers and any(cluster.has_quorum(node) for _, node in leaders):
-            return bool(cluster.cut) or not cluster.running >= {*cluster.contenders, *cluster.writers}
-        if cluster.resources and (
-            not any(map(cluster.reaches_resource, cluster.running.intersection(cluster.contenders)))
-            or any(cluster.has_quorum(node) and not self._is_slow(node, term) for term, node in leaders)
-        ):
+        cluster, start = self._cluster, self._cluster.start
+        sound = [(term, node) for term, node in leaders if cluster.has_quorum(node)]
+        if any(not cluster.share_reaching([node]) for _, node in sound):
             return True
+        if start.replication and sound:
+            return bool(cluster.cut) or not cluster.running >= {*start.contenders, *start.clients}
+        if start.resources:
+            if not any(map(cluster.reaches_resource, cluster.running.intersection(cluster.contenders))):
+                return True
+            if any(not self._is_slow(node, term) for term, node in sound):
+                return True
         return cluster.has_partial_partition()
 
     def _is_slow(self, node: str, term: int) -> bool:
-        return bool(self._stalled[node, term]) and self._cluster.reaches_resource(node)
+        return bool(self._stalls[node, term]) and self._cluster.reaches_resource(node)
+
+    def finish(self) -> Timeline:
+        """Close what is open at the end of the run, and return the timeline."""
+        cluster, line = self._cluster, self._line
+        for spans in (
+            line.gaps, line.unclaimed, line.electable, line.unobstructed, line.stale_leader, line.split_brain
+        ):  # fmt: skip
+            spans.update(line.to_ns, False)
+        self._succession.finish(line.to_ns, line.moments[-1].effective)
+        line.replacements, line.releases = self._succession.replacements, self._succession.releases
+        line.obstacle = cluster.obstacle()
+        if cluster.leaders_act_alone:
+            line.paused_leaders = tuple(node for node in cluster.leader_terms if node not in cluster.running)
+        return line
+
+
+def _is_own_exit(record: Record) -> bool:
+    return type(record) is Crashed and record.cause in ("exit", "watchdog")
 
 
 def total_ns(intervals: Sequence[Interval]) -> int:

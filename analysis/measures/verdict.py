@@ -12,6 +12,8 @@ from typing import Any, Literal
 
 from analysis import linearizability
 from analysis.formatting import format_duration
+from analysis.measures.distribution import Distribution, Observed, largest
+from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import Metrics, format_metric
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX, Condition
 from sim.trace.records import LOST_STATE, BoundMeasured, Record, Violated
@@ -76,7 +78,8 @@ class Outcome:
         if self.at_least is not None:
             return f"> {format_metric(condition.metric, self.at_least)} (not recovered)"
         needed = PERCENTILES[condition.percentile][1] if condition.percentile else 1
-        return "not measured" + (f" (it needs {needed} runs with a value)" if needed > 1 else "")
+        each = " for each fault" if condition.metric in TIMES else ""
+        return "not measured" + (f" (it needs {needed} runs with a value{each})" if needed > 1 else "")
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,9 +94,9 @@ class Verdict:
     - no effective leader within the recovery bound, although no fault prevented one (`recovery_timeouts`).
       The bound is ten times the protocol's longest timer, or the deadline of `liveness:`.
 
-    It also fails if an expectation does not hold. Otherwise it is inconclusive if a fault struck but never
-    hit a node, if it ends without a leader (`not_recovered`), if a precondition does not hold, or if an
-    expectation had nothing to measure.
+    It also fails if an expectation does not hold. Otherwise it is inconclusive if a fault that is not random
+    struck but never hit a node, if it ends without a leader (`not_recovered`), if a precondition does not
+    hold, or if an expectation had nothing to measure.
 
     Attributes:
         status: "pass", "fail" or "inconclusive".
@@ -185,6 +188,8 @@ def _why_undecided(outcome: Outcome, values: Metrics) -> str:
         history = values.facts.client_history
         if isinstance(history, linearizability.Undecided):
             return f"linearizability cannot be checked: {history.reason}"
+    if outcome.condition.metric in TIMES and outcome.at_least is None and values["detail.untimed_changes"]:
+        return f"{outcome}; the leader changed, but no fault is known to have begun that"
     return str(outcome)
 
 
@@ -221,7 +226,30 @@ def _violated(violations: Sequence[Violated], stated: Sequence[Condition]) -> It
 def _outcome_in(values: Metrics, condition: Condition) -> Outcome:
     if condition.percentile and PERCENTILES[condition.percentile][1] > 1:
         return Outcome(condition, None, None)
+    if condition.percentile and condition.metric in TIMES:
+        return outcome_of_percentile(
+            condition, largest(_by_fault(values, condition.metric), condition.percentile)
+        )
     return outcome_of(condition, values[condition.metric], values.at_least(condition.metric))
+
+
+def _by_fault(values: Metrics, metric: str) -> list[Distribution]:
+    """Return the times of a run's leader changes, for each fault that caused any."""
+    times: dict[int, list[Observed]] = {}
+    for change in values.facts.leader_changes:
+        observed = change.observed(metric)
+        if change.fault and observed:
+            times.setdefault(change.fault.fault, []).append(observed)
+    return [Distribution(metric, "seconds", {values.facts.start.seed: each}) for each in times.values()]
+
+
+def outcome_of_percentile(condition: Condition, observed: Observed | None) -> Outcome:
+    """Check a condition against a percentile, which may be censored or unknown."""
+    if observed is None:
+        return outcome_of(condition, None, None)
+    if observed.censored:
+        return outcome_of(condition, None, observed.value)
+    return outcome_of(condition, observed.value, None)
 
 
 def outcome_of(condition: Condition, measured: float | None, at_least: float | None) -> Outcome:

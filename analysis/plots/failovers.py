@@ -11,6 +11,7 @@ from matplotlib.ticker import PercentFormatter
 
 from analysis import tables
 from analysis.formatting import format_duration
+from analysis.measures.distribution import Distribution, Observed
 from analysis.plots.style import (
     QUIET,
     SERIES,
@@ -26,11 +27,10 @@ from analysis.plots.style import (
     styled,
     swatch,
 )
-from analysis.summary.distribution import Distribution, Observed
 from analysis.sweep import Sweep
 from analysis.tables.across_runs import By, group_columns, grouped
 from analysis.tables.per_run import Source, run_columns
-from analysis.tables.phase_breakdown import PHASES
+from analysis.tables.phase_breakdown import PHASES, phase_groups
 
 # Failover times ----------------------------------------------------------------------------------
 
@@ -197,13 +197,12 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
         'crash at 10 s'
     """
     table = tables.failover_phases(source)
-    table = table[table["cause"] != "start"]
     if not len(table):
-        return placeholder(axes_or_new(ax), "no failovers")
-    keys = group_columns(table, by)
+        return placeholder(axes_or_new(ax), "no timed leader changes")
+    keys = phase_groups(table, by)
     if by is None and len(table[run_columns(table)].drop_duplicates()) <= 1:
         table, keys = table.head(MAX_FAILOVERS), ["cause"]
-        table = table.assign(cause=[f"{row['cause']} at {row['fault_at_s']:.4g} s" for row in rows_of(table)])
+        table = table.assign(cause=[f"{row['cause']} at {row['onset_s']:.4g} s" for row in rows_of(table)])
     groups = list(grouped(tables.phases(table, keys), keys))
     ax = axes_or_new(ax, 1.5 + 0.42 * len(groups))
     drawn = set()

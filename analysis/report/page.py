@@ -81,20 +81,17 @@ def _configuration(sweep: Sweep, summary: Summary) -> dict[str, Any]:
 
 
 def _distributions(names: Mapping[Summary, str]) -> Iterator[dict[str, str]]:
-    """Yield the CDFs of the outages: one of all faults, or in a comparison one for each fault."""
+    """Yield the CDFs of the rows of `by_fault`: one figure for each quantity, or in a comparison each row."""
     figures: dict[str, dict[str, Any]] = {}
     for summary, name in names.items():
         for row in summary.by_fault:
-            cause = row.label.partition(" ")[2] if name else "in each outage"
-            title = f"Time without an effective leader {cause}"
-            curves = figures.setdefault(title, {})
-            key = name or row.label
-            curves[f"{key} (fault {row.fault})" if key in curves else key] = row
+            title = row.label if name else row.metric.replace("_", " ") or "outages"
+            figures.setdefault(title[:1].upper() + title[1:], {})[name or row.label] = row
     for title, curves in figures.items():
         if any(not observed.censored for row in curves.values() for observed in row.observations):
             if len(curves) > MAX_CURVES:
                 title += f" (the first {MAX_CURVES} of {len(curves)})"
-            yield _image(title, plots.cdf(dict([*curves.items()][:MAX_CURVES]), "duration of the outage"))
+            yield _image(title, plots.cdf(dict([*curves.items()][:MAX_CURVES]), "duration"))
 
 
 def _run(run: Result) -> dict[str, Any]:
@@ -107,7 +104,7 @@ def _run(run: Result) -> dict[str, Any]:
             row = name, text, METRICS[name].doc if name in METRICS else ""
             groups["Detailed metrics" if name.startswith(DETAIL) else "Metrics"].append(row)
     figures = []
-    if any(failover.recovered for failover in facts.failovers):
+    if any(change.onset and change.recovered for change in facts.leader_changes):
         figures.append(_image("Phases of each failover", plots.failover_phases(run)))
     if has_messages:
         figures.append(_image("Messages by type", plots.message_cost(run)))

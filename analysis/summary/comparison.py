@@ -114,8 +114,13 @@ class Comparison:
 
     @cached_property
     def _outlasts(self) -> bool:
-        rows = (row for summary in self.summaries for row in summary.rows("outages"))
-        return any(row["recovered"] and row["downtime_s"] < row["duration_s"] for row in rows)
+        for summary in self.summaries:
+            startup, period = summary.values("startup_time"), summary.values("period_s")
+            for row in summary.rows("outages"):
+                # The period of the availability ends at `duration`.
+                if row["recovered"] and row["to_s"] > round(startup[row["seed"]] + period[row["seed"]], 9):
+                    return True
+        return False
 
     @cached_property
     def best(self) -> list[Summary]:

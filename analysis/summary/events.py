@@ -1,4 +1,4 @@
-"""The main events of one run in time order: its outages, exits, split brain, and stale or lost writes."""
+"""The main events of one run in time order: leader changes, outages, exits, split brain, bad writes."""
 
 from __future__ import annotations
 
@@ -6,16 +6,17 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from math import inf
 
-from analysis.formatting import format_duration
+from analysis.formatting import format_duration, format_value
 from analysis.measures.facts import Facts
-from analysis.measures.outages import Transition
+from analysis.measures.leader_changes import LeaderChange
+from analysis.measures.outages import Outage
 from protocols.api import SECOND
-from sim.trace.records import MADE_AT, AnomalyDetected, Crashed, Exited, Led, Logged, WriteJudged
+from sim.trace.records import MADE_AT, AnomalyDetected, Exited, FaultStarted, Led, Logged, WriteJudged
 
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """An event and its effect, such as `n5 crashed` and `no leader for 0.24 s, then n2`.
+    """An event and its effect, such as `n5 crashed` and `n2 elected after 0.24 s`.
 
     If there is no room for all events, those with the highest `weight` are shown.
     """
@@ -28,12 +29,8 @@ class Event:
 
 def events(facts: Facts) -> list[Event]:
     """Return the events of a run."""
-    crashes = {(record.at_ns, record.node) for record in facts.of(Crashed)}
-    first = {id(outage.fault): outage for outage in reversed(facts.outages)}
-    listed = [
-        _outage(outage, (outage.from_ns, outage.old.node) in crashes, first[id(outage.fault)] is outage)
-        for outage in facts.outages
-    ]
+    listed = [_leader_change(change) for change in facts.leader_changes]
+    listed += [_outage(outage) for outage in facts.outages if not outage.leader_change]
     for record in facts.of(Exited):
         restart = f"restarted after {format_duration(record.restart_after_ns)}"
         effect = f"{record.reason}; {restart if record.restart_after_ns >= 0 else 'not restarted'}"
@@ -54,33 +51,40 @@ def events(facts: Facts) -> list[Event]:
     return sorted([*listed, *_stale_writes(facts)], key=lambda event: event.at_ns)
 
 
-def _outage(outage: Transition, crashed: bool, is_first: bool) -> Event:
-    """Describe an outage. The first of a fault is dated from the fault, which the leader may outlive."""
-    effect, old, fault = f"no leader for {format_duration(outage.duration_ns)}", outage.old.node, outage.fault
-    if outage.new is None:
-        effect = "no leader again until the run ended"
-    elif outage.kind == "interruption":
-        effect = f"no service for {format_duration(outage.duration_ns)}, then {old} resumed"
+def _leader_change(change: LeaderChange) -> Event:
+    old, new, onset = change.old.node, change.new, change.onset
+    if new is None:
+        effect = "no new leader until the run ended"
     else:
-        effect += f", then {outage.new.node}{' again' if outage.new.node == old else ''}"
-    if fault is None or not is_first:
-        return Event(
-            outage.from_ns, f"{old} {'ended' if crashed else 'stopped serving'}", effect, outage.duration_ns
-        )
-    served_ns = outage.until_outage_ns
-    if served_ns >= SECOND:
-        effect = f"{old} served for {format_duration(served_ns)} more; {effect}"
-    victims = (old,) if old in fault.targets else fault.targets
-    subject = (
-        " ".join(victims)
-        if 0 < len(victims) < 3
-        else "the cluster"
-        if not victims
-        else f"{len(victims)} nodes"
-    )
-    weight = outage.duration_ns if outage.recovered else inf
-    past = fault.past.replace("was ", "were ").replace(" its ", " their ") if len(victims) > 1 else fault.past
-    return Event(outage.from_ns - served_ns, f"{subject} {past}", effect, weight)
+        effect = f"{new.node} elected again" if new.node == old else f"{new.node} elected"
+        if onset is not None:
+            effect += f" after {format_duration(new.since_ns - onset.at_ns)}"
+        elif change.downtime_ns:
+            effect += f"; downtime {format_duration(change.downtime_ns)}"
+        if change.blocked_ns:
+            effect += f", of which {format_duration(change.blocked_ns)} blocked"
+    weight = change.to_ns - change.from_ns if change.recovered else inf
+    if onset is None:
+        return Event(change.from_ns, f"{old} lost its leadership", effect, weight)
+    victims = (old,) if old in onset.fault.targets else onset.fault.targets
+    return Event(onset.at_ns, _hit(onset.fault, victims), effect, weight)
+
+
+def _outage(outage: Outage) -> Event:
+    effect = "no service"
+    if outage.unserved < 1:
+        effect += f" to {format_value(outage.unserved, 'fraction')} of the clients"
+    effect += f" for {format_duration(outage.duration_ns)}" if outage.recovered else " until the run ended"
+    what = _hit(outage.fault, outage.fault.targets) if outage.fault else "outage"
+    return Event(outage.from_ns, what, effect, outage.duration_ns if outage.recovered else inf)
+
+
+def _hit(fault: FaultStarted, victims: tuple[str, ...]) -> str:
+    """Return what a fault did, such as "n1 was paused"."""
+    if len(victims) <= 1:
+        return f"{victims[0] if victims else 'the cluster'} {fault.past}"
+    subject = " ".join(victims) if len(victims) == 2 else f"{len(victims)} nodes"
+    return f"{subject} {fault.past.replace('was ', 'were ').replace(' its ', ' their ')}"
 
 
 def _stale_writes(facts: Facts) -> Iterator[Event]:

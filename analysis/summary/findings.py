@@ -10,9 +10,9 @@ from typing import Any, Literal, Protocol
 
 from analysis.formatting import format_duration, format_value
 from analysis.measures.columns import Row
+from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.metrics import anomaly_metric
 from analysis.measures.verdict import Outcome
-from analysis.summary.distribution import Distribution
 from sim.trace.expectation import VIOLATION_PREFIX
 
 Kind = Literal[
@@ -91,7 +91,6 @@ class _Runs(Protocol):
     def rows(self, table: str) -> Sequence[Row]: ...
     def values(self, metric: str) -> dict[int, Any]: ...
     def runs_with(self, metric: str) -> int | None: ...
-    def distribution(self, metric: str) -> Distribution: ...
 
 
 def findings(summary: _Runs, unmet: Sequence[Outcome]) -> list[Finding]:
@@ -104,8 +103,41 @@ def findings(summary: _Runs, unmet: Sequence[Outcome]) -> list[Finding]:
     serious += writer.expectations(unmet, any(finding.disqualifies for finding in serious))
     if not summary.values("period_s"):
         return serious or [Finding("untested", "No run has finished.", disqualifies=True)]
-    outages = writer.outages() if summary.rows("outages") else writer.no_outage(may_reassure=not serious)
+    outages = [*writer.leader_changes(), *writer.untimed_changes(), *writer.outages()]
+    if not summary.rows("leader_changes") and not summary.rows("outages"):
+        outages += writer.no_outage(may_reassure=not serious)
     return [*serious, *outages, *writer.availability(), *writer.writes(not serious), *writer.margins()]
+
+
+def missed_in_every_run(summary: _Runs) -> list[Row]:
+    """Return a row of `faults` for each random fault that never hit a node in a sweep. One run has none."""
+    if summary.runs < 2:
+        return []
+    hit = {row["fault"] for row in summary.rows("faults") if row["hits"]}
+    missed = {
+        row["fault"]: row for row in summary.rows("faults") if row["random"] and row["fault"] not in hit
+    }
+    return list(missed.values())
+
+
+def outage_durations(summary: _Runs, fault: int | None, cause: str = "") -> Distribution:
+    """Return the durations of the outages that no leader change accounts for, and that have one cause.
+
+    That is the index of a `fault` or, if this is None, the `cause` "none" or "unknown".
+    """
+    if fault is None:
+        label = "outage without a fault" if cause == "none" else "outage of unknown cause"
+    else:
+        label = "outage after " + next(row["name"] for row in summary.rows("faults") if row["fault"] == fault)
+    durations = Distribution(label, "seconds", fault=fault)
+    for row in summary.rows("outages"):
+        if (
+            not row["leader_change"]
+            and row["fault"] == fault
+            and (fault is not None or row["cause"] == cause)
+        ):
+            durations.add(row["seed"], Observed(row["duration_s"], not row["recovered"]))
+    return durations
 
 
 def _seconds(value: float) -> str:
@@ -136,6 +168,12 @@ def _longest_completed(row: Distribution) -> dict[int, float]:
     return {seed: max(values) for seed, values in completed.items() if values}
 
 
+def _slowest(rows: Iterable[Distribution]) -> Distribution | None:
+    """Return the distribution with the longest observation that is not censored, if there is any."""
+    completed = [row for row in rows if _longest_completed(row)]
+    return max(completed, key=lambda row: max(_longest_completed(row).values()), default=None)
+
+
 class _Writer:
     """Words the findings. The sentences differ between one run and many."""
 
@@ -152,6 +190,7 @@ class _Writer:
         self._never = {seed for seed, value in availability.items() if not value and not outages[seed]}
         faults = _grouped(summary.rows("faults"), "fault")
         self._unstruck = [rows[0]["name"] for rows in faults if not any(row["occurrences"] for row in rows)]
+        self._is_random = all(any(row["random"] for row in rows) for rows in faults) and bool(faults)
         self._none_struck = bool(faults) and len(self._unstruck) == len(faults)
 
     def _above_zero(self, metric: str) -> dict[int, Any]:
@@ -312,13 +351,14 @@ class _Writer:
             yield Finding("clients", text, _highest(waits), topics=("outdated subscribers",))
 
     def unfinished(self) -> Iterator[Finding]:
-        for metric, state in (
-            ("paused_leaders", "an old leader was still paused, so split brain may follow"),
-            ("without_majority", "the leader was cut off from a majority, so an outage may follow"),
-        ):
-            if seeds := self._above_zero(f"detail.at_end.{metric}"):
-                text = f"The scenario ended too early{self._in(seeds)}: {state}. Lengthen its duration."
-                yield Finding("untested", text, min(seeds), True, ("ended too early",))
+        if not (seeds := self._above_zero("detail.at_end.paused_leaders")):
+            return
+        state = "an old leader was still paused, so split brain may follow"
+        if self._is_random and not self._is_one:  # some runs end like this, however long they are
+            yield Finding("untested", f"At the end{self._in(seeds)}, {state}.", min(seeds))
+        else:
+            text = f"The scenario ended too early{self._in(seeds)}: {state}. Lengthen its duration."
+            yield Finding("untested", text, min(seeds), True, ("ended too early",))
 
     def expectations(self, unmet: Sequence[Outcome], is_explained: bool) -> Iterator[Finding]:
         """Yield what keeps the runs from passing, unless a more serious finding `is_explained` already."""
@@ -335,7 +375,12 @@ class _Writer:
 
     def untested(self) -> Iterator[Finding]:
         summary = self._summary
-        missed = [row for row in summary.rows("faults") if row["occurrences"] and not row["hits"]]
+        never_hit = {row["fault"] for row in missed_in_every_run(summary)}
+        missed = [
+            row
+            for row in summary.rows("faults")
+            if row["occurrences"] and not row["hits"] and (not row["random"] or row["fault"] in never_hit)
+        ]
         sentences = [
             f"The {g[0]['name']} hit no node{self._in_rows(g)}." for g in _grouped(missed, "fault")[:2]
         ]
@@ -353,56 +398,88 @@ class _Writer:
             )
         if sentences:
             # One run in twenty may be unlucky enough to have no leader yet when a fault strikes.
-            is_void = bool(missed) or self._none_struck or len(slow) > summary.runs // 20
+            # Random faults often strike that early, and matter only if they delay the leader for long.
+            late = [seed for seed in slow if not self._is_random or slow[seed] > periods[seed] / 2]
+            is_void = bool(missed) or self._none_struck or len(late) > summary.runs // 20
             seed = missed[0]["seed"] if missed else _highest(slow)
             topic = "faults tested nothing" if missed or self._none_struck else "late first leader"
             yield Finding("untested", " ".join(sentences), seed, is_void, (topic,) * is_void)
 
-    def outages(self) -> Iterator[Finding]:
-        rows = self._summary.rows("outages")
-        worst = max(self._summary.by_fault, key=lambda row: max(_longest_completed(row).values(), default=-1))
-        longest, count = _longest_completed(worst), sum(row["recovered"] for row in rows)
-        if not longest:
-            if self._above_zero("not_recovered"):
-                return
-            text = f"the run was stopped during a failover{self._in_rows(rows)}"
-            if self._summary.values("election_time"):
-                row = self._summary.distribution("election_time")
-                p50, most = (row.format(row.percentile(name)) for name in ("p50", "max"))
-                elected = most if self._is_one else f"median {p50}, maximum {most}"
-                text = f"election time: {elected}. The run was stopped before the new leader served"
-        elif not self._is_one:
-            p50, most = (worst.format(worst.percentile(name)) for name in ("p50", "max"))
-            per_run = len(worst.observations) / worst.runs
-            text = f"{worst.label}{self._in(worst.by_seed)}: median {p50}, maximum {most}"
-            text += f", {per_run:.0f} times per run" * (per_run >= 1.5)
-        elif count > 1:
-            cause = worst.label.partition(" ")[2]
-            noun = "failovers" if all(row["kind"] == "failover" for row in rows) else "outages"
-            text = f"{count:,} {noun}; the longest lasted {self._up_to(longest)}, {cause}"
-        else:
-            is_same = any(row["kind"] == "interruption" for row in rows)
-            text = f"{worst.label}: {self._up_to(longest)}"
-            text += ", then the same leader resumed" if is_same else " without a leader"
-        yield Finding("outage", _sentence(text) + self._served_on(worst), _highest(longest))
+    def _spread(self, row: Distribution) -> str:
+        """Return "0.2 s" for a single observation, and otherwise "median 0.2 s, maximum 0.3 s"."""
+        p50, most = (row.format(row.percentile(name)) for name in ("p50", "max"))
+        return most if len(row.observations) == 1 else f"median {p50}, maximum {most}"
 
-    def _served_on(self, outages: Distribution) -> str:
-        """Explain an outage that is short because the clients stayed with the old primary after the fault."""
-        first: dict[int, float] = {}
-        for row in self._summary.rows("outages"):
-            if row["fault"] == outages.fault:
-                first.setdefault(row["seed"], row["until_outage_s"])
-        if not any(self._summary.values("routing").values()) or max(first.values(), default=0) < 1:
+    def _how_often(self, row: Distribution) -> str:
+        count = len(row.observations)
+        if self._is_one:
+            return f", {count:,} times" if count > 1 else ""
+        if count >= 1.5 * row.runs:
+            return f"{self._in(row.by_seed)}, {count / row.runs:.0f} times per run"
+        return self._in(row.by_seed)
+
+    def leader_changes(self) -> Iterator[Finding]:
+        """Yield the times after the fault with the slowest election, and those of the slowest handover."""
+        rows = self._summary.by_fault
+        election = _slowest(row for row in rows if row.metric == "election_time")
+        if election is not None:
+            failover = next(r for r in rows if r.metric == "failover_time" and r.fault == election.fault)
+            text = _sentence(f"{election.label}{self._how_often(election)}: {self._spread(election)}")
+            if _longest_completed(failover):
+                text += f" Failover time: {self._spread(failover)}."
+            yield Finding("outage", text + self._blocked(election), _highest(_longest_completed(election)))
+        handover = _slowest(row for row in rows if row.metric == "handover_time")
+        if handover is not None:
+            text = _sentence(f"{handover.label}{self._how_often(handover)}: {self._spread(handover)}")
+            yield Finding("outage", text, _highest(_longest_completed(handover)))
+
+    def _blocked(self, election: Distribution) -> str:
+        changes = (r for r in self._summary.rows("leader_changes") if r["fault"] == election.fault)
+        blocked = [row["blocked_s"] for row in changes if row["blocked_s"] and not row["planned"]]
+        if not blocked:
             return ""
-        return f" Before that, the old primary served for {self._up_to(first)} after the fault."
+        most = self._up_to({0: max(blocked)})
+        return f" Nobody could be elected for {most}, which only the failover time includes."
+
+    def untimed_changes(self) -> Iterator[Finding]:
+        rows = [row for row in self._summary.rows("leader_changes") if row["onset_s"] is None]
+        if not rows:
+            return
+        worst = max(rows, key=lambda row: row["downtime_s"])
+        most = (
+            _seconds(worst["downtime_s"]) if len(rows) == 1 else f"up to {_seconds(worst['downtime_s'])} each"
+        )
+        text = (
+            f"No election time for {_count(len(rows), 'leader change')}{self._in_rows(rows)}, which no fault "
+            f"is known to have begun; downtime {most}."
+        )
+        yield Finding("outage", text, worst["seed"])
+
+    def outages(self) -> Iterator[Finding]:
+        """Yield the longest outages that a leader change does not account for."""
+        summary, lost = self._summary, self._above_zero("not_recovered")
+        rows = [
+            row
+            for row in summary.rows("outages")
+            if not row["leader_change"] and (row["recovered"] or row["seed"] not in lost)
+        ]
+        if rows:
+            worst = max(rows, key=lambda row: row["duration_s"])
+            durations = outage_durations(summary, worst["fault"], worst["cause"])
+            text = f"{durations.label}{self._how_often(durations)}: {self._spread(durations)}"
+            if worst["unserved"] < 1:
+                text += f", for {format_value(worst['unserved'], 'fraction')} of the clients"
+            yield Finding("outage", _sentence(text), worst["seed"])
+        elif not lost and any(row["new_leader"] is None for row in summary.rows("leader_changes")):
+            due = [row for row in summary.rows("leader_changes") if row["new_leader"] is None]
+            text = f"The run ended before a new leader was elected{self._in_rows(due)}."
+            yield Finding("outage", text, due[0]["seed"])
 
     def no_outage(self, may_reassure: bool) -> Iterator[Finding]:
-        summary, lost = self._summary, self._above_zero("leadership_lost")
-        if lost and not self._split_brain:
-            yield Finding("outage", f"The leader changed without an outage{self._in(lost)}.", _highest(lost))
-        elif not may_reassure or self._above_zero("failed_writes"):
+        summary = self._summary
+        if not may_reassure or self._above_zero("failed_writes"):
             return
-        elif waits := summary.values("acquire_time"):
+        if waits := summary.values("acquire_time"):
             wait = _seconds(max(waits.values()))
             text = f"No outage. The lock was released on purpose, and acquired again within {wait}."
             yield Finding("outage", text, _highest(waits))

@@ -28,11 +28,11 @@ if (frameElement) {
 
 def card(metrics: Metrics, summary: Summary, close_up: Sequence[Any]) -> str:
     """Return HTML with the summary, the lanes and the headline metrics."""
-    rows = [summary.distribution(name) for name in headlines()]
+    shown = [(name, summary.percentile(name, "max")) for name in headlines()]
     return template(Path(__file__).with_name("notebook_card.html")).render(
         summary=summary._repr_html_(),
         lanes=framed(metrics, close_up),
-        metrics=[(row.label, row.format(row.percentile("max"))) for row in rows if row.runs],
+        metrics=[(name, summary.distribution(name).format(value)) for name, value in shown if value],
     )
 
 

@@ -2,30 +2,31 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from functools import cached_property
 from pathlib import Path
 from typing import Any
 
 from analysis.confidence import Estimate, difference, mean
 from analysis.formatting import format_duration
-from analysis.measures.columns import AT_LEAST, Row, Rows
+from analysis.measures.columns import AT_LEAST, Row, Rows, observed_in
+from analysis.measures.distribution import Distribution, Observed, largest
+from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import METRICS, headlines
-from analysis.measures.verdict import Outcome, outcome_of
-from analysis.summary.distribution import Distribution, Observed
-from analysis.summary.findings import ANOMALY_NOUNS, Finding, findings
+from analysis.measures.verdict import Outcome, outcome_of_percentile
+from analysis.summary.findings import ANOMALY_NOUNS, Finding, findings, missed_in_every_run, outage_durations
 from analysis.summary.templates import template
 from sim.trace.expectation import PERCENTILES, Condition
 
-TABLES = ("outages", "faults", "violations", "exceptions", "assumptions")
+TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions")
 """The tables that a summary needs in addition to `runs`."""
 SUMMARY_METRICS = tuple(
     dict.fromkeys((
         *headlines(), *ANOMALY_NOUNS, "detail.anomalies", "detail.early_faults", "detail.missed_faults",
         "detail.writes.refused", "detail.latency.p50", "detail.latency.p99", "detail.leaderships",
-        "detail.at_end.paused_leaders", "detail.at_end.without_majority", "detail.operations.unexplained",
+        "detail.at_end.paused_leaders", "detail.operations.unexplained",
         "detail.anomalies.staleness.max",
     ))
 )  # fmt: skip
@@ -39,9 +40,10 @@ class Summary:
     """What happened in one run, or in the runs of one configuration. `print` shows it as the command does.
 
     The terminal, JSON, notebooks, reports and pytest all render this value. Its `findings` are ordered by
-    severity: violated invariants, anomalies, split brain, no leader or no recovery, outages, availability and
-    write latency, and the use of the protocol's safety margins. A duration that the end of a run cut short is
-    right-censored: it stays in the percentiles, and one that it decides is shown as "> X".
+    severity: violated invariants, anomalies, split brain, no leader or no recovery, leader changes and
+    outages, availability and write latency, and the use of the protocol's safety margins. A duration that the
+    end of a run cut short is right-censored: it stays in the percentiles, and one that it decides is
+    shown as "> X".
 
     Use `Result.summary` or the `summary` of a sweep rather than creating one.
 
@@ -108,7 +110,7 @@ class Summary:
         """Return the rows that the summary is computed from, as dicts with a `seed`.
 
         Args:
-            table: "runs", "outages", "faults", "violations", "exceptions" or "assumptions".
+            table: "runs", "leader_changes", "outages", "faults", "violations", "exceptions" or "assumptions".
         """
         return self._runs if table == "runs" else self._rows.get(table, ())
 
@@ -158,37 +160,65 @@ class Summary:
     def distribution(self, metric: str, label: str = "", affected: bool = False) -> Distribution:
         """Return the distribution of a metric over the runs, including its censored values.
 
+        For `election_time`, `failover_time` and `handover_time`, it is over the single leader changes after
+        one fault: the one with the highest median. `by_fault` has them all.
+
         Args:
             metric: The name of a metric.
             label: The label of the distribution. The default is the name of the metric.
             affected: Whether to leave out the runs in which the metric is zero.
         """
+        if metric in TIMES:
+            slowest = max(
+                self._times(metric), key=lambda row: row.percentile("p50") or Observed(0), default=None
+            )
+            if slowest is None:
+                return Distribution(label or metric, "seconds", metric=metric)
+            return replace(slowest, label=label or slowest.label)
         by_seed = {seed: [Observed(v)] for seed, v in self.values(metric).items() if v or not affected}
         by_seed |= {seed: [Observed(v, True)] for seed, v in self.values(metric + AT_LEAST).items()}
         return Distribution(label or metric, METRICS[metric].unit, by_seed)
 
+    def percentile(self, metric: str, name: str) -> Observed | None:
+        """Return the percentile that `expect:` checks, as `value` and `censored`, or None for too few runs.
+
+        For `election_time`, `failover_time` and `handover_time`, it is over single leader changes, and the
+        largest of any fault. For other metrics it is over the runs.
+
+        Args:
+            metric: The name of a metric.
+            name: "p50", "p90" (needs 30 runs), "p99" (needs 300 runs) or "max".
+        """
+        return largest(self._times(metric) if metric in TIMES else [self.distribution(metric)], name)
+
+    def _times(self, metric: str) -> list[Distribution]:
+        return [row for row in self.by_fault if row.metric == metric]
+
     @cached_property
     def by_fault(self) -> list[Distribution]:
-        """The durations of the outages after each fault, and of those without a known cause."""
+        """The times of the leader changes after each fault, and the durations of the other outages."""
         faults = {row["fault"]: row for row in self._rows["faults"] if row["hits"]}
-        groups: dict[tuple[float, str], list[Row]] = defaultdict(list)
-        groups.update({(index, ""): [] for index, row in faults.items() if row["action"] not in _REPAIRS})
-        for row in self._rows["outages"]:
-            groups[(float("inf"), row["cause"]) if row["fault"] is None else (row["fault"], "")].append(row)
         distributions = []
-        for (index, cause), rows in sorted(groups.items()):
-            kinds = {row["kind"] for row in rows}
-            kind = kinds.pop() if len(kinds) == 1 and kinds != {"interruption"} else "outage"
-            label = f"{kind} {_UNCAUSED[cause] if cause else 'after ' + faults[index]['name']}"
-            distributions.append(Distribution(label, "seconds", fault=None if cause else int(index)))
-            for row in rows:
-                observed = Observed(row["duration_s"], not row["recovered"])
-                distributions[-1].by_seed.setdefault(row["seed"], []).append(observed)
-        return distributions
+        for index, fault in sorted(faults.items()):
+            changes = [row for row in self._rows["leader_changes"] if row["fault"] == index]
+            rows = [_times_after(fault, metric, changes) for metric in TIMES]
+            rows.append(outage_durations(self, index))
+            if any(row.runs for row in rows):
+                distributions += [row for row in rows if row.runs]
+            elif fault["action"] not in _REPAIRS:
+                distributions.append(
+                    Distribution(f"leader change after {fault['name']}", "seconds", fault=index)
+                )
+        untimed = Distribution("downtime of an untimed leader change", "seconds")
+        for row in self._rows["leader_changes"]:
+            if row["onset_s"] is None:
+                untimed.add(row["seed"], Observed(row["downtime_s"], not row["recovered"]))
+        others = [outage_durations(self, None, cause) for cause in ("none", "unknown")]
+        return distributions + [row for row in (untimed, *others) if row.runs]
 
     @property
     def distributions(self) -> list[Distribution]:
-        """The rows of `table`: the outages by fault, split brain, anomalies, downtime and write latency."""
+        """The rows of `table`: those `by_fault`, split brain, anomalies, downtime and write latency."""
         always = [self.distribution("split_brain_time", "split brain", affected=True)]
         always += [self.distribution("stale_writes", "stale writes", True)] * bool(
             self.values("stale_writes")
@@ -198,7 +228,6 @@ class Summary:
         ]
         others += [
             self.distribution("lost_write_period", "period of lost writes (RPO)", affected=True),
-            self.distribution("election_time", "election time, longest of each run"),
             self.distribution("acquire_time", "longest wait for a released lock"),
             self.distribution("downtime", "downtime per run"),
             self.distribution("failed_writes", "failed writes"),
@@ -231,20 +260,21 @@ class Summary:
     @property
     def expectations(self) -> list[Outcome]:
         """The outcomes of the expectations on percentiles, such as `failover_time.p99: < 2s`."""
-        outcomes = []
-        for condition in self._expect:
-            value, censored = self.distribution(condition.metric).percentile(condition.percentile) or (
-                None,
-                False,
-            )
-            outcomes.append(outcome_of(condition, *((None, value) if censored else (value, None))))
-        return outcomes
+        return [
+            outcome_of_percentile(condition, self.percentile(condition.metric, condition.percentile))
+            for condition in self._expect
+        ]
 
     @property
     def status(self) -> str:
-        """The worst verdict of any run or of `expectations`: "crashed", "fail", "inconclusive" or "pass"."""
+        """The worst verdict of any run or of `expectations`: "crashed", "fail", "inconclusive" or "pass".
+
+        Several runs are also inconclusive if a random fault struck in them but never hit a node.
+        """
         of_outcome = {True: "pass", False: "fail", None: "inconclusive"}
         verdicts = {*self.verdicts, *(of_outcome[outcome.ok] for outcome in self.expectations)}
+        if missed_in_every_run(self):
+            verdicts.add("inconclusive")
         return next((status for status in LABELS if status in verdicts), "inconclusive")
 
     @property
@@ -302,6 +332,8 @@ class Summary:
         if self.runs == 1:
             return f"{LABELS[status]}  {self.system}, {self.seeds}"
         unmet = [str(outcome) for outcome in self.expectations if not outcome.ok]
+        if missed_in_every_run(self):
+            unmet.append("a random fault never hit a node")
         counted = [f"{self.verdicts[status]:,} of {self.runs:,} runs"] if self.verdicts[status] else []
         return f"{LABELS[status]}  {'; '.join(counted + unmet)}. {self.system}, {self.seeds}"
 
@@ -323,12 +355,12 @@ class Summary:
             notes.append(
                 "No workload: only leadership was measured, not service, stale writes or lost writes."
             )
-        elif any(row["kind"] == "interruption" for row in self._rows["outages"]):
+        elif any(not row["leader_change"] for row in self._rows["outages"]):
             timeout = format_duration(self._measured[0]["timeout_s"] * 1e9)
             notes.append(f"A leader also counts as down while a write waits over {timeout} (client_timeout).")
         if routing := next(iter(self.values("routing").values()), ""):
-            notes.append(f"Clients {routing}. An outage (RTO) lasts until a write is confirmed again.")
-            if self._rows["outages"] and not self.runs_with("lost_writes"):
+            notes.append(f"Clients {routing}.")
+            if self._rows["leader_changes"] and not self.runs_with("lost_writes"):
                 notes.append("With asynchronous replication and more lag, a failover may still lose writes.")
         fewest = min((row.runs for row in self.distributions if row.runs), default=self.runs)
         missing = [f"{name} needs {needed}" for name, (_, needed) in PERCENTILES.items() if fewest < needed]
@@ -373,7 +405,18 @@ class Summary:
 
 
 _REPAIRS = ("heal", "restart")
-_UNCAUSED = {"none": "without a fault", "unknown": "of unknown cause"}
+
+
+def _times_after(fault: Row, metric: str, changes: Sequence[Row]) -> Distribution:
+    """Return the distribution of one of `TIMES` over the leader changes that a fault caused."""
+    label = f"{metric.replace('_', ' ')} after {fault['name']}"
+    times = Distribution(label, "seconds", fault=fault["fault"], metric=metric)
+    for row in changes:
+        if observed := observed_in(row, metric):
+            times.add(row["seed"], observed)
+            if row["assumed"]:
+                times.label = f"{label} (onset assumed)"
+    return times
 
 
 def lines_of(found: Sequence[Finding]) -> list[str]:

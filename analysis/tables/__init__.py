@@ -14,9 +14,8 @@ from analysis.tables.across_runs import distributions as distributions
 from analysis.tables.across_runs import durations as durations
 from analysis.tables.across_runs import nines as nines
 from analysis.tables.per_run import anomalies as anomalies
-from analysis.tables.per_run import elections as elections
 from analysis.tables.per_run import events as events
-from analysis.tables.per_run import failovers as failovers
+from analysis.tables.per_run import leader_changes as leader_changes
 from analysis.tables.per_run import leaderships as leaderships
 from analysis.tables.per_run import messages as messages
 from analysis.tables.per_run import operations as operations

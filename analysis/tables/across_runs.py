@@ -10,6 +10,7 @@ import pandas as pd
 
 from analysis.confidence import Estimate, difference, mean
 from analysis.measures.columns import AT_LEAST, with_columns
+from analysis.measures.leader_changes import TIMES
 from analysis.measures.metrics import METRICS
 from analysis.tables.per_run import Source, require, run_columns, runs, sweeps, table
 from sim.errors import UserError
@@ -71,62 +72,55 @@ def empty(columns: dict[str, str]) -> pd.DataFrame:
 
 # Failover times ----------------------------------------------------------------------------------
 
-_FAILOVER_METRICS = {
-    # For each metric: its column in `outages`, and the kind of outage to which it applies.
-    "failover_time": ("duration_s", "failover"),
-    "election_time": ("election_s", "failover"),
-    "recovery_time": ("recovery_s", "failover"),
-    "handover_time": ("duration_s", "handover"),
-}
-
 
 @with_columns
 def durations(source: Source, metric: str = "failover_time") -> pd.DataFrame:
-    """Return the individual observations behind a failover metric, for example to plot their distribution.
+    """Return the single leader changes behind a metric, for example to plot their distribution.
+
+    Changes without an onset have no such time, and are left out. `leader_changes` has them.
 
     Args:
-        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `failovers`.
-        metric: "failover_time", "election_time", "recovery_time" or "handover_time".
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `leader_changes`.
+        metric: "election_time", "failover_time" or "handover_time".
 
     Returns:
-        A DataFrame with one row per failover to which the metric applies, and these columns:
+        A DataFrame with one row per leader change to which the metric applies, and these columns:
 
         {columns of key}
-        {columns of failovers}
-        - `value_s` (seconds): the value of the metric for this failover; NaN if the run ended first.
+        {columns of leader_changes}
+        - `value_s` (seconds): the value of the metric for this change; NaN if the run ended first.
         - `at_least_s` (seconds): a lower bound if `value_s` is NaN. Statistics that ignore these
           right-censored rows leave out the worst failovers; those of `distributions` include them.
 
     Raises:
-        UserError: `metric` is not one of the four.
+        UserError: `metric` is not one of the three.
         TraceError: A file is missing, corrupt or from another version.
 
     Example:
         >>> import leadersim
-        >>> table = leadersim.durations(leadersim.examples.three_elections(), "election_time")
+        >>> table = leadersim.durations(leadersim.examples.three_elections(), "failover_time")
         >>> table[["cause", "old_leader", "value_s", "at_least_s"]]
            cause old_leader  value_s  at_least_s
-        0  crash         n1     0.25         NaN
+        0  crash         n1     0.28         NaN
         1  crash         n2      NaN         5.0
     """
-    if not isinstance(metric, str) or metric not in _FAILOVER_METRICS:
-        raise UserError(f"metric {metric!r} is not one of {', '.join(_FAILOVER_METRICS)}")
-    column, kind = _FAILOVER_METRICS[metric]
-    rows = table(source, "outages")
-    rows = rows[rows["kind"] == kind].reset_index(drop=True)
-    ended = rows[column].notna() if metric == "election_time" else rows["recovered"]
-    bound = rows[column].fillna(rows["duration_s"])
-    return rows.assign(value_s=rows[column].where(ended), at_least_s=bound.mask(ended))
+    if not isinstance(metric, str) or metric not in TIMES:
+        raise UserError(f"metric {metric!r} is not one of {', '.join(TIMES)}")
+    which, planned = TIMES[metric]
+    rows = table(source, "leader_changes")
+    rows = rows[rows["onset_s"].notna() & (rows["planned"] == planned)].reset_index(drop=True)
+    return rows.assign(value_s=rows[f"{which}_s"], at_least_s=rows[f"{which}_at_least_s"])
 
 
 _DISTRIBUTIONS = {
-    "quantity": "string", "unit": "string", "fault": "Int64", "runs": "int64", "count": "int64",
-    "censored": "int64", **{name + bound: "float64" for bound in ("", AT_LEAST) for name in PERCENTILES},
+    "quantity": "string", "unit": "string", "metric": "string", "fault": "Int64", "runs": "int64",
+    "count": "int64", "censored": "int64",
+    **{name + bound: "float64" for bound in ("", AT_LEAST) for name in PERCENTILES},
 }  # fmt: skip
 
 
 def distributions(source: Source) -> pd.DataFrame:
-    """Return the table of each `Summary` as numbers: the outages by fault, split brain, downtime and so on.
+    """Return the table of each `Summary` as numbers: election times by fault, split brain, downtime and more.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
@@ -135,8 +129,9 @@ def distributions(source: Source) -> pd.DataFrame:
         A DataFrame with one row per configuration and quantity, and these columns:
 
         - `scenario`, `protocol` (string): the configuration, with a column `vary.<path>` per varied setting.
-        - `quantity`, `unit` (string): what was measured, such as "failover after crash of the leader".
-        - `fault` (integer): for outages, the index of their cause in the scenario's `faults:`.
+        - `quantity`, `unit` (string): what was measured, such as "election time after crash of the leader".
+        - `metric` (string): for leader changes, "election_time", "failover_time" or "handover_time".
+        - `fault` (integer): for leader changes and outages, the index of their cause in `faults:`.
         - `runs`, `count` (integer): the runs with an observation, and the number of observations.
         - `censored` (integer): the observations that had not ended with their run.
         - `p50`, `p90`, `p99`, `max` (in `unit`): percentiles; NaN if they are censored, or if there are too
@@ -151,10 +146,10 @@ def distributions(source: Source) -> pd.DataFrame:
     Example:
         >>> import leadersim
         >>> table = leadersim.distributions(leadersim.examples.three_elections())
-        >>> table.dropna(subset="fault")[["fault", "censored", "max", "max.at_least"]]
+        >>> table.query("metric == 'failover_time'")[["fault", "censored", "max", "max.at_least"]]
            fault  censored   max  max.at_least
-        0      0         0  0.28           NaN
-        1      1         1   NaN           5.0
+        1      0         0  0.28           NaN
+        3      1         1   NaN           5.0
     """
     rows, keys = [], dict.fromkeys(("scenario", "protocol"), "string")
     for summary in (summary for sweep in sweeps(source) for summary in sweep.summaries):
@@ -165,7 +160,7 @@ def distributions(source: Source) -> pd.DataFrame:
             row |= {"quantity": each.label, "censored": sum(seen.censored for seen in each.observations)}
             for name in PERCENTILES:
                 if percentile := row.pop(name):
-                    row[name + AT_LEAST * percentile["censored"]] = percentile["value"]
+                    row[name + AT_LEAST if percentile["censored"] else name] = percentile["value"]
             rows.append(row)
     return pd.DataFrame(rows, columns=[*keys, *_DISTRIBUTIONS]).astype(keys | _DISTRIBUTIONS)
 
@@ -175,11 +170,12 @@ def distributions(source: Source) -> pd.DataFrame:
 _AVAILABILITY = {
     "runs": "int64", "period_s": "float64", "availability": "float64", "low": "float64", "high": "float64",
     "nines": "float64", "nines_low": "float64", "nines_high": "float64", "downtime_s": "float64",
+    "split_brain_runs": "int64", "split_brain_s": "float64", "lost_writes_runs": "int64",
 }  # fmt: skip
 
 
 def availability(source: Source, by: By = None) -> pd.DataFrame:
-    """Return the fraction of the time with an effective leader, averaged over runs as in the `Summary`.
+    """Return the fraction of the time in which the average client was served, averaged over runs.
 
     Each run counts from its first effective leader to the scenario's `duration`, and one that never had a
     leader counts as 0. The confidence interval is Student's, corrected for skew (Hall, Journal of the Royal
@@ -198,7 +194,10 @@ def availability(source: Source, by: By = None) -> pd.DataFrame:
         - `low`, `high` (fraction): its 95 % confidence interval; NaN for fewer than 100 runs, or if all runs
           have the same value.
         - `nines`, `nines_low`, `nines_high` (float): the three previous columns as numbers of nines.
-        - `downtime_s` (seconds): mean time without an effective leader per run.
+        - `downtime_s` (seconds): mean downtime per run.
+        - `split_brain_runs` (integer), `split_brain_s` (seconds): the runs with split brain, and its mean
+          time per run. A client that reaches either leader is served, so split brain can raise availability.
+        - `lost_writes_runs` (integer): the runs in which acknowledged writes were lost.
 
     Raises:
         UserError: There is no such column.
@@ -212,7 +211,7 @@ def availability(source: Source, by: By = None) -> pd.DataFrame:
         0     1     29.82         0.823  0.752
     """
     rows = runs(source)
-    require(rows, ("availability", "downtime", "period_s"))
+    require(rows, ("availability", "downtime", "period_s", "split_brain_time", "lost_writes"))
     return by_group(rows.dropna(subset="availability"), by, _AVAILABILITY, _available)
 
 
@@ -253,6 +252,9 @@ def _available(rows: pd.DataFrame) -> list[dict[str, Any]]:
         "availability": fraction, "low": low, "high": high,
         "nines": nines(fraction), "nines_low": nines(low), "nines_high": nines(high),
         "downtime_s": rows["downtime"].mean(),
+        "split_brain_runs": (rows["split_brain_time"] > 0).sum(),
+        "split_brain_s": rows["split_brain_time"].mean(),
+        "lost_writes_runs": (rows["lost_writes"] > 0).sum(),
     }]  # fmt: skip
 
 

@@ -20,62 +20,35 @@ Source = Result | Sweep | str | Path | pd.DataFrame | Iterable[Any]
 
 
 @with_columns
-def elections(source: Source) -> pd.DataFrame:
-    """Return the elections, with their duration by four definitions and by phase.
+def leader_changes(source: Source) -> pd.DataFrame:
+    """Return the changes of leader, each timed from the moment that the old leader was impaired.
 
-    `announced_s` is the definition used in Ongaro's dissertation (§9.4), and `served_s` is the one used in
-    the Omni-Paxos paper (EuroSys 2023).
+    Every election that replaces a leader is a change, even if the same node wins. The first election is not
+    one, and neither is the acquisition of a lock that was released on purpose. A change whose onset is
+    unknown has no election or failover time. `announced_s` is the measure of Ongaro's dissertation (§9.4).
 
     Args:
-        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `elections`.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `leader_changes`.
 
     Returns:
-        A DataFrame with one row per election, starting with the initial one, and these columns:
+        A DataFrame with one row per change, including one that was still due when its run ended, and these
+        columns:
 
         {columns of key}
-        {columns of elections}
+        {columns of leader_changes}
 
     Raises:
         TraceError: A file is missing, corrupt or from another version.
 
     Example:
         >>> import leadersim
-        >>> table = leadersim.elections(leadersim.examples.three_elections())
-        >>> table[["seed", "cause", "elected_s", "served_s", "not_recovered"]].round(3)
-           seed  cause  elected_s  served_s  not_recovered
-        0     1  start       0.15      0.18          False
-        1     1  crash       0.25      0.28          False
-        2     1  crash        NaN       NaN           True
+        >>> table = leadersim.leader_changes(leadersim.examples.three_elections())
+        >>> table[["onset_s", "cause", "election_s", "failover_s", "recovered"]]
+           onset_s  cause  election_s  failover_s  recovered
+        0     10.0  crash        0.25        0.28       True
+        1     25.0  crash         NaN         NaN      False
     """
-    return table(source, "elections")
-
-
-@with_columns
-def failovers(source: Source) -> pd.DataFrame:
-    """Return the failovers and handovers: the `outages` that ended with a new leadership, or did not end.
-
-    Args:
-        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `outages`.
-
-    Returns:
-        A DataFrame with one row per failover or planned handover, in time order, and these columns:
-
-        {columns of key}
-        {columns of failovers}
-
-    Raises:
-        TraceError: A file is missing, corrupt or from another version.
-
-    Example:
-        >>> import leadersim
-        >>> table = leadersim.failovers(leadersim.examples.three_elections())
-        >>> table[["from_s", "duration_s", "cause", "old_leader", "new_leader"]].round(3)
-           from_s  duration_s  cause old_leader new_leader
-        0    10.0        0.28  crash         n1         n2
-        1    25.0        5.00  crash         n2       <NA>
-    """
-    rows = table(source, "outages")
-    return rows[rows["kind"] != "interruption"].reset_index(drop=True)
+    return table(source, "leader_changes")
 
 
 @with_columns
@@ -164,11 +137,11 @@ def anomalies(source: Source) -> pd.DataFrame:
 
 @with_columns
 def outages(source: Source) -> pd.DataFrame:
-    """Return the outages: the periods without an effective leader, after the first one.
+    """Return the outages: the periods in which some running client reached no effective leader.
 
-    An effective leader runs, considers itself leader, has served in its term, reaches the quorum or the store
-    that it needs, and has no write that has waited for longer than `client_timeout`. The time in which a lock
-    is idle because it was released on purpose is not an outage.
+    An effective leader runs, is ready, reaches a client and the quorum or store that it needs, and has no
+    write that has waited for longer than `client_timeout`. The time before the first one is not an outage,
+    and neither is the time in which a lock is free because it was released on purpose.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `outages`.
@@ -185,10 +158,10 @@ def outages(source: Source) -> pd.DataFrame:
     Example:
         >>> import leadersim
         >>> table = leadersim.outages(leadersim.examples.three_elections())
-        >>> table[["from_s", "duration_s", "kind", "recovered"]]
-           from_s  duration_s      kind  recovered
-        0    10.0        0.28  failover       True
-        1    25.0        5.00  failover      False
+        >>> table[["from_s", "duration_s", "cause", "recovered"]]
+           from_s  duration_s  cause  recovered
+        0    10.0        0.28  crash       True
+        1    25.0        5.00  crash      False
     """
     return table(source, "outages")
 
@@ -268,7 +241,7 @@ def events(source: Source) -> pd.DataFrame:
         >>> import leadersim
         >>> table = leadersim.events(leadersim.examples.nothing_happened())
         >>> table["kind"].tolist()
-        ['run_started', 'started', 'started', 'started', 'run_ended']
+        ['run_started', 'started', 'started', 'started', 'started', 'run_ended']
     """
     return table(source, "events")
 

@@ -10,39 +10,39 @@ from typing import Any
 import pandas as pd
 
 from analysis.measures.columns import series, with_columns
-from analysis.measures.election_phases import Election
+from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.timeline import Interval, overlaps_ns
 from analysis.result import Result
-from analysis.tables.across_runs import By, by_group
+from analysis.tables.across_runs import By, by_group, group_columns
 from analysis.tables.per_run import Source, collect, require, run_columns
 from sim.trace.records import Crashed, Message, Record, Saved, Synced
 
 PHASES = (
-    "until_outage", "detection", "failed_rounds", "candidacy", "votes", "disk", "first_service",
+    "blocked", "detection", "failed_rounds", "candidacy", "votes", "disk", "first_service",
     "client_discovery",
 )  # fmt: skip
-"""The phases in time order. Disk waits occur during votes and first service, and are subtracted from them."""
+"""The phases, in time order after the first. Disk waits are subtracted from votes and first service."""
 
 _AT = attrgetter("at_ns")
 
 
 @with_columns
 def failover_phases(source: Source) -> pd.DataFrame:
-    """Split each election into consecutive phases, from the fault to the first success seen by a client.
+    """Split each timed leader change into phases, from its onset to the first success seen by a client.
 
     The split refines that of Ongaro's dissertation (§9.4). A phase is NaN if it had not finished by the end
     of the run, or if the protocol has no such phase.
 
     Args:
-        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `elections`.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `leader_changes`.
 
     Returns:
-        A DataFrame with one row per election, starting with the initial one, and these columns:
+        A DataFrame with one row per leader change that has an onset, and these columns:
 
         {columns of key}
-        - `fault_at_s` (seconds), `cause`, `new_leader` (string): as in `elections`.
-        - `until_outage_s` (seconds): from the fault until the old leader stopped being effective, which can
-          take long for the holder of a lease.
+        - `onset_s` (seconds), `cause` (string), `planned` (boolean), `new_leader` (string): as in
+          `leader_changes`.
+        - `blocked_s` (seconds): the time in which nobody could be elected, which the other phases leave out.
         - `detection_s` (seconds): until the first candidacy or, in a protocol without candidates, until the
           next leader.
         - `failed_rounds_s` (seconds): until the first candidacy in the winning term (split votes).
@@ -50,10 +50,10 @@ def failover_phases(source: Source) -> pd.DataFrame:
         - `votes_s` (seconds): until the winner considered itself leader.
         - `disk_s` (seconds): time waiting for disks, which is subtracted from `votes_s` and
           `first_service_s`. Below trace level `full` it is NaN, and those two columns include it.
-        - `first_service_s` (seconds): until the first commit.
+        - `first_service_s` (seconds): until a new leader was effective.
         - `client_discovery_s` (seconds): until the first success that a client saw.
-        - `total_s` (seconds): from the fault to the end of the last phase; NaN if it did not recover.
-        - `not_recovered` (boolean): whether the run ended before a new leader served.
+        - `total_s` (seconds): from the onset to the end of the last phase; NaN if it did not recover.
+        - `not_recovered` (boolean): whether the run ended before a new leader was effective.
 
     Raises:
         TraceError: A file is missing, corrupt or from another version.
@@ -63,22 +63,24 @@ def failover_phases(source: Source) -> pd.DataFrame:
         >>> table = leadersim.failover_phases(leadersim.examples.three_elections())
         >>> table[["cause", "detection_s", "votes_s", "total_s"]].round(3)
            cause  detection_s  votes_s  total_s
-        0  start          0.1     0.05      0.2
-        1  crash          0.2     0.05      0.3
-        2  crash          NaN      NaN      NaN
+        0  crash          0.2     0.05      0.3
+        1  crash          NaN      NaN      NaN
     """
     if isinstance(source, pd.DataFrame) and "client_discovery_s" in source.columns:
-        require(source, ["cause", "new_leader", "not_recovered", *(f"{phase}_s" for phase in PHASES)])
+        require(
+            source, ["cause", "planned", "new_leader", "not_recovered", *(f"{phase}_s" for phase in PHASES)]
+        )
         return source
-    return collect(source, "elections", _of_run, _phases)
+    return collect(source, "leader_changes", _of_run, _phases)
 
 
 def phases(source: Source, by: By = None) -> pd.DataFrame:
-    """Return the mean duration of each phase of a failover. The initial election is left out.
+    """Return the mean duration of each phase of the timed leader changes.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `failover_phases`.
-        by: The column or columns to group by. By default each configuration is a group.
+        by: The column or columns to group by. By default each configuration is a group, and its
+            planned handovers are another, if it has both kinds.
 
     Returns:
         A DataFrame with one row per group and phase. It has the columns of `by`, followed by:
@@ -97,7 +99,7 @@ def phases(source: Source, by: By = None) -> pd.DataFrame:
         >>> table = leadersim.phases(leadersim.examples.three_elections())
         >>> table.query("failovers > 0")[["phase", "mean_s", "failovers", "not_recovered"]].round(3)
                       phase  mean_s  failovers  not_recovered
-        0            until_outage    0.00          1              1
+        0           blocked    0.00          1              1
         1         detection    0.20          1              1
         2     failed_rounds    0.00          1              1
         3         candidacy    0.00          1              1
@@ -121,35 +123,44 @@ def phases(source: Source, by: By = None) -> pd.DataFrame:
 
     rows = failover_phases(source)
     columns = {"phase": "string", "mean_s": "float64", "failovers": "int64", "not_recovered": "int64"}
-    return by_group(rows[rows["cause"] != "start"], by, columns, rows_of)
+    return by_group(rows, phase_groups(rows, by), columns, rows_of)
+
+
+def phase_groups(rows: pd.DataFrame, by: By) -> list[str]:
+    """Return the columns that `by` stands for. By default, handovers are not pooled with failures."""
+    keys = group_columns(rows, by)
+    return [*keys, "planned"] if by is None and rows["planned"].nunique() > 1 else keys
 
 
 def _of_run(run: Result) -> pd.DataFrame:
-    table, elections = run.elections, run.metrics.facts.elections
+    table, changes = run.leader_changes, run.metrics.facts.leader_changes
     if run.level != "full" or not run.details:
         return _phases(table)
     waits = DiskWaits(run.records, run.details)
-    return _phases(table, [*map(waits.votes_ns, elections)], [*map(waits.first_service_ns, elections)])
+    return _phases(table, [*map(waits.votes_ns, changes)], [*map(waits.first_service_ns, changes)])
 
 
 def _phases(
     table: pd.DataFrame, votes_ns: Sequence[int | None] = (), served_ns: Sequence[int | None] = ()
 ) -> pd.DataFrame:
-    """Compute the phases from a table of elections, subtracting the waits for disks where they are known."""
-    unknown = [None] * len(table)
+    """Compute the phases from a table of leader changes, without the waits for disks where they are known."""
+    table, unknown = table.reset_index(drop=True), [None] * len(table)
     votes, service = (series(waits_ns or unknown, "float") / 1e9 for waits_ns in (votes_ns, served_ns))
-    return table[[*run_columns(table), "fault_at_s", "cause", "new_leader"]].assign(
-        until_outage_s=table["until_outage_s"],
-        detection_s=(table["detection_s"].fillna(table["elected_s"]) - table["until_outage_s"]).clip(lower=0),
+    # Rounding removes the error of the subtraction: times are whole nanoseconds.
+    first_service = (table["onset_s"] + table["failover_s"] - table["elected_at_s"]).round(9)
+    phases = table[[*run_columns(table), "onset_s", "cause", "planned", "new_leader"]].assign(
+        blocked_s=table["blocked_s"],
+        detection_s=table["detection_s"],
         failed_rounds_s=table["failed_rounds_s"],
-        candidacy_s=table["last_round_s"],
+        candidacy_s=table["candidacy_s"],
         votes_s=table["votes_s"] - votes.fillna(0),
         disk_s=votes.add(service, fill_value=0),
-        first_service_s=table["first_service_s"] - service.fillna(0),
-        client_discovery_s=(table["answered_s"] - table["served_s"]).clip(lower=0),
-        total_s=table[["answered_s", "served_s", "elected_s"]].max(axis=1).mask(table["not_recovered"]),
-        not_recovered=table["not_recovered"],
+        first_service_s=first_service - service.fillna(0),
+        client_discovery_s=(table["answered_s"] - table["failover_s"]).clip(lower=0),
+        total_s=table[["answered_s", "failover_s"]].max(axis=1).where(table["recovered"]),
+        not_recovered=~table["recovered"],
     )
+    return phases[phases["onset_s"].notna()].reset_index(drop=True)
 
 
 # Waits for disks ---------------------------------------------------------------------------------
@@ -168,20 +179,20 @@ class DiskWaits:
         delivered = [r for r in details if type(r) is Message and r.outcome == "delivered"]
         self._delivered = sorted(delivered, key=_AT)
 
-    def votes_ns(self, election: Election) -> int | None:
+    def votes_ns(self, change: LeaderChange) -> int | None:
         """Return the time that the phase "votes" waited for disks."""
-        return self._within(election, election.winning_candidacy_ns, election.elected_ns, election.new_leader)
-
-    def first_service_ns(self, election: Election) -> int | None:
-        """Return the time that the phase "first service" waited for disks."""
-        return self._within(election, election.elected_ns, election.served_ns, election.serving_leader)
-
-    def _within(
-        self, election: Election, from_ns: int | None, to_ns: int | None, node: str | None
-    ) -> int | None:
-        if from_ns is None or to_ns is None or node is None:
+        campaigned_ns = change.phases.campaigned_ns
+        if change.new is None or campaigned_ns is None:
             return None
-        phase = election.fault_at_ns + from_ns, election.fault_at_ns + to_ns
+        return self._within((campaigned_ns, change.new.since_ns), change.new.node)
+
+    def first_service_ns(self, change: LeaderChange) -> int | None:
+        """Return the time that the phase "first service" waited for disks."""
+        if change.new is None or not change.recovered:
+            return None
+        return self._within((change.new.since_ns, change.to_ns), change.new.node)
+
+    def _within(self, phase: Interval, node: str) -> int:
         waits = [*self._writes.get(node, ())]
         for source in self._senders(node, phase[1]):
             waits += self._writes.get(source, ())

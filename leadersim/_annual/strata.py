@@ -248,7 +248,7 @@ def figures_of(metrics: Metrics, since_ns: int) -> Row:
     """Return the metrics of the part of a run from `since_ns` on, except for those that were not measured.
 
     Counting starts one client timeout earlier, because a write that was in flight when the fault occurred has
-    been waiting since before it. `downtime` is the whole length of the outages that ended: a year does not
+    been waiting since before it. `downtime` covers the whole of the outages that ended: a year does not
     stop at the incident's `duration`, and the length of one that did not end says nothing.
     """
     facts = metrics.facts
@@ -276,8 +276,9 @@ def figures_of(metrics: Metrics, since_ns: int) -> Row:
         "not_recovered": metrics["not_recovered"],
         "recovery_timeouts": metrics["recovery_timeouts"],
         "outages": len(outages),
-        "failovers": sum(failover.from_ns >= since_ns for failover in facts.failovers),
-        "downtime": sum(outage.duration_ns for outage in outages if outage.recovered) / SECOND,
+        "failovers": sum(change.from_ns >= since_ns for change in facts.leader_changes),
+        "downtime": sum(facts.timeline.downtime_ns(o.from_ns, o.to_ns) for o in outages if o.recovered)
+        / SECOND,
     }
 
 

@@ -17,8 +17,8 @@ from itertools import chain, cycle
 from string import Template
 from typing import Any, Literal, NamedTuple
 
+from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.metrics import Metrics
-from analysis.summary.distribution import Distribution, Observed
 from leadersim._checking.systems.base import System
 from leadersim._loading import from_dict
 from protocols.api import SECOND
@@ -183,18 +183,20 @@ def trial(system: System, name: str, size: int, seed: int) -> Metrics | None:
 
 
 def failover(system: System, name: str, like: tuple[Observed, ...] = ()) -> Distribution | None:
-    """Return the outages after a probe without a size. It has too few runs if no leader is stable.
+    """Return the failover times after a probe without a size. It has too few runs if no leader is stable.
 
-    Return None if the first runs have exactly the outages `like`, which are those of another probe.
+    Return None if the first runs have exactly the times `like`, which are those of another probe.
     """
-    outages = Distribution(name, "seconds")
+    times = Distribution(name, "seconds")
     for seed in range(FAILOVER_RUNS + FAILOVER_RUNS // 10):
-        if outages.runs < FAILOVER_RUNS and (metrics := trial(system, name, 0, seed)) is not None:
-            bound = metrics.at_least("longest_outage")
-            outages.by_seed[seed] = [Observed(bound or metrics["longest_outage"] or 0.0, bound is not None)]
-            if outages.runs == len(like) and like == tuple(chain(*outages.by_seed.values())):
+        if times.runs < FAILOVER_RUNS and (metrics := trial(system, name, 0, seed)) is not None:
+            # The fault ends the first leadership, so the first change is its own, and has an onset.
+            observed = metrics.facts.leader_changes[0].failover
+            assert observed is not None
+            times.add(seed, observed)
+            if times.runs == len(like) and like == tuple(chain(*times.by_seed.values())):
                 return None
-    return outages
+    return times
 
 
 class Limit(NamedTuple):

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from concurrent.futures import BrokenExecutor, as_completed
 from typing import Any, NamedTuple
 
-from analysis.summary.distribution import Distribution
+from analysis.measures.distribution import Distribution
 from leadersim._checking import battery
 from leadersim._checking.battery import PROBES, SUSPECTS, Kind, Limit
 from leadersim._checking.systems.base import System

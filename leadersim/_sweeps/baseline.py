@@ -30,7 +30,7 @@ from sim.errors import UserError
 from sim.files import read_file, write_text
 
 FORMAT = "leadersim-baseline"
-VERSION = 4
+VERSION = 5
 SIZE_MAX = 1 << 26
 FIRST_LOOK = 50
 SEEDS_MAX = 1_000_000

@@ -2,7 +2,7 @@
 
     DIR/sweep.json                               the arguments, the code version and the scenarios' texts
     DIR/runs/0000-000000000-000000499.parquet    a part: the first 500 seeds of configuration 0
-    DIR/outages/ split_brain/ elections/ ...     parts with other rows of the same runs
+    DIR/outages/ split_brain/ leader_changes/ ... parts with other rows of the same runs
 
 Sorting the parts by name orders them by configuration and seed. The part in `runs` is written last, so its
 existence marks the chunk as complete.

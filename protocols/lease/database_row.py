@@ -652,6 +652,7 @@ SPEC = ProtocolSpec(
     check=check,
     assume=assume,
     exclusive_leadership=True,
+    servers_needed=lambda parameters: 1,
     conditions=conditions,
     notices=notices,
     loss_notice=loss_notice,

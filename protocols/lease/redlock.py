@@ -457,4 +457,5 @@ SPEC = ProtocolSpec(
     notices=notices,
     ordered_terms=False,
     independent_servers=True,
+    servers_needed=lambda parameters: parameters.quorum,
 )

@@ -2,53 +2,70 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections import Counter
+from collections.abc import Callable, Sequence
 from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
 from sim.trace.cluster_state import State
+from sim.trace.records import FaultEnded, FaultStarted
 
 if TYPE_CHECKING:
     from sim.engine.world import World
+    from sim.faults import Fault
 
 RECOVERY_TIMERS = 10
 """The default recovery bound, in multiples of the protocol's longest timer."""
 
 
 class RunEnd:
-    """Ends a run after its planned duration, once it has an effective leader.
+    """Ends a run after its planned duration, once it has an effective leader that is not impaired.
 
-    Until then the run continues without new faults, for at most `extension_ns`. This lets the last outage
-    be measured in full.
+    Until then the run continues without new faults, for at most `extension_ns`. This lets the last leader
+    change and the last outage be measured in full. A random fault may strike just before the end, so the
+    extension starts only when the random faults have ended, or after another `duration`.
     """
 
-    def __init__(self, world: World, extension_ns: int, is_stalled: Callable[[str], bool]) -> None:
+    def __init__(self, world: World, faults: Sequence[Fault], extension_ns: int, is_stalled: Callable[[str], bool]) -> None:
         self._world = world
-        self._client_timeout_ns = world.scenario.client_timeout_ns
+        self._faults = faults
+        self._extension_ns = extension_ns
         self._is_stalled = is_stalled  # whether that leader has a write pending beyond the client timeout
         self._state: State | None = None
         self._seen = 0
+        self._random_faults: Counter[int] = Counter()  # the occurrences in progress, by index
         self._latest_ns = world.scenario.duration_ns + extension_ns
 
     def check(self, _: Any) -> None:
-        """End the run if a leader is effective or the wait is over. Otherwise check again later."""
-        world = self._world
-        if self._has_leader():
+        """End the run if it has a sound leader or the wait is over. Otherwise check again later."""
+        world, state = self._world, self._current_state()
+        leaders = state.effective_leaders([node for node in state.leader_terms if self._is_stalled(node)])
+        if self._random_faults and world.now <= 2 * world.scenario.duration_ns:
+            self._latest_ns = world.now + world.scenario.client_timeout_ns + self._extension_ns
+        if not all(map(state.is_impaired, leaders)):
             world.stop("duration")
         elif world.now >= self._latest_ns:
-            world.stop("no leader")
+            world.stop("duration" if leaders else "no leader")
         else:
-            world.kernel.call_at(min(self._latest_ns, world.now + self._client_timeout_ns), self.check)
+            next_ns = world.now + world.scenario.client_timeout_ns
+            world.kernel.call_at(min(self._latest_ns, next_ns), self.check)
 
-    def _has_leader(self) -> bool:
+    def _current_state(self) -> State:
         events = self._world.trace.events
         if self._state is None:
-            self._state = State.of(events[0])
-        state = self._state
+            self._state = State(events[0])
         for record in events[self._seen :]:
-            state.apply(record)
+            if self._state.apply(record):
+                self._state.raise_fence()
+            if type(record) is FaultStarted and record.random and self._ends_by_itself(record):
+                self._random_faults[record.fault] += 1
+            elif type(record) is FaultEnded:
+                self._random_faults -= Counter([record.fault])
         self._seen = len(events)
-        return any(state.is_effective(node) and not self._is_stalled(node) for node in state.leader_terms)
+        return self._state
+
+    def _ends_by_itself(self, record: FaultStarted) -> bool:
+        return not record.at_once and self._faults[record.fault].duration_ns is not None
 
 
 def longest_timer(parameters: Any) -> int:

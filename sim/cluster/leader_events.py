@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import deque
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
 
 from sim.engine.recorder import Trace
 from sim.trace.records import Answered, Campaigned, LeaderKnown, MembersChanged, Served, Stalled
@@ -11,6 +12,14 @@ from sim.trace.records import Answered, Campaigned, LeaderKnown, MembersChanged,
 if TYPE_CHECKING:
     from protocols.api import Group
     from sim.engine.node import AcquisitionOrder, Node
+
+
+class _Request(NamedTuple):
+    """A request to a store that is not confirmed yet. Its sender waits until `deadline_ns`, or for ever."""
+
+    number: int
+    since_ns: int
+    deadline_ns: int | None
 
 
 class LeaderEvents:
@@ -33,14 +42,14 @@ class LeaderEvents:
         numbering: AcquisitionOrder | None,
         replication: bool = False,
     ) -> None:
-        # Whether a leader is measured by the confirmations of a store: an external one, or its own database.
+        # Whether a leader waits for the confirmations of a store: an external one, or its own database.
         self._has_store = bool(group.resources or (replication and group.clients))
         self._group = group
         self._numbering = numbering
         self._trace = trace
         self._nodes = nodes
         self._timeout_ns = client_timeout_ns
-        self._served: set[tuple[str, int]] = set()  # nodes and the terms in which they have served
+        self._served: set[tuple[str, int]] = set()  # nodes and the terms in which they have been ready
         self.newest_answer = -1  # the highest term that has answered a client
         # The newest leader with its term, and its uncommitted entries as (index, time of append).
         self._leader = ("", -1)
@@ -48,8 +57,8 @@ class LeaderEvents:
         # For each deposed leader that has not stepped down: its term, and the time of its oldest pending
         # write.
         self._replaced: dict[str, tuple[int, int]] = {}
-        # For each leader that writes to a store: its term, and its unconfirmed requests as (number, time).
-        self._unconfirmed: dict[str, tuple[int, deque[tuple[int, int]]]] = {}
+        # For each leader that writes to a store: its term, and its unconfirmed requests.
+        self._unconfirmed: dict[str, tuple[int, deque[_Request]]] = {}
         # For each leader without a quorum of followers: its term, and since when.
         self._deserted: dict[str, tuple[int, int]] = {}
         trace.listen("followed_by_quorum", self.followed_by_quorum)
@@ -57,9 +66,8 @@ class LeaderEvents:
         trace.listen("leader_known", self.leader_known)
         trace.listen("led", self.led)
         trace.listen("followed", self.followed)
-        trace.listen("store_write", self.effect)
-        trace.listen("answered_leader", self.effect)
         trace.listen("store_requested", self.store_requested)
+        trace.listen("store_requested_once", self.store_requested_once)
         trace.listen("store_confirmed", self.store_confirmed)
 
     def campaigned(self, node: str, term: int) -> None:
@@ -83,20 +91,18 @@ class LeaderEvents:
     def _end_desertion(self, node: str) -> None:
         term, since_ns = self._deserted.pop(node, (0, self._trace.now))
         if since_ns < self._trace.now:
-            self._trace.add_event(Stalled(self._trace.now, node, term, since_ns))
+            self._record_stall(node, term, since_ns)
 
     def _number(self, term: int) -> int:
         return term if self._numbering is None else self._numbering.of(term)
 
     def led(self, node: str, term: int) -> None:
-        """Watch the leader with the highest term for stalls."""
+        """Record that a leader without a log is ready, and watch the newest leader of a log for stalls."""
         if self._has_store:
             self._end_store_wait(node)
             self._unconfirmed[node] = term, deque()
         if not hasattr(self._nodes[node].process, "log"):
-            # A lease holder serves from its first accepted write; without a store, as soon as it leads.
-            if not self._has_store:
-                self._serve(node, term)
+            self._serve(node, term)
         elif term > self._leader[1]:
             old, old_term = self._leader
             waits_since = self._unwatch()
@@ -115,11 +121,11 @@ class LeaderEvents:
         self._end_store_wait(node)
         self._end_desertion(node)
         if node in self._replaced:
-            self._trace.add_event(Stalled(self._trace.now, node, *self._replaced.pop(node)))
+            self._record_stall(node, *self._replaced.pop(node))
         if node == self._leader[0]:
             waits_since = self._unwatch()
             if waits_since is not None and (reason != "crashed" or self._is_overdue(waits_since)):
-                self._trace.add_event(Stalled(self._trace.now, node, self._leader[1], waits_since))
+                self._record_stall(node, self._leader[1], waits_since)
 
     def _unwatch(self) -> int | None:
         """Stop watching the newest leader, and return the time of its oldest pending write."""
@@ -149,34 +155,56 @@ class LeaderEvents:
             while pending and pending[0][0] <= index:
                 pending.popleft()
 
-    def effect(
-        self, resource: str, node: str, term: int, accepted: bool = True, fenced: bool = False
+    def store_requested(
+        self, node: str, number: int, due_in_ns: int = 0, patience_ns: int | None = None
     ) -> None:
-        """Record the first write or read that a store accepts from a leader.
+        """Track a request that a leader sent to a store, or is due to send.
 
-        Terms may repeat, because a lock service that has lost its state counts from 1 again.
+        Its sender gives up after `patience_ns`. With None, it waits as long as the node leads.
         """
-        if accepted and (node, term) not in self._served and self._nodes[node].leading_term == term:
-            self._serve(node, term)
+        if node not in self._unconfirmed:
+            return
+        requests, now = self._unconfirmed[node][1], self._trace.kernel._now
+        if requests and requests[-1].number == number and requests[-1].since_ns > now:
+            requests.pop()  # it was announced, and has been sent in time
+        deadline_ns = None if patience_ns is None else now + patience_ns
+        requests.append(_Request(number, now + due_in_ns, deadline_ns))
 
-    def store_requested(self, node: str, number: int, due_in_ns: int = 0) -> None:
-        """Track a request that a leader sent to a store, or is due to send."""
-        if node in self._unconfirmed:
-            self._unconfirmed[node][1].append((number, self._trace.kernel._now + due_in_ns))
+    def store_requested_once(self, node: str, number: int) -> None:
+        """Track a request that is not retried. Its sender gives up as soon as it is overdue."""
+        self.store_requested(node, number, patience_ns=self._timeout_ns + 1)
 
     def store_confirmed(self, node: str, number: int) -> None:
         """End the wait for this request, and for all earlier ones, which may have been lost."""
         term, requests = self._unconfirmed.get(node, (0, None))
-        if requests and requests[0][0] <= number:
-            since_ns = self._trace.now
-            while requests and requests[0][0] <= number:
-                since_ns = min(since_ns, requests.popleft()[1])
-            self._stalled_since(node, term, since_ns)
+        answered = []
+        while requests and requests[0].number <= number:
+            answered.append(requests.popleft())
+        if not answered:
+            return
+        *lost, confirmed = answered
+        if not lost:
+            self._stalled_since(node, term, confirmed.since_ns)
+        elif self._given_up_ns(lost) < confirmed.since_ns:  # nobody was waiting in between
+            self._stalled_until_given_up(node, term, lost)
+            self._stalled_since(node, term, confirmed.since_ns)
+        else:
+            self._stalled_since(node, term, min(request.since_ns for request in answered))
 
     def _end_store_wait(self, node: str) -> None:
         term, requests = self._unconfirmed.pop(node, (0, None))
         if requests:
-            self._stalled_since(node, term, min(since_ns for _, since_ns in requests))
+            self._stalled_until_given_up(node, term, requests)
+
+    def _given_up_ns(self, requests: Sequence[_Request]) -> int:
+        """Return when the last sender of these requests gave up, or the present if one is still waiting."""
+        now = self._trace.now
+        return min(now, max(now if each.deadline_ns is None else each.deadline_ns for each in requests))
+
+    def _stalled_until_given_up(self, node: str, term: int, requests: Sequence[_Request]) -> None:
+        since_ns, until_ns = min(request.since_ns for request in requests), self._given_up_ns(requests)
+        if until_ns - since_ns > self._timeout_ns:
+            self._trace.add_event(Stalled(self._trace.now, node, term, since_ns, until_ns))
 
     def _serve(self, node: str, term: int) -> None:
         if (node, term) not in self._served:
@@ -188,7 +216,11 @@ class LeaderEvents:
 
     def _stalled_since(self, node: str, term: int, since_ns: int) -> None:
         if self._is_overdue(since_ns):
-            self._trace.add_event(Stalled(self._trace.now, node, term, since_ns))
+            self._record_stall(node, term, since_ns)
+
+    def _record_stall(self, node: str, term: int, since_ns: int) -> None:
+        """Record a stall that has lasted until now."""
+        self._trace.add_event(Stalled(self._trace.now, node, term, since_ns, self._trace.now))
 
     def is_stalled(self, node: str) -> bool:
         """Return whether this leader has had a write pending for longer than the client timeout."""
@@ -198,7 +230,7 @@ class LeaderEvents:
         elif node in self._replaced:
             waits_since = self._replaced[node][1]
         elif node in self._unconfirmed and self._unconfirmed[node][1]:
-            waits_since = min(since_ns for _, since_ns in self._unconfirmed[node][1])
+            waits_since = min(request.since_ns for request in self._unconfirmed[node][1])
         return node in self._deserted or self._is_overdue(waits_since)
 
     def answered(self, client: str, node: str, term: int) -> None:
@@ -211,10 +243,11 @@ class LeaderEvents:
         """Record the stalls that are still in progress at the end of the run."""
         if self._pending:
             self._stalled_since(*self._leader, self._pending[0][1])
-        for node in list(self._unconfirmed):
-            self._end_store_wait(node)
+        for node, (term, requests) in self._unconfirmed.items():
+            if requests:  # even if their senders gave up: nothing has shown that the store works again
+                self._stalled_since(node, term, min(request.since_ns for request in requests))
         for node, waited in (*self._replaced.items(), *self._deserted.items()):
-            self._trace.add_event(Stalled(self._trace.now, node, *waited))
+            self._record_stall(node, *waited)
 
 
 Members = tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]]

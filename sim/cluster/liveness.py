@@ -29,6 +29,9 @@ class LivenessPhase:
         self._members: dict[str, set[str]] = {}
         self._voters: dict[str, list[Nodes]] = {}
         self._joint_since: dict[str, int] = {}
+        self._writers: set[tuple[str, int]] = set()  # the leaders that a store has served, with their terms
+        world.trace.listen("store_write", self._store_served)
+        world.trace.listen("answered_leader", self._store_served)
         world.trace.listen("membership", self._changed)
         world.trace.listen("committed", self._committed)  # an idle cluster commits nothing after healing
 
@@ -108,6 +111,12 @@ class LivenessPhase:
         if index > self._due and self._world.now <= self._begin_ns + self._half_within_ns:
             self._due, self._committer, self._term = index, node, term
 
+    def _store_served(
+        self, resource: str, node: str, term: int, accepted: bool = True, fenced: bool = False
+    ) -> None:
+        if accepted:
+            self._writers.add((node, term))
+
     def _led(self, node: str, term: int) -> None:
         """Count leading as serving if there is neither a log nor a store, even in a repeated term."""
         if self._world.log(node) is None and not self._world.group.resources:
@@ -121,12 +130,13 @@ class LivenessPhase:
     # Final checks -------------------------------------------------------------------------------
 
     def _leader_has_served(self) -> bool:
-        leader = self._leader()
-        return leader is not None and any(
-            type(record) is Served
-            and (record.node, record.term) == (leader, self._world.leading_term(leader))
-            for record in self._world.trace.events
-        )
+        world, leader = self._world, self._leader()
+        if leader is None:
+            return False
+        leadership = leader, world.leading_term(leader)
+        if world.group.resources and world.log(leader) is None:
+            return leadership in self._writers
+        return any(type(r) is Served and (r.node, r.term) == leadership for r in world.trace.events)
 
     def _leaders(self) -> tuple[str, ...]:
         available = (node for node in self._world.contenders if node not in self._unavailable)

@@ -79,14 +79,13 @@ class AnswerLog(Protocol):
     def answered(self, client: str, node: str, term: int) -> None:
         """Report that `client` received a successful answer from `node`, the leader of `term`."""
 
-    def store_requested(self, node: str, number: int) -> None:
-        """Report that `node`, if it leads, waits for the confirmation of request `number`."""
+    def store_requested(
+        self, node: str, number: int, due_in_ns: int = 0, patience_ns: int | None = None
+    ) -> None:
+        """Report that `node`, if it leads, waits up to `patience_ns` for the confirmation of a request."""
 
     def store_confirmed(self, node: str, number: int) -> None:
         """Report that the requests up to `number` no longer wait."""
-
-    def effect(self, resource: str, node: str, term: int) -> None:
-        """Report that `resource` has accepted a write of `node`, the leader of `term`."""
 
 
 class World(Protocol):

@@ -213,6 +213,10 @@ class Flap(Fault):
     mode: Mode = "drop"
     for_: RequiredDuration
 
+    def record(self, on: ActiveFault) -> FaultStarted:
+        """Return the trace event, which is intermittent."""
+        return replace(super().record(on), intermittent=True)
+
     def begin(self, on: ActiveFault) -> Steps:
         """Alternate between down and up, starting with down."""
         network, pairs = on.world.network, both_ways(*on.groups)
@@ -258,6 +262,11 @@ class Degrade(Fault):
             keys = "latency, loss, duplicate, reorder, fifo, bandwidth"
             raise validation_error([(("degrade",), f"found no link property; expected one of {keys}")])
         return self
+
+    def record(self, on: ActiveFault) -> FaultStarted:
+        """Return the trace event, which is intermittent if some packets are lost, but not all."""
+        loss = self.degrade.loss
+        return replace(super().record(on), intermittent=loss is not None and 0 < loss.fraction < 1)
 
     def begin(self, on: ActiveFault) -> None:
         """Override the properties of the links until the fault ends."""

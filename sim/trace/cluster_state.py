@@ -1,12 +1,25 @@
-"""Replays trace events to reconstruct which nodes are running, connected and leading."""
+"""Replays trace events to reconstruct which nodes are running, connected and leading.
+
+Two questions about a leader are kept apart:
+
+- Is it *impaired*, that is, does it lack something that it needs in order to remain leader? This starts the
+  clock of a leader change.
+- Is it *effective*, that is, does a client reach it, and would its writes be accepted? This decides
+  availability.
+
+An isolated leader is impaired and not effective. The holder of a lease that is cut off only from the lock
+server is impaired, and remains effective until it steps down.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections import Counter
+from collections.abc import Callable, Collection, Container
 
-from protocols.api import Quorum
 from sim.trace.records import (
     Crashed,
+    FaultEnded,
+    FaultStarted,
     Followed,
     Led,
     LinksCut,
@@ -27,56 +40,27 @@ class State:
     """The global state of the cluster after the records applied so far.
 
     A node is *live* from its start to its crash, and *running* while it is live and not paused. A crash ends
-    a leadership; a pause does not. Two nodes are connected if neither direction is cut. `contenders` defaults
-    to the servers. If the servers are `independent`, a contender must reach a majority of them. Otherwise it
-    must reach one server that has a quorum. `quorum` is as in `ProtocolSpec`. `writers` are the nodes that a
-    primary with replicas is meant to serve, and empty for other protocols.
+    a leadership; a pause does not. Two nodes are connected if neither direction is cut.
     """
 
-    __slots__ = (
-        "_peers", "_servers", "_voters", "contenders", "cut", "independent", "leader_terms", "live",
-        "monitors_needed", "never_promoted", "never_promoted_by", "quorum", "resources", "running", "served",
-        "servers", "service_leaders", "writers",
-    )  # fmt: skip
-
-    def __init__(
-        self,
-        servers: Sequence[str],
-        contenders: Sequence[str] = (),
-        resources: Sequence[str] = (),
-        independent: bool = False,
-        quorum: Quorum = "to_serve",
-        writers: Sequence[str] = (),
-    ) -> None:
-        self.writers = tuple(writers)
-        self.monitors_needed = 0  # this and the next two are as in RunStarted
-        self.never_promoted: tuple[str, ...] = ()
-        self.never_promoted_by = ""
-        self.servers = tuple(servers)
-        self.contenders = tuple(contenders) if contenders and contenders != self.servers else self.servers
-        self.resources = tuple(resources)
-        self.independent = independent
-        self.quorum = quorum if self.contenders is self.servers else "to_elect"
-        self._peers = tuple(dict.fromkeys([*servers, *contenders]))
-        self._servers = frozenset(servers)
+    def __init__(self, start: RunStarted) -> None:
+        self.start = start
+        self.servers, self.contenders = start.servers, start.contenders
+        self._is_ensemble = start.contenders == start.servers  # whether the contenders elect among themselves
+        self.quorum = start.quorum if self._is_ensemble else "to_elect"
+        self._peers = tuple(dict.fromkeys([*start.servers, *start.contenders]))
+        self._servers = frozenset(start.servers)
         self._voters: tuple[frozenset[str], ...] = (self._servers,)  # a quorum needs a majority of each set
         self.live: set[str] = set()
         self.running: set[str] = set()
+        self.stopping: dict[str, FaultStarted] = {}  # the nodes that have received SIGTERM and not exited yet
         self.cut: set[tuple[str, str]] = set()
         self.leader_terms: dict[str, int] = {}  # node -> term, for nodes that consider themselves leader
-        self.served: set[tuple[str, int]] = set()  # the leaders that have served, and in which term
         self.service_leaders: dict[str, int] = {}  # node -> term, for leaders that are only servers
-
-    @classmethod
-    def of(cls, start: RunStarted) -> State:
-        """Return the initial state of a run."""
-        writers = (start.clients or start.contenders) if start.replication else ()
-        state = cls(
-            start.servers, start.contenders, start.resources, start.independent_servers, start.quorum, writers
-        )
-        state.monitors_needed, state.never_promoted = start.monitors_needed, start.never_promoted
-        state.never_promoted_by = start.never_promoted_by
-        return state
+        self._ready: set[tuple[str, int]] = set()  # the leaders that have been ready, and in which term
+        # The lasting faults of a single program, such as Patroni, by (index, targets).
+        self._daemon_faults: Counter[tuple[int, tuple[str, ...]]] = Counter()
+        self._fence = -1  # the lowest term whose writes a fenced store accepts
 
     def apply(self, record: Record) -> bool:
         """Apply one record, and return whether its kind can change the state."""
@@ -85,6 +69,8 @@ class State:
             return False
         change(self, record)
         return True
+
+    # Quorums ------------------------------------------------------------------------------------
 
     def has_quorum(self, node: str) -> bool:
         """Return whether `node` is running and reaches a majority of the servers.
@@ -97,7 +83,7 @@ class State:
         if not self.cut:
             return self._is_majority(running) and self._may_lead(node)
         reached = [s for s in self.servers if s in running and self._connected(node, s)]
-        if node in self._servers or self.independent:
+        if node in self._servers or self.start.independent_servers:
             return self._is_majority({*reached}) and self._may_lead(node)
         return any(map(self.has_quorum, reached))
 
@@ -105,25 +91,28 @@ class State:
         """Return whether some contender runs and reaches the majority that it needs to become leader."""
         if self.obstacle():
             return False
+        candidates = (node for node in self.contenders if self._takes_part(node))
         if self.quorum == "none":
-            return not self.running.isdisjoint(self.contenders)
-        if not self.cut and self.contenders is self.servers:
-            return self._is_majority(self.running)
-        return any(map(self.has_quorum, self.contenders))
+            return any(candidates)
+        return any(map(self.has_quorum, candidates))
+
+    def _takes_part(self, node: str) -> bool:
+        """Return whether the node runs, and so do all its programs."""
+        return node in self.running and not any(node in targets for _, targets in self._daemon_faults)
 
     def obstacle(self) -> str:
         """Return a sentence on why too few monitors or eligible nodes are left for a failover, or ""."""
-        if not (self.monitors_needed or self.never_promoted):
+        needed, barred = self.start.monitors_needed, self.start.never_promoted
+        if not (needed or barred):
             return ""
         up = self.running & self._servers
         most = max((len(up & self._connected_servers(server)) for server in up), default=0)
-        if most < self.monitors_needed:
+        if most < needed:
             has = f"only {most} can take part" if most else "none is running"
-            return f"A failover needs {self.monitors_needed} of the {len(self.servers)} sentinels, and {has}."
-        barred = self.never_promoted
+            return f"A failover needs {needed} of the {len(self.servers)} sentinels, and {has}."
         eligible = [node for node in self.contenders if node not in barred]
-        nobody = "No replica that may be promoted" if self.writers else "No server that may lead"
-        why = f" ({self.never_promoted_by}: {', '.join(barred)})" if barred else ""
+        nobody = "No replica that may be promoted" if self.start.replication else "No server that may lead"
+        why = f" ({self.start.never_promoted_by}: {', '.join(barred)})" if barred else ""
         if self.running.isdisjoint(eligible):
             return f"{nobody} is running{why}."
         if any(map(self.has_quorum, barred)) and not any(map(self.has_quorum, eligible)):
@@ -131,43 +120,84 @@ class State:
         return ""
 
     def _is_majority(self, nodes: set[str]) -> bool:
+        if self.start.servers_needed:
+            return len(nodes & self._servers) >= self.start.servers_needed
         return all(len(nodes & voters) > len(voters) // 2 for voters in self._voters)
 
     def _may_lead(self, node: str) -> bool:
         return self._voters[0] is self._servers or any(node in voters for voters in self._voters)
 
-    def is_effective(self, node: str) -> bool:
-        """Return whether `node` runs, leads, has served in its term, and reaches what it needs to serve.
+    # Leaders ------------------------------------------------------------------------------------
 
-        It needs the store if the workload has one, and otherwise a quorum if the protocol does. That quorum
-        has left it once a successor is elected. Stalled writes are not considered.
-
-        A primary with replicas needs no quorum. But if a partition separates it from the majority and from
-        some clients, those have an outage until it is replaced.
-        """
-        term = self.leader_terms.get(node, -1)
-        if (node, term) not in self.served or node not in self.running:
+    def is_impaired(self, node: str) -> bool:
+        """Return whether `node` lacks something that it needs in order to remain leader."""
+        if not self._takes_part(node) or node in self.stopping:
+            return True
+        # In the next two cases, dead servers depose nobody. Servers that miss the leader do.
+        if self.start.monitors_needed:
+            return len(self.servers) - len(self._connected_servers(node)) >= self.start.monitors_needed
+        if self.quorum == "none":
+            return not self._is_majority(self._connected_servers(node))
+        if self.start.failsafe and all(self._reaches(node, other) for other in self.contenders):
             return False
-        if self.resources:
-            return self.reaches_resource(node)
-        if self.writers:
-            return self.reaches_writers(node) or self._is_majority(self._connected_servers(node))
-        return self.quorum != "to_serve" or (
-            self.has_quorum(node) and term == max(self.leader_terms.values())
-        )
+        return not self.has_quorum(node)
+
+    def effective_leaders(self, stalled: Container[str] = ()) -> list[str]:
+        """Return the leaders that a client reaches and whose writes would be accepted.
+
+        The `stalled` nodes have a write that has waited for longer than the client timeout.
+        """
+        return [
+            node
+            for node in self.leader_terms
+            if node not in stalled and self._can_write(node) and self.share_reaching([node]) > 0
+        ]
+
+    def raise_fence(self, stalled: Container[str] = ()) -> None:
+        """Let a fenced store see the token of the newest effective leader, which shuts out the older ones."""
+        if self.start.fenced and self.start.resources:
+            for node in self.effective_leaders(stalled):
+                self._fence = max(self._fence, self.leader_terms[node])
+
+    def _can_write(self, node: str) -> bool:
+        term = self.leader_terms[node]
+        if node not in self.running or (node, term) not in self._ready:
+            return False
+        if self.start.resources:
+            return self.reaches_resource(node) and term >= self._fence
+        if self.quorum == "to_serve":  # the quorum has left it once a successor is elected
+            return self.has_quorum(node) and term == max(self.leader_terms.values())
+        return True
+
+    def share_reaching(self, leaders: Collection[str]) -> float:
+        """Return the fraction of the running clients that reach one of `leaders`.
+
+        Without a running client, it is 1 if one of them is connected to any other node, and otherwise 0.
+        """
+        if not leaders:
+            return 0.0
+        if not self.cut:
+            return 1.0
+        clients = self.running.intersection(self.start.clients)
+        if clients:
+            served = [client for client in clients if any(self._connected(client, n) for n in leaders)]
+            return len(served) / len(clients)
+        nodes = {*self._peers, *self.start.resources}
+        return float(any(self._connected(a, b) for a in leaders for b in nodes - {a}))
 
     @property
     def leaders_act_alone(self) -> bool:
         """Whether a replaced leader can still act without anyone's consent, so that split brain can occur."""
-        return bool(self.resources) or self.quorum != "to_serve"
+        return bool(self.start.resources) or self.quorum != "to_serve"
+
+    # Links --------------------------------------------------------------------------------------
 
     def reaches_resource(self, node: str) -> bool:
         """Return whether any resource runs and is connected to `node`."""
-        return any(r in self.running and self._connected(node, r) for r in self.resources)
+        return any(self._reaches(node, resource) for resource in self.start.resources)
 
-    def reaches_writers(self, node: str) -> bool:
-        """Return whether `node` is connected to all `writers` that run."""
-        return all(self._connected(node, writer) for writer in self.writers if writer in self.running)
+    def _reaches(self, node: str, peer: str) -> bool:
+        return peer in self.running and self._connected(node, peer)
 
     def _connected_servers(self, node: str) -> set[str]:
         return {server for server in self.servers if self._connected(node, server)}
@@ -176,7 +206,7 @@ class State:
         """Return whether cut links, and not failed servers, keep a running node from a majority."""
         if self.has_quorum(node):
             return False
-        if node not in self._servers and not self.independent:
+        if node not in self._servers and not self.start.independent_servers:
             return any(map(self.has_quorum, self.servers))
         return not self._is_majority(self._connected_servers(node))
 
@@ -204,6 +234,7 @@ class State:
     def _crashed(self, record: Crashed) -> None:
         self.live.discard(record.node)
         self.running.discard(record.node)
+        self.stopping.pop(record.node, None)
         self.leader_terms.pop(record.node, None)
         self.service_leaders.pop(record.node, None)
 
@@ -220,8 +251,17 @@ class State:
     def _healed(self, record: LinksHealed) -> None:
         self.cut.difference_update(record.links)
 
-    def _served_first(self, record: Served) -> None:
-        self.served.add((record.node, record.term))
+    def _fault_started(self, record: FaultStarted) -> None:
+        if record.category == "daemon" and not record.at_once:
+            self._daemon_faults[record.fault, record.targets] += 1
+        elif record.category == "crash" and record.action == "stop":
+            self.stopping.update(dict.fromkeys(self.live.intersection(record.targets), record))
+
+    def _fault_ended(self, record: FaultEnded) -> None:
+        self._daemon_faults -= Counter([(record.fault, record.targets)])
+
+    def _served(self, record: Served) -> None:
+        self._ready.add((record.node, record.term))
 
     def _led(self, record: Led) -> None:
         self.leader_terms[record.node] = record.term
@@ -245,8 +285,12 @@ _CHANGES: dict[type, Callable[[State, Record], None]] = {
     LinksCut: State._cut,
     LinksHealed: State._healed,
     Led: State._led,
-    Served: State._served_first,
+    FaultStarted: State._fault_started,
+    FaultEnded: State._fault_ended,
+    Served: State._served,
     Followed: State._followed,
     ServiceLed: State._service_led,
     ServiceFollowed: State._service_followed,
 }
+DISTURBANCES = frozenset(_CHANGES) - {Led, Served, Followed, ServiceLed, ServiceFollowed}
+"""The kinds of record that can change whether a node is impaired."""

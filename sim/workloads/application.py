@@ -108,7 +108,7 @@ class Calls:
         """
         self._number += 1
         expected = self._expected_owner(term) if claim is None else claim
-        self._node.trace.emit("store_requested", self._node.name, self._number)
+        self._node.trace.emit("store_requested_once", self._node.name, self._number)
         self._host.send(to, StoreWrite(term, self._number, action, expected))
 
     def expect_next(self, within_ns: int) -> None:

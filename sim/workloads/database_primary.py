@@ -15,7 +15,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import SECOND, NodeId, ProtocolSpec, Request, parameter, record
+from protocols.api import NodeId, ProtocolSpec, Request, parameter, record
 from sim.rng.distributions import Constant
 from sim.workloads import replicated_database
 from sim.workloads.application import Application, Applications
@@ -85,12 +85,6 @@ def notices(parameters: Parameters, protocol: ProtocolSpec) -> Iterable[str]:
             )
     if parameters.reads and has_replicas:
         yield f"workload.reads has no effect: with {protocol.name}, every command is simulated as a write"
-    if parameters.rate > SECOND and has_replicas:  # the rate is stored as the mean gap
-        yield (
-            "workload.rate: an outage lasts until a write is confirmed, so it can include the wait for the "
-            f"next write ({parameters.rate / SECOND:.3g} s on average); for the failover time itself, "
-            "use 5/s or more"
-        )
     if parameters.health_check and not has_replicas:
         yield "workload.health_check has no effect, because there is no primary with replicas"
 

@@ -89,10 +89,12 @@ class DatabaseClient(OpenLoopClient):
         super().__init__(host, world, parameters, draw, None)
         self._lost = lost
 
-    @property
-    def is_waiting(self) -> bool:
-        """Whether a write has neither been confirmed nor given up."""
-        return bool(self._open)
+    def wait_for(self, primary: NodeId) -> None:
+        """Let the writes that found no primary count as waiting for one that has just been promoted."""
+        world = self._world
+        is_looking = any(command.waiting or command.attempts > 1 for command in self._open.values())
+        if is_looking and self._reaches(self._host.id, primary):
+            world.leader_events.store_requested(primary, 0, patience_ns=self._parameters.deadline)
 
     def submit(self, command: tuple[Any, ...]) -> int:
         """Begin a write. Every primary counts as waiting for it, wherever the client sends it.
@@ -105,7 +107,7 @@ class DatabaseClient(OpenLoopClient):
             if self._reaches(self._host.id, node) or not any(
                 self._reaches(c, node) for c in world.group.clients
             ):
-                world.leader_events.store_requested(node, world.now)
+                world.leader_events.store_requested(node, world.now, patience_ns=self._parameters.deadline)
         return super().submit(command)
 
     def _reaches(self, client: NodeId, node: NodeId) -> bool:
@@ -116,7 +118,6 @@ class DatabaseClient(OpenLoopClient):
         super()._complete(command, outcome, value, node, term)
         if outcome == "ok":
             self._lost.confirmed(self._host.id, command.serial, node, term)
-            self._world.leader_events.effect(node, node, term)
             self._world.trace.emit("write_confirmed", node, term)
             self._world.leader_events.store_confirmed(node, command.invoked_at)
 
@@ -179,15 +180,11 @@ class HealthCheckedClient(DatabaseClient):
         """Stay with the target: only a health check changes it."""
 
 
-def _serve_if_idle(world: World, writes_are_rare: bool, node: NodeId, term: int) -> None:
-    """End a failover at the promotion if no write is waiting. It would otherwise last until the next one.
-
-    The first primary still waits for the first write, as other leaders do, unless writes are rare.
-    """
-    is_alone = all(world.leading_term(other) is None for other in world.contenders if other != node)
-    is_idle = not any(getattr(world.nodes[name].process, "is_waiting", False) for name in world.group.clients)
-    if is_alone and is_idle and (writes_are_rare or world.leader_events.newest_answer >= 0):
-        world.leader_events.effect(node, node, term)
+def _promoted(world: World, node: NodeId, term: int) -> None:
+    for name in world.group.clients:
+        client = world.nodes[name].process
+        if isinstance(client, DatabaseClient):
+            client.wait_for(node)
 
 
 def clients(
@@ -195,7 +192,7 @@ def clients(
 ) -> dict[str, ExtraNode]:
     """Return the client nodes. They use no health check if its interval is 0."""
     lost = LostWrites(world)
-    world.trace.listen("led", partial(_serve_if_idle, world, parameters.rate > SECOND))
+    world.trace.listen("served", partial(_promoted, world))
 
     def create(host: Host, image: Any) -> DatabaseClient:
         if health_check_ns:

@@ -109,16 +109,15 @@ Numbers = tuple[float | None, ...]
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """Everything from one fault to the next; `leader` led when it came."""
+    """Everything from one fault to the next; `leader` led when it came.
+
+    `led_ms` is the election time after the fault as users see it, or None if there is none.
+    """
 
     leader: str
     fault_ns: int
     records: Sequence[Record]
-
-    @property
-    def led_ms(self) -> float | None:
-        """How long after the fault another node led."""
-        return self._after(r.at_ns for r in self.records if type(r) is Led and r.node != self.leader)
+    led_ms: float | None
 
     @property
     def stepped_down_ms(self) -> float | None:
@@ -143,12 +142,15 @@ def trials(result: Result) -> list[Trial]:
         leader = next((r.node for r in reversed(records[seen:start]) if type(r) is Led), leader)
         seen = start
         if leader:
-            found.append(Trial(leader, records[start].at_ns, records[start + 1 : stop]))
+            changes = (each for each in result.metrics.facts.leader_changes if each.fault is records[start])
+            election = next((change.election for change in changes), None)
+            led_ms = election.value * 1000 if election and not election.censored else None
+            found.append(Trial(leader, records[start].at_ns, records[start + 1 : stop], led_ms))
     return found
 
 
 def leader_ms(result: Result) -> Numbers:
-    """Return how long after each fault another node led."""
+    """Return the election time after each fault."""
     return tuple(trial.led_ms for trial in trials(result))
 
 

@@ -117,7 +117,9 @@ def _outage(runs: Sequence[leadersim.Result], fault: dict[str, str]) -> str:
         return "no leader until the run ends"
     longest = max(losses, key=lambda loss: loss["duration_s"])
     away_s = float((fault.get("for") or fault["restart_after"]).removesuffix("s"))
-    if longest["new_leader"] == longest["old_leader"] and abs(longest["duration_s"] - away_s) < 0.5:
+    changes = [change for run in runs for change in run.leader_changes.to_dict("records")]
+    is_replaced = any(change["new_leader"] != change["old_leader"] for change in changes)
+    if not is_replaced and abs(longest["duration_s"] - away_s) < 0.5:
         return "until the old leader is back"
     return format_duration(round(longest["duration_s"] * 1e9))
 

@@ -131,7 +131,7 @@ def roles(records: Sequence[Record]) -> list[str]:
 
 @dataclass(frozen=True, slots=True)
 class Outage:
-    """A period without an effective leader, with its name and its duration in words."""
+    """A period in which some client was not served, with its name and its duration in words."""
 
     from_ns: int
     to_ns: int
@@ -145,14 +145,16 @@ def outages(facts: Facts) -> list[Outage]:
         return [
             Outage(0, facts.duration_ns, "no leader served" if facts.of(Led) else "never had a leader", "")
         ]
-    return [
-        Outage(each.from_ns, each.to_ns, each.kind, format_duration(each.duration_ns))
-        if each.recovered
-        else Outage(
-            each.from_ns, each.to_ns, "outage until the end" if facts.was_stopped else "not recovered", ""
-        )
-        for each in facts.outages
-    ]
+    periods = []
+    for each in facts.outages:
+        what = "outage" if each.unserved == 1 else "partial outage"
+        if each.recovered:
+            periods.append(Outage(each.from_ns, each.to_ns, what, format_duration(each.duration_ns)))
+        elif facts.was_stopped or each.unserved < 1:
+            periods.append(Outage(each.from_ns, each.to_ns, f"{what} until the end", ""))
+        else:
+            periods.append(Outage(each.from_ns, each.to_ns, "not recovered", ""))
+    return periods
 
 
 # Faults ------------------------------------------------------------------------------------------

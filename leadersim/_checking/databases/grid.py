@@ -12,8 +12,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from string import Template
 from typing import Any, NamedTuple
 
+from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.metrics import Metrics
-from analysis.summary.distribution import Distribution, Observed
 from leadersim._checking import battery
 from leadersim._checking.measurements import Figure, Measurements, Question
 from leadersim._checking.systems.database import LAGGING, Case, Database
@@ -24,6 +24,7 @@ from sim.scenario.model import VERSION
 from sim.schema.quantities import written_duration
 from sim.trace.expectation import PERCENTILES
 from sim.trace.records import FaultStarted
+from sim.workloads.replicated_database import MISSED_CHECKS
 
 CLIENTS, WRITES_PER_SECOND = 2, 10
 FAULTS: dict[str, tuple[str, dict[str, Any]]] = {
@@ -71,10 +72,17 @@ def runs(system: Database, case: Case) -> int:
     return system.failover_runs if case.name == "machine_dead" else system.runs
 
 
+def _attempt_ns(system: Database) -> int:
+    return max(300 * MS, 5 * system.rtt_ns)
+
+
+def _patience_ns(system: Database) -> int:
+    return max(SECOND, 2 * _attempt_ns(system))
+
+
 def environment(system: Database) -> dict[str, Any]:
     """Return the keys of a scenario that describe the cluster and its clients."""
-    attempt_ns = max(300 * MS, 5 * system.rtt_ns)
-    patience = written_duration(max(SECOND, 2 * attempt_ns))
+    attempt_ns, patience = _attempt_ns(system), written_duration(_patience_ns(system))
     workload = {
         "name": "database-primary",
         "clients": CLIENTS,
@@ -99,7 +107,9 @@ def scenario(system: Database, case: Case, number: int) -> dict[str, Any]:
         faults.insert(0, {"at": written_duration(at_ns - case.size_ns), **cut})
     end: dict[str, Any] = {"duration": written_duration(at_ns + case.size_ns + system.settling_ns)}
     if case.name in _FAILOVERS:
-        successor = {"event": "leader_serves", "nth": 2, "lasting": "1ms"}
+        # The outage goes on until the clients have found the new primary.
+        finding_ns = 2 * _patience_ns(system) + (MISSED_CHECKS + 1) * system.health_check_ns
+        successor = {"event": "leader_serves", "nth": 2, "lasting": written_duration(finding_ns)}
         end = {"duration": written_duration(at_ns + system.horizon_ns), "stop_when": successor}
     name = case.name.replace("_", "-") + f"-{case.size_ns / SECOND:g}s".replace(".", "-") * bool(case.size_ns)
     return {
@@ -125,7 +135,7 @@ def trial(system: Database, case: Case, number: int) -> Outcome:
             and not metrics["detail.early_faults"]
         ),
         bool(metrics["leadership_lost"] or metrics["leader_changes"]),
-        bool(metrics["leader_changes"]),
+        any(change.new and change.new.node != change.old.node for change in facts.leader_changes),
         Observed(bound or metrics["longest_outage"] or 0.0, bound is not None),
         Observed(metrics["lost_writes"] or 0),
         Observed(metrics["lost_write_period"] or 0.0),

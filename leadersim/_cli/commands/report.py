@@ -109,13 +109,10 @@ def report(
 
 def _write_table(sources: Sequence[Any], out: Path, name: str) -> None:
     from analysis.measures.columns import TABLES
-    from analysis.tables import distributions, failovers
+    from analysis.tables import distributions
     from analysis.tables.per_run import table
 
-    tables = {each: partial(table, name=each) for each in TABLES} | {
-        "failovers": failovers,
-        "distributions": distributions,
-    }
+    tables = {each: partial(table, name=each) for each in TABLES} | {"distributions": distributions}
     if name not in tables:
         raise UserError(f"--kind {name}: expected one of {', '.join(tables)}")
     frame = tables[name](sources)

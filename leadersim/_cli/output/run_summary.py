@@ -15,7 +15,6 @@ from rich.table import Table
 from rich.text import Text
 
 from analysis.formatting import format_duration, format_value
-from analysis.measures.election_phases import ELECTED, PHASES
 from analysis.measures.metrics import ANOMALIES, METRICS, format_metric, headlines
 from analysis.measures.state_history import nodes_of, started
 from analysis.measures.verdict import bounds
@@ -206,7 +205,7 @@ def _conditions(result: Result, look: Look) -> Parts:
 
 
 def expected(name: str, text: str) -> str:
-    """Return an expectation as one phrase: `detail.election.elected.longest < 1s`, `same_term == 0`."""
+    """Return an expectation as one phrase: `election_time < 1s`, `same_term == 0`."""
     operator = re.match(r"[<>=!]+", text)
     return f"{name} {operator[0]} {text[operator.end() :].strip()}" if operator else f"{name} == {text}"
 
@@ -253,11 +252,9 @@ _LAYOUT: tuple[tuple[str, list[str], str, str], ...] = (
     # The title; the rows and columns of a table, where ROW.COLUMN is a metric; single metrics below it.
     ("Metrics", [], "", " ".join(headlines())),
     (
-        "Details: elections (in `expect:` they are detail.elections and so on)",
-        [f"election.{name}" for name in ELECTED], "shortest longest",
-        "elections split_votes unforced_changes leaderships highest_term",
+        "Details: elections (in `expect:` they are detail.split_votes and so on)", [], "",
+        "untimed_changes split_votes leaderships highest_term",
     ),
-    ("Phases of an election, means", [], "", " ".join(f"election.{phase}" for phase in PHASES)),
     ("Stale leaders", ["stale_leaders"], " longest", "writes.accepted writes.refused"),
     ("Anomalies", [], "", " ".join(f"anomalies.{name}" for name in ANOMALIES)),
     (
@@ -298,7 +295,6 @@ def _unplaced() -> list[str]:
         "early_faults",
         "missed_faults",
         "at_end.paused_leaders",
-        "at_end.without_majority",
         "anomalies",
         "violations",
         "violations.assumptions_broken",
@@ -337,9 +333,7 @@ def _facts(names: Sequence[str], values: Metrics) -> list[tuple[str, str]]:
 
 def _is_of_absent_clients(name: str, values: Metrics) -> bool:
     """Return whether this is a client metric and the run had no client operations."""
-    return not values["detail.operations"] and (
-        name.endswith((".client", ".answered")) or name.startswith("operations")
-    )
+    return not values["detail.operations"] and (name.endswith(".client") or name.startswith("operations"))
 
 
 def _text(name: str, values: Metrics) -> str:

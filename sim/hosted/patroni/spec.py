@@ -71,6 +71,7 @@ SPEC = ProtocolSpec(
     ),
     check=check,
     term_name="timeline",
+    failsafe=lambda parameters: parameters.failsafe_mode,
     replication=True,
     never_promoted=never_promoted,
     daemons=(Daemon("patroni", "Patroni"), Daemon("postgres", "PostgreSQL", restarted_by="Patroni")),

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from analysis.measures.columns import rows_of
+from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.verdict import judge
 from analysis.summary.comparison import Comparison
-from analysis.summary.distribution import Distribution, Observed
 from analysis.summary.events import events
 from analysis.summary.summary import SUMMARY_METRICS, TABLES, Summary
 from leadersim import Result

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from analysis.summary.distribution import Observed
+from analysis.measures.distribution import Observed
 from leadersim._checking.databases import grid
 from leadersim._checking.systems.patroni import Patroni
 from leadersim._checking.systems.sentinel import Sentinel

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -26,16 +27,27 @@ class Distribution:
     """The observations of one quantity: a row of the table of a `Summary`.
 
     Attributes:
-        label: The quantity in words, such as "failover after crash of the leader".
+        label: The quantity in words, such as "election time after crash of the leader".
         unit: The unit of the values, as in `leadersim show metrics`.
         by_seed: The observations of each run that had any.
-        fault: For outages, the index in `faults:` of their cause. Otherwise None.
+        fault: For leader changes and outages, the index in `faults:` of their cause. Otherwise None.
+        metric: For leader changes, "election_time", "failover_time" or "handover_time". Otherwise empty.
     """
 
     label: str
     unit: str
     by_seed: dict[int, list[Observed]] = field(default_factory=dict)
     fault: int | None = None
+    metric: str = ""
+
+    def add(self, seed: int, observed: Observed) -> None:
+        """Add an observation.
+
+        Args:
+            seed: The seed of its run.
+            observed: Its value, and whether that is censored.
+        """
+        self.by_seed.setdefault(seed, []).append(observed)
 
     @property
     def runs(self) -> int:
@@ -99,4 +111,14 @@ class Distribution:
             name: (observed := self.percentile(name)) and observed._asdict() for name in PERCENTILES
         }
         counts = {"runs": self.runs, "count": sum(map(len, self.by_seed.values()))}
-        return {"label": self.label, "unit": self.unit, "fault": self.fault, **counts, **percentiles}
+        subject = {"label": self.label, "unit": self.unit, "metric": self.metric, "fault": self.fault}
+        return subject | counts | percentiles
+
+
+def largest(distributions: Sequence[Distribution], percentile: str) -> Observed | None:
+    """Return the largest value that a percentile has in any distribution, or None if one has too few runs."""
+    values = [each.percentile(percentile) for each in distributions]
+    known = [value for value in values if value is not None]
+    if not known or len(known) < len(values):
+        return None
+    return Observed(max(known).value, any(value.censored for value in known))

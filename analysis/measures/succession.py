@@ -1,0 +1,154 @@
+"""Follow who replaces whom as leader, and when each contender is impaired.
+
+`analysis.measures.timeline` feeds both classes while it replays a trace.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from protocols.api import RELEASED
+from sim.trace.cluster_state import State
+from sim.trace.records import FaultStarted, Led
+
+
+class Leader(NamedTuple):
+    """A node that has led without a break since `since_ns`, most recently in `term`."""
+
+    node: str
+    term: int
+    since_ns: int
+
+
+class Replacement(NamedTuple):
+    """`old` stepped down or was superseded at `lost_ns`. `new` is None if the run ended first."""
+
+    old: Leader
+    new: Leader | None
+    lost_ns: int
+
+
+class Release(NamedTuple):
+    """A lock was released on purpose. `acquired_ns` is None if nobody acquired it again."""
+
+    at_ns: int
+    acquired_ns: int | None = None
+
+
+class Succession:
+    """Tells the elections that replace a leader from those that do not.
+
+    The first election replaces nobody. Neither does the acquisition of a released lock, or a rival beside a
+    sound leader, which is split brain.
+    """
+
+    def __init__(self, cluster: State) -> None:
+        self._cluster = cluster
+        self.leaders: dict[str, Leader] = {}  # by node
+        self.replacements: list[Replacement] = []
+        self.releases: list[Release] = []
+        self._incumbent: Leader | None = None  # whom the next election replaces
+        self._stepped_down_ns: int | None = None  # when the incumbent did
+
+    @property
+    def released_ns(self) -> int | None:
+        """Since when the lock has been free on purpose, or None if it is not."""
+        if self.releases and self.releases[-1].acquired_ns is None:
+            return self.releases[-1].at_ns
+        return None
+
+    def elected(self, led: Led) -> None:
+        """Record that a node considers itself leader."""
+        old, before = self._incumbent, self.leaders.get(led.node)
+        # A leader may announce itself again, as in Bully. That does not end its leadership.
+        new = Leader(led.node, led.term, before.since_ns if before else led.at_ns)
+        self.leaders[led.node] = new
+        if old is not None and old.node != new.node and self._is_rival(new, old):
+            return
+        if old is not None and before is None:
+            self.replacements.append(Replacement(old, new, self._lost_ns(led.at_ns)))
+        if self.released_ns is not None:
+            self.releases[-1] = Release(self.released_ns, led.at_ns)
+        self._appoint(new)
+
+    def _is_rival(self, new: Leader, old: Leader) -> bool:
+        is_impaired = self._cluster.is_impaired
+        if self._stepped_down_ns is not None or is_impaired(old.node):
+            return False
+        return new.term <= old.term or is_impaired(new.node)
+
+    def stepped_down(self, at_ns: int, node: str, reason: str) -> None:
+        """Record that a node no longer considers itself leader."""
+        leader, cluster = self.leaders.pop(node, None), self._cluster
+        if leader is None or leader is not self._incumbent:
+            return
+        rivals = [rival for rival in self.leaders.values() if not cluster.is_impaired(rival.node)]
+        if rivals and cluster.quorum != "to_serve":  # a split brain ends without an election
+            self._appoint(rivals[-1])
+        elif reason in RELEASED and not cluster.is_impaired(node):
+            self._appoint(None)
+            self.releases.append(Release(at_ns))
+        else:
+            self._stepped_down_ns = at_ns
+
+    def finish(self, at_ns: int, effective: tuple[Leader, ...]) -> None:
+        """Record the replacement that is still due at the end of the run, if any."""
+        old = self._incumbent
+        if old is None or old in effective:
+            return
+        if self._stepped_down_ns is not None or self._cluster.is_impaired(old.node):
+            self.replacements.append(Replacement(old, None, self._lost_ns(at_ns)))
+
+    def _appoint(self, leader: Leader | None) -> None:
+        self._incumbent, self._stepped_down_ns = leader, None
+
+    def _lost_ns(self, now_ns: int) -> int:
+        return now_ns if self._stepped_down_ns is None else self._stepped_down_ns
+
+
+@dataclass(slots=True)
+class Impairment:
+    """A period in which a contender is impaired; see `State.is_impaired`.
+
+    Attributes:
+        fault: The fault whose start began it, if any.
+        is_exit: Whether it began because the contender ended its own process, as many do on losing a lease.
+        to_ns: Its end, or None if it lasts until the end of the run.
+    """
+
+    from_ns: int
+    fault: FaultStarted | None
+    is_exit: bool
+    to_ns: int | None = None
+
+    def lasts_until(self, at_ns: int) -> bool:
+        """Return whether it had not ended before `at_ns`."""
+        return self.to_ns is None or self.to_ns >= at_ns
+
+
+class Impairments:
+    """The impairments of each contender, in time order."""
+
+    def __init__(self) -> None:
+        self._by_node: defaultdict[str, list[Impairment]] = defaultdict(list)
+
+    def update(self, at_ns: int, cluster: State, fault: FaultStarted | None, exited: str | None) -> None:
+        """Record the effect of an event, which `fault` caused, or in which the node `exited` by itself."""
+        for node in cluster.contenders:
+            spans = self._by_node[node]
+            was_impaired = bool(spans) and spans[-1].to_ns is None
+            if was_impaired == cluster.is_impaired(node):
+                continue
+            if was_impaired:
+                spans[-1].to_ns = at_ns
+            elif spans and spans[-1].to_ns == at_ns and spans[-1].fault is not None:
+                spans[-1].to_ns = None  # a recovery that lasts no time does not count
+            else:
+                spans.append(Impairment(at_ns, fault, node == exited))
+
+    def latest(self, node: str, at_ns: int) -> Impairment | None:
+        """Return the last impairment of a node that had begun by `at_ns`, other than its own exit."""
+        spans = reversed(self._by_node[node])
+        return next((span for span in spans if span.from_ns <= at_ns and not span.is_exit), None)
