@@ -664,24 +664,23 @@ class Trigger(_Trigger):
         """
 
 class Expect(dict[str, Any]):
-    def __init__(self, *, failover_time: str | int | Sequence[str | int] | None = None, election_time: str | int | Sequence[str | int] | None = None, recovery_time: str | int | Sequence[str | int] | None = None, handover_time: str | int | Sequence[str | int] | None = None, acquire_time: str | int | Sequence[str | int] | None = None, startup_time: str | int | Sequence[str | int] | None = None, outages: str | int | Sequence[str | int] | None = None, longest_outage: str | int | Sequence[str | int] | None = None, downtime: str | int | Sequence[str | int] | None = None, availability: str | int | Sequence[str | int] | None = None, not_recovered: str | int | Sequence[str | int] | None = None, recovery_timeouts: str | int | Sequence[str | int] | None = None, leadership_lost: str | int | Sequence[str | int] | None = None, leader_changes: str | int | Sequence[str | int] | None = None, split_brain_time: str | int | Sequence[str | int] | None = None, split_brain_incidents: str | int | Sequence[str | int] | None = None, stale_leader_time: str | int | Sequence[str | int] | None = None, stale_writes: str | int | Sequence[str | int] | None = None, lost_writes: str | int | Sequence[str | int] | None = None, lost_write_period: str | int | Sequence[str | int] | None = None, same_term: str | int | Sequence[str | int] | None = None, failed_writes: str | int | Sequence[str | int] | None = None, messages_per_second: str | int | Sequence[str | int] | None = None) -> None:
+    def __init__(self, *, election_time: str | int | Sequence[str | int] | None = None, failover_time: str | int | Sequence[str | int] | None = None, handover_time: str | int | Sequence[str | int] | None = None, acquire_time: str | int | Sequence[str | int] | None = None, startup_time: str | int | Sequence[str | int] | None = None, outages: str | int | Sequence[str | int] | None = None, longest_outage: str | int | Sequence[str | int] | None = None, downtime: str | int | Sequence[str | int] | None = None, availability: str | int | Sequence[str | int] | None = None, not_recovered: str | int | Sequence[str | int] | None = None, recovery_timeouts: str | int | Sequence[str | int] | None = None, leadership_lost: str | int | Sequence[str | int] | None = None, leader_changes: str | int | Sequence[str | int] | None = None, split_brain_time: str | int | Sequence[str | int] | None = None, split_brain_incidents: str | int | Sequence[str | int] | None = None, stale_leader_time: str | int | Sequence[str | int] | None = None, stale_writes: str | int | Sequence[str | int] | None = None, lost_writes: str | int | Sequence[str | int] | None = None, lost_write_period: str | int | Sequence[str | int] | None = None, same_term: str | int | Sequence[str | int] | None = None, failed_writes: str | int | Sequence[str | int] | None = None, messages_per_second: str | int | Sequence[str | int] | None = None) -> None:
         r"""conditions by metric that must hold, or the run fails
 
         Args:
-            failover_time: longest unplanned outage that ended with a new leadership, or did not end (seconds); a duration such as < 1s
-            election_time: longest time from the start of an unplanned failover until the next leader was elected (seconds); a duration such as < 1s
-            recovery_time: longest unplanned failover, counting only the time in which a leader could be elected (seconds); a duration such as < 1s
-            handover_time: longest failover that a graceful stop or a leadership transfer began (seconds); a duration such as < 1s
-            acquire_time: longest time from the deliberate release of a lock to its next holder; this is not an outage (seconds); a duration such as < 1s
+            election_time: longest time from a fault of the leader to the next election, while an election was possible (seconds); a duration such as < 1s
+            failover_time: longest time from a fault of the leader until a new leader was effective (seconds); a duration such as < 1s
+            handover_time: longest time from a graceful stop or a leadership transfer until a new leader was effective (seconds); a duration such as < 1s
+            acquire_time: longest time from the deliberate release of a lock to its next holder; this is not a leader change (seconds); a duration such as < 1s
             startup_time: time from the start of the run to the first effective leader (seconds); a duration such as < 1s
-            outages: periods without an effective leader, after the first one (count); an integer such as 0 or >= 1
+            outages: periods in which some client reached no effective leader, after the first one (count); an integer such as 0 or >= 1
             longest_outage: duration of the longest outage, whether or not the leader changed; 0 if there was none (seconds); a duration such as < 1s
-            downtime: total time of the outages up to the scenario's duration (all of it if no leader came by then) (seconds); a duration such as < 1s
-            availability: fraction of the time with an effective leader, from the first one to the scenario's duration (fraction); a percentage such as >= 95%
+            downtime: time in which the average client reached no effective leader, from the first one to the duration (seconds); a duration such as < 1s
+            availability: fraction of the time in which the average client reached an effective leader; see downtime (fraction); a percentage such as >= 95%
             not_recovered: 1 if the run ended without an effective leader even after its extension, and otherwise 0 (count); an integer such as 0 or >= 1
             recovery_timeouts: times that no leader became effective within the recovery bound, although no fault prevented one (count); an integer such as 0 or >= 1
             leadership_lost: times that a leader lost its leadership, even if it regained it; releasing a lock does not count (count); an integer such as 0 or >= 1
-            leader_changes: terms whose leader differs from the previous leader (the first leader is not a change) (count); an integer such as 0 or >= 1
+            leader_changes: elections that replaced a leader, even by the same node; acquiring a released lock does not count (count); an integer such as 0 or >= 1
             split_brain_time: time in which two running nodes were leader, and the older could act without anyone's consent (seconds); a duration such as < 1s
             split_brain_incidents: intervals that make up split_brain_time (count); an integer such as 0 or >= 1
             stale_leader_time: time in which a node, paused or not, still considered itself leader after a successor was elected (seconds); a duration such as < 1s

@@ -26,7 +26,9 @@ class RunEnd:
     extension starts only when the random faults have ended, or after another `duration`.
     """
 
-    def __init__(self, world: World, faults: Sequence[Fault], extension_ns: int, is_stalled: Callable[[str], bool]) -> None:
+    def __init__(
+        self, world: World, faults: Sequence[Fault], extension_ns: int, is_stalled: Callable[[str], bool]
+    ) -> None:
         self._world = world
         self._faults = faults
         self._extension_ns = extension_ns
