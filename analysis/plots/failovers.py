@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from pathlib import Path
+from collections.abc import Mapping, Sequence
 
 import numpy as np
+import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.ticker import PercentFormatter
 
@@ -27,9 +27,8 @@ from analysis.plots.style import (
     styled,
     swatch,
 )
-from analysis.sweep import Sweep
 from analysis.tables.across_runs import By, group_columns, grouped
-from analysis.tables.per_run import Source, run_columns
+from analysis.tables.per_run import Source, items, run_columns
 from analysis.tables.phase_breakdown import PHASES, phase_groups
 
 # Failover times ----------------------------------------------------------------------------------
@@ -45,11 +44,12 @@ def failover_cdf(
     """Plot the empirical cumulative distribution of failover times, in seconds.
 
     A failover that had not ended with its run is never drawn as completed, so the curve stays below 100%. The
-    legend counts those, and gives the median and the maximum as the `Summary` does.
+    legend counts those and the leader changes that have no onset, and gives the median and the maximum as
+    the `Summary` does.
 
     Args:
-        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `failovers`.
-        metric: "failover_time", "election_time", "recovery_time" or "handover_time".
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `leader_changes`.
+        metric: "election_time", "failover_time" or "handover_time".
         by: The column or columns that group the failovers. By default each fault of each configuration gets
             a curve.
         ax: The axes to draw on. By default a new figure is created.
@@ -58,7 +58,7 @@ def failover_cdf(
         The axes.
 
     Raises:
-        UserError: `metric` is not one of the four, or there is no such column.
+        UserError: `metric` is not one of the three, or there is no such column.
         TraceError: A file is missing, corrupt or from another version.
 
     Example:
@@ -67,7 +67,7 @@ def failover_cdf(
         >>> ax.get_legend().get_texts()[0].get_text()
         'raft: median 0.28 s, max > 5.0 s, 1 of 2 not recovered'
     """
-    return cdf(_failover_times(source, metric, by), metric.replace("_", " "), ax)
+    return _plot_times(source, metric, by, ax, tail=False)
 
 
 @styled
@@ -89,7 +89,7 @@ def failover_tail(
         The axes.
 
     Raises:
-        UserError: `metric` is not one of the four, or there is no such column.
+        UserError: `metric` is not one of the three, or there is no such column.
         TraceError: A file is missing, corrupt or from another version.
 
     Example:
@@ -97,21 +97,27 @@ def failover_tail(
         >>> plots.failover_tail(examples.three_elections()).get_yscale()
         'log'
     """
-    return cdf(_failover_times(source, metric, by), metric.replace("_", " "), ax, tail=True)
+    return _plot_times(source, metric, by, ax, tail=True)
 
 
-def _failover_times(source: Source, metric: str, by: By) -> dict[str, Distribution]:
-    table = tables.durations(source, metric)
-    keys = group_columns(table, by)
-    absent: dict[str, Distribution] = {}
-    if by is None and len(table) and isinstance(source, Sweep | str | Path):
-        runs = tables.runs(source)
-        keys = group_columns(runs, by)
-        others = runs.merge(table[keys].drop_duplicates(), how="left", indicator=True).query(
-            "_merge != 'both'"
-        )
-        absent = {label(keys, key): Distribution(metric, "seconds") for key, _ in grouped(others, keys)}
-    if by is None and table["fault"].nunique(dropna=False) > 1:
+def _plot_times(source: Source, metric: str, by: By, ax: Axes | None, tail: bool) -> Axes:
+    parts = list(items(source))  # an iterator could be read only once
+    changes = tables.leader_changes(parts)
+    table = tables.durations(changes, metric)
+    has_runs = not any(isinstance(part, pd.DataFrame) for part in parts)
+    runs = tables.runs(parts) if has_runs else changes
+    keys = group_columns(runs if by is None else table, by)
+    of_run = [key for key in keys if key in run_columns(runs)]
+
+    # What the curves leave out is named in the legend.
+    notes = []
+    for key, rows in grouped(changes[changes["onset_s"].isna()], of_run):
+        count = "1 leader change" if len(rows) == 1 else f"{len(rows):,} leader changes"
+        notes.append(f"{label(of_run, key)}: {count} without an onset, not timed")
+    plotted = {label(of_run, key) for key, _ in grouped(table, of_run)}
+    absent = [label(of_run, key) for key, _ in grouped(runs, of_run) if label(of_run, key) not in plotted]
+
+    if by is None and table["fault"].nunique() > 1:
         keys.append("cause")
         if table.groupby("cause")["fault"].nunique().max() > 1:
             keys.append("fault")
@@ -119,17 +125,26 @@ def _failover_times(source: Source, metric: str, by: By) -> dict[str, Distributi
     for key, rows in grouped(table, keys):
         observed = map(Observed, rows["value_s"].fillna(rows["at_least_s"]), rows["value_s"].isna())
         curves[label(keys, key)] = Distribution(metric, "seconds", {i: [o] for i, o in enumerate(observed)})
-    return curves | absent
+    if curves:
+        curves |= {name: Distribution(metric, "seconds") for name in absent}
+    return cdf(curves, metric.replace("_", " "), ax, tail, notes)
 
 
 @styled
 def cdf(
-    curves: Mapping[str, Distribution], quantity: str, ax: Axes | None = None, tail: bool = False
+    curves: Mapping[str, Distribution],
+    quantity: str,
+    ax: Axes | None = None,
+    tail: bool = False,
+    notes: Sequence[str] = (),
 ) -> Axes:
-    """Draw the CDF, or its complement, of each distribution of durations. The keys are their labels."""
-    ax = axes_or_new(ax, 3.0 + 0.3 * len(curves))
+    """Draw the CDF, or its complement, of each distribution of durations. The keys are their labels.
+
+    The `notes` are added to the legend.
+    """
+    ax = axes_or_new(ax, 3.0 + 0.3 * (len(curves) + len(notes)))
     if not curves:
-        return placeholder(ax, f"no {quantity} was measured")
+        return placeholder(ax, "\n".join([f"no {quantity} was measured", *notes]))
     ended = [[value for value, censored in row.observations if not censored] for row in curves.values()]
     longest = max((values[-1] for values in ended if values), default=0)
     is_log = any(0 < values[len(values) // 2] * LOG_RATIO < longest for values in ended if values)
@@ -148,6 +163,8 @@ def cdf(
         )
         text = f"{name}: median {median}, max {most}{counted}"
         ax.step([left, *values, right], 1 - y if tail else y, where="post", label=text, **line_style(number))
+    for note in notes:
+        ax.plot([], [], " ", label=note)
     if tail:
         ax.set(yscale="log", ylim=(0.5 / max(len(row.observations) for row in curves.values()), 1.2))
         ax.yaxis.set_major_formatter(lambda p, _: "all" if p >= 1 else f"1 in {1 / p:,.0f}")
@@ -167,7 +184,7 @@ def cdf(
 # Failover phases ---------------------------------------------------------------------------------
 
 _PHASES = dict(zip(PHASES, [(QUIET, "////"), *((color, "") for color in SERIES[:7])], strict=True))
-"""The fill and hatch of each phase. The first is hatched because it is not downtime."""
+"""The fill and hatch of each phase. The first is hatched because it is not part of the election."""
 MAX_FAILOVERS = 30
 
 
@@ -175,7 +192,7 @@ MAX_FAILOVERS = 30
 def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the phases of failovers as stacked bars, in seconds since the fault.
 
-    The phases are the columns of the `failover_phases` table, and the initial election is left out. Only
+    The phases are the columns of the `failover_phases` table, which has the timed leader changes. Only
     finished phases are drawn. The text beside a bar counts the failovers that had not ended with their run.
 
     Args:

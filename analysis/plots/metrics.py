@@ -11,6 +11,7 @@ from analysis.formatting import format_duration
 from analysis.measures.columns import AT_LEAST
 from analysis.measures.metrics import METRICS
 from analysis.plots.style import (
+    HARMS,
     INK,
     annotate_row,
     axes_or_new,
@@ -21,7 +22,7 @@ from analysis.plots.style import (
     rows_of,
     styled,
 )
-from analysis.tables.across_runs import configuration_columns
+from analysis.tables.across_runs import configuration_columns, grouped
 from analysis.tables.per_run import Source, require
 
 LINEAR_PERCENT = 10
@@ -113,7 +114,8 @@ def heat_map(
     """Plot the mean of a metric over two settings of a sweep, such as a timeout and a latency.
 
     A cell shows "-" if none of its runs has a value for the metric, and "not recovered" if any run ended
-    before the measured duration did.
+    before the measured duration did. For `availability` and `downtime`, it also says if any run had split
+    brain or lost writes.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, or a list of these. It may also be a table from
@@ -153,6 +155,13 @@ def heat_map(
     )
     cells = cells.reindex(index=table[y].dropna().unique(), columns=table[x].dropna().unique())
     ax = axes_or_new(ax, 1.6 + 0.42 * len(cells))
-    draw_heat_map(ax, cells, METRICS[metric].unit if metric in METRICS else "count", "mean over runs")
+    remarks = {}
+    if metric in ("availability", "downtime"):
+        for cell, rows in grouped(table, [y, x]):
+            harms = [words for name, words in HARMS.items() if name in rows and (rows[name] > 0).any()]
+            remarks[cell[0], cell[1]] = ", ".join(harms)
+    draw_heat_map(
+        ax, cells, METRICS[metric].unit if metric in METRICS else "count", "mean over runs", remarks
+    )
     ax.set(xlabel=x.removeprefix("vary."), ylabel=y.removeprefix("vary."), title=metric.replace("_", " "))
     return ax

@@ -11,6 +11,7 @@ from matplotlib.ticker import PercentFormatter
 from analysis import tables
 from analysis.formatting import format_duration
 from analysis.plots.style import (
+    HARMS,
     axes_or_new,
     draw_faults,
     label,
@@ -26,7 +27,9 @@ from analysis.tables.per_run import Source, run_columns, sweeps
 
 @styled
 def availability_over_time(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
-    """Plot the percentage of runs that had an effective leader at each time, up to the scenario's `duration`.
+    """Plot the percentage of runs without an outage at each time, up to the scenario's `duration`.
+
+    The legend gives the downtime and, because it can hide an outage, the split brain.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
@@ -44,20 +47,24 @@ def availability_over_time(source: Source, by: By = None, ax: Axes | None = None
         >>> from leadersim import examples, plots
         >>> ax = plots.availability_over_time(examples.three_elections())
         >>> ax.get_legend().get_texts()[0].get_text()
-        'raft: downtime 5.3 s per run (n = 1)'
+        'raft: downtime 5.3 s per run, no split brain (n = 1)'
     """
     loaded = sweeps(source)
     runs, down = tables.runs(loaded).dropna(subset="availability"), tables.outages(loaded)
     led = runs[(runs["availability"] > 0) | (runs["outages"] > 0)]
-    ended = down[down["recovered"] & (down["downtime_s"] == down["duration_s"])]
+    ended = down[down["recovered"]]
     up = pd.concat([led.assign(at_s=led["startup_time"]), ended.assign(at_s=ended["to_s"])])
     changes = pd.concat([up.assign(step=1), down.assign(at_s=down["from_s"], step=-1)])
     end_s = max([*runs["period_s"], *(led["startup_time"] + led["period_s"])], default=0)
 
     def remark(rows: pd.DataFrame) -> str:
-        return f"downtime {format_duration(rows['downtime'].mean() * 1e9)} per run (n = {len(rows):,})"
+        harms = [
+            f"{words} in {count:,}" for metric, words in HARMS.items() if (count := (rows[metric] > 0).sum())
+        ]
+        downtime = format_duration(rows["downtime"].mean() * 1e9)
+        return f"downtime {downtime} per run, {', '.join(harms) or 'no split brain'} (n = {len(rows):,})"
 
-    return _over_time(source, runs, changes, by, remark, end_s, "runs with an effective leader", ax)
+    return _over_time(source, runs, changes, by, remark, end_s, "runs that serve all clients", ax)
 
 
 @styled

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import wraps
 from textwrap import fill
 from typing import Any, ParamSpec
@@ -236,8 +236,21 @@ def draw_faults(ax: Axes, records: Sequence[Record]) -> None:
             free_at = since + width * (len(text) + 2) / 110
 
 
-def draw_heat_map(ax: Axes, cells: pd.DataFrame, unit: str, scale_label: str) -> Axes:
-    """Draw a table of numbers as coloured cells, with a colour bar. Infinity marks a censored value."""
+HARMS = {"split_brain_time": "split brain", "lost_writes": "lost writes"}
+"""The metrics that are shown beside availability, because they can raise it, and their names in a plot."""
+
+
+def draw_heat_map(
+    ax: Axes,
+    cells: pd.DataFrame,
+    unit: str,
+    scale_label: str,
+    remarks: Mapping[tuple[Any, Any], str] | None = None,
+) -> Axes:
+    """Draw a table of numbers as coloured cells, with a colour bar. Infinity marks a censored value.
+
+    `remarks` has further text for some cells, by their row and column labels.
+    """
     values = cells.to_numpy(dtype="float64")
     image = ax.imshow(values, cmap="cividis", aspect="auto")
     finite = values[np.isfinite(values)]
@@ -250,6 +263,8 @@ def draw_heat_map(ax: Axes, cells: pd.DataFrame, unit: str, scale_label: str) ->
             text, color = "not recovered", ANOMALY
         else:
             text, color = format_value(value, unit), "white" if value <= middle else "black"
+        if remark := (remarks or {}).get((cells.index[row], cells.columns[column])):
+            text += f"\n{remark}"
         ax.text(column, row, text, ha="center", va="center", fontsize=8, color=color)
     ax.set_xticks(range(len(cells.columns)), map(str, cells.columns))
     ax.set_yticks(range(len(cells.index)), map(str, cells.index))

@@ -58,7 +58,7 @@ function Legend({ drawing, fenced }: { drawing: Drawing; fenced?: boolean }) {
   }
   const band = (kind: string) => <g class={`band ${kind}`}><rect class="cap" y="1" width="22" height="12" rx="3" /></g>;
   const others: [name: string, isDrawn: unknown, symbol: ComponentChildren][] = [
-    ['no effective leader', drawing.outages.length, band('none')],
+    ['outage', drawing.outages.length, band('none')],
     ['split brain', drawing.split_brain.length, band('split-brain')],
     ['anomaly or violation', drawing.anomalies.length, band('anomaly')],
     ['store, in the colour of its newest writer', drawing.resources.length && drawing.owners.length, <rect y="1" width="22" height="12" fill={hue(0)} />],

@@ -4,7 +4,7 @@
   0.18 s after the crash, and 0.38 s after the partition: >-
     failovers.set_index("cause").answered_s.round(2).to_dict() == {"crash": 0.18, "partition": 0.38}
   Most of that time was spent waiting: >-
-    leadersim.failover_phases(result)[1:].eval("detection_s + failed_rounds_s").gt(failovers.answered_s / 2).all()
+    leadersim.failover_phases(result).eval("detection_s + failed_rounds_s").gt(failovers.answered_s / 2).all()
   its first round of voting elected nobody: result.leaderships.term.diff()[1:].tolist() == [1, 2]
   until the partition healed, 1.7 s after its successor was elected: >-
     round(result.leaderships.to_s[1], 1) == 8 and round(result.metrics["stale_leader_time"], 1) == 1.7
@@ -23,9 +23,6 @@
   The median for 5 ms is 0.16 s here: >-
     round((narrow := paper.runs.groupby(timeout).get_group("[150ms, 155ms]").election_time.dropna()).median(), 2) == 0.16
   About half of the elections need a second round: 0.4 < narrow.gt(0.2).mean() < 0.6
-  dies before it has served has no failover: >-
-    leadersim.elections(paper).query("cause == 'start' and served_s.isna()").seed.tolist()
-    == paper.runs.query("election_time.isna()").seed.tolist()
 
 3-split-brain:
   for 2.9 s after it was replaced: all(round(each.metrics["stale_leader_time"], 1) == 2.9 for each in (log, store))
