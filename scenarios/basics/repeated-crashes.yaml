@@ -13,7 +13,7 @@ preconditions: [leader_changes >= 5]
 expect:
   # There are five crashes. Each time, the old leader is down until long after the election, so another server wins.
   leader_changes: 5
-  detail.unforced_changes: 0
+  detail.untimed_changes: 0
   # Five timeouts: see initial-election.
   election_time: < 1.5s
   # A crashed leader cannot overlap with its successor; that takes a partition or a pause.

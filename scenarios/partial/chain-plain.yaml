@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 2s, partition: [[n1], [n3]], for: 20s, description: n2 hears both}
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   # A new leader is elected each time. If n2 wins it stays; if n1 wins it lasts until n3's next campaign. Omni-Paxos
   # (Table 1 and its artifact) reports recovery within 8 election timeouts of 500 ms. Split votes double that once

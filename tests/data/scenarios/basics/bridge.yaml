@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, bridge: a follower, for: 10s}
 # The half without the leader campaigns within 300 ms, and the bridge node passes on the higher term.
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   # The bridge node forms a majority with either half, so a leader was possible throughout.
   detail.gaps.no_majority: 0s

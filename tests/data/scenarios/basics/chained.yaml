@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, partition: [[leader], [a follower]], for: 10s}
 # The follower receives no heartbeats, campaigns within 300 ms, and deposes the leader through the third server.
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   # The third server forms a majority with either of the others.
   detail.gaps.no_majority: 0s

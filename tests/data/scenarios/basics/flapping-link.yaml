@@ -11,7 +11,7 @@ faults:
   - {at: 8s, flap: {between: [leader, a follower], up: 200ms, down: 400ms}, for: 10s}
 # The link is down for 400 ms and the election timeout is at most 300 ms, so the follower campaigns. The leader
 # learns the higher term from the other servers.
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   # Only two servers are affected, and a majority is connected throughout.
   detail.gaps.no_majority: 0s

@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, ring: true, for: 10s}
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   # Each server and its two neighbours are three of five, so any server could lead.
   detail.gaps.no_majority: 0s

@@ -17,7 +17,7 @@ expect:
   # has no pre-vote to keep the term from growing.
   detail.highest_term: ">= 16"
   # The higher term deposes the leader after the heal, which causes one unnecessary election.
-  detail.elections: ">= 2"
+  leader_changes: ">= 1"
   # Except during these two elections, there is always a leader with a majority.
   detail.gaps.no_majority: 0s
   failed_writes: "<= 20%"

@@ -16,7 +16,7 @@ faults:
   - {rate: 15/min, from: 2s, isolate: leader, direction: in, for: 1s}
   - {rate: 10/min, from: 2s, cut: {from: a server, to: all}, for: 1s, mode: hold}
   - {rate: 10/min, from: 2s, disk: {of: a server, stall: true}, for: 400ms}
-preconditions: [leader_changes >= 2, detail.elections >= 3]
+preconditions: [leader_changes >= 2]
 expect:
   same_term: 0
 # After the heal at 17 s, a leader must commit within 20 maximum election timeouts.

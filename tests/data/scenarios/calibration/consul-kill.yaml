@@ -14,4 +14,4 @@ stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
 expect:
   # A heartbeat timeout, minus the age of the last heartbeat.
-  detail.election.elected.longest: ">= 800ms"
+  election_time: ">= 800ms"

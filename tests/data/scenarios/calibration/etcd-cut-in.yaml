@@ -12,4 +12,4 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # Three heartbeats after the cut, plus 0.8 to 3.1 election timeouts from the last one.
-  detail.election.elected.longest: [">= 800ms", "< 4.6s"]
+  election_time: [">= 800ms", "< 4.6s"]

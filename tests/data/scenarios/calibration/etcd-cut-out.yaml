@@ -10,6 +10,6 @@ faults:
   - {when: {event: leader_elected}, delay: 8s, jitter: 2s, isolate: leader, direction: out, for: 10s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.election.elected.longest: ">= 800ms"
+  election_time: ">= 800ms"
   # The new leader's first message deposes it, unless CheckQuorum already has.
   stale_leader_time: "< 10ms"

@@ -12,4 +12,4 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # One to two election timeouts after the last answer that counted.
-  detail.election.elected.longest: ">= 800ms"
+  election_time: ">= 800ms"

@@ -15,4 +15,4 @@ preconditions: [leader_changes >= 1]
 expect:
   stale_leader_time: 0s
   # The TTL minus the age of the last keep-alive (at most 2 s), plus 0.5 s for the scan.
-  detail.election.elected.longest: "<= 5510ms"
+  election_time: "<= 5510ms"

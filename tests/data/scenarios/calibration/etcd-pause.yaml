@@ -14,4 +14,4 @@ stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
 expect:
   # At least ten ticks, minus the age of the last heartbeat and the elapsed part of the first tick.
-  detail.election.elected.longest: ">= 800ms"
+  election_time: ">= 800ms"

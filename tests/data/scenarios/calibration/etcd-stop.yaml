@@ -15,4 +15,4 @@ stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
 expect:
   # Two round trips and two fsyncs, and not an election timeout.
-  detail.election.elected.shortest: < 10ms
+  handover_time: < 10ms

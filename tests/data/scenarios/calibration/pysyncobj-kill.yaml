@@ -12,4 +12,4 @@ faults:
   - {when: {event: leader_elected, lasting: 4s}, times: 1000, delay: 650ms, crash: leader, restart_after: 3s}
 preconditions: [leader_changes >= 10]
 expect:
-  detail.election.elected.longest: ">= 1s"
+  election_time: ">= 1s"

@@ -14,4 +14,4 @@ preconditions: [leader_changes >= 1]
 expect:
   stale_leader_time: 0s
   # The TTL minus the age of the last renewal, plus the time until the next poll.
-  detail.election.elected.longest: "<= 3.3s"
+  election_time: "<= 3.3s"

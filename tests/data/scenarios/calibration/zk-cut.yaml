@@ -13,4 +13,4 @@ stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
 expect:
   # Five ticks minus the age of the last ping, plus an election.
-  detail.election.elected.longest: ["> 9s", "< 11s"]
+  election_time: ["> 9s", "< 11s"]

@@ -15,4 +15,4 @@ preconditions: [leader_changes >= 1]
 expect:
   stale_leader_time: 0s
   # The session expires 4 s after the last contact, which is at most one ping (1.4 s) old, rounded up to a 2 s tick.
-  detail.election.elected.longest: ["> 2.6s", "< 6.5s"]
+  election_time: ["> 2.6s", "< 6.5s"]

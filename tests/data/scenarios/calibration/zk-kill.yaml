@@ -14,4 +14,4 @@ stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
 expect:
   # finalizeWait at least; with one retry of the connection and a cold leader about 370 ms.
-  detail.election.elected.longest: ["> 200ms", "< 1s"]
+  election_time: ["> 200ms", "< 1s"]

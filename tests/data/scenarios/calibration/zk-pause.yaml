@@ -13,4 +13,4 @@ stop_when: {event: leader_serves, nth: 4, lasting: 1ms}
 preconditions: [leader_changes >= 3]
 expect:
   # Five ticks minus the age of the last ping, plus an election.
-  detail.election.elected.longest: ["> 9s", "< 11s"]
+  election_time: ["> 9s", "< 11s"]

@@ -12,8 +12,8 @@ faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, degrade: {from: n2, latency: {uniform: [900ms, 1500ms]}}, for: 6s}
   - {at: 3s, degrade: {from: n1, to: n2, latency: {uniform: [900ms, 1500ms]}}, for: 6s}
-preconditions: [detail.elections >= 1]
+preconditions: [detail.leaderships >= 1]
 expect:
   # Its pre-votes are rejected, because the others have a live leader.
-  detail.elections: 1
+  leader_changes: 0
 liveness: {heal_at: 15s, within: 5s}

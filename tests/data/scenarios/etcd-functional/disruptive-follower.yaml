@@ -11,8 +11,8 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, isolate: n3, direction: in, for: 6s}
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
-  detail.elections: 2
+  leader_changes: 1
   longest_outage: < 4s
 liveness: {heal_at: 15s, within: 5s}

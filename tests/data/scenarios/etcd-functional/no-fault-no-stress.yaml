@@ -9,6 +9,6 @@ network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 0s, campaign: n1}
-preconditions: [detail.elections >= 1]
+preconditions: [detail.leaderships >= 1]
 expect:
-  detail.elections: 1
+  leader_changes: 0

@@ -12,5 +12,5 @@ faults:
   - {at: 0s, campaign: n1}
 preconditions: [detail.operations >= 500]
 expect:
-  detail.elections: 1
+  leader_changes: 0
   detail.operations.fail: 0

@@ -17,5 +17,5 @@ faults:
   - {at: 8s, crash: n3, restart_after: 3s}
 preconditions: [detail.operations >= 100]
 expect:
-  detail.elections: 1
+  leader_changes: 0
   longest_outage: < 500ms

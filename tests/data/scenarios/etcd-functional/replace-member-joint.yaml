@@ -16,5 +16,5 @@ faults:
 preconditions: [detail.operations >= 100]
 expect:
   # n1 and n4 are a majority of the new members.
-  detail.elections: 1
+  leader_changes: 0
   longest_outage: < 500ms

@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, stop: all, restart_after: 3s}
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   detail.gaps.no_majority: ">= 2900ms"
 liveness: {heal_at: 15s, within: 5s}

@@ -13,5 +13,5 @@ faults:
   - {at: 2s, stop: n2, restart_after: 8s}
 preconditions: [detail.operations >= 200]
 expect:
-  detail.elections: 1
+  leader_changes: 0
 liveness: {heal_at: 15s, within: 5s}

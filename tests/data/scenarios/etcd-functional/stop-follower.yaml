@@ -11,8 +11,8 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, stop: n2, restart_after: 3s}
-preconditions: [detail.elections >= 1]
+preconditions: [detail.leaderships >= 1]
 expect:
-  detail.elections: 1
+  leader_changes: 0
   failed_writes: "<= 1%"
 liveness: {heal_at: 15s, within: 5s}

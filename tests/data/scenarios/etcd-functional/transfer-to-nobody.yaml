@@ -13,7 +13,7 @@ faults:
   - {at: 2s, transfer: leader, to: n1}
   - {at: 3s, crash: n2, restart_after: 5s}
   - {at: 4s, transfer: leader, to: n2}
-preconditions: [detail.elections >= 1]
+preconditions: [detail.leaderships >= 1]
 expect:
   # It takes no commands while it waits for n2, for one timeout at most.
   leader_changes: 0

@@ -19,4 +19,4 @@ expect:
   detail.violations.stale_write: ">= 0"
   # The next client in the queue may be watching on the partitioned member. It does not use WithRequireLeader, so it
   # switches members only after 10 s of silence and a ping that is unanswered for 6 s.
-  detail.election.elected.longest: ["> 6.8s", "<= 16.5s"]
+  election_time: ["> 6.8s", "<= 16.5s"]

@@ -10,7 +10,7 @@ faults:
   - {at: 20s, crash: leader}
   # etcd changes its leader every TTL / 2. The second-to-last change is at 140 s.
   - {every: 10s, first: 21s, pause: service leader, for: 4s}
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   stale_leader_time: 0s
   # E09: no client is elected during the 121 s of leader changes, and then a full TTL has to pass.

@@ -14,4 +14,4 @@ expect:
   not_recovered: 0
   # At most the TTL plus the lessor's 0.5 s scan. Observers see the deletion at the same time as the next leader,
   # and then read the key.
-  detail.election.announced.longest: [">= 3s", "<= 5.6s"]
+  election_time: [">= 3s", "<= 5.6s"]

@@ -8,7 +8,7 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 20/s, fenced: true}
 faults:
   - {at: 8s, crash: s1, restart_after: 50ms}
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   detail.violations.assumptions_broken: 0
   stale_leader_time: 0s

@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 preconditions: [detail.operations >= 60]
 expect:
-  detail.elections: 1
+  leader_changes: 0
   detail.operations.fail: 0
   detail.operations.info: 0
   # Heartbeats: 2 followers, 10 a second, request and answer; a command costs a client's request and answer, and two appends.

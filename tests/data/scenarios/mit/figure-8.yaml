@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 40/s}
 faults:
   # Raft Figure 8: an entry from an earlier term must not be committed by counting replicas.
   - {when: {event: leader_elected}, delay: 0ms, jitter: 150ms, times: 40, crash: that node, restart_after: 1200ms}
-preconditions: [detail.elections >= 8]
+preconditions: [leader_changes >= 7]
 expect:
   same_term: 0
 liveness: {heal_at: 13s, within: 4s}

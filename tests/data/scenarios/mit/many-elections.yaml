@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {every: 1s, first: 1s, until: 10s, isolate: minority, for: 800ms}
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   # Four of seven are connected throughout.
   detail.gaps.no_majority: 0s

@@ -11,7 +11,7 @@ faults:
   - {at: 2s, crash: all, restart_after: 300ms}
   - {at: 4s, crash: leader, restart_after: 300ms}
   - {at: 6s, crash: a follower, restart_after: 300ms}
-preconditions: [detail.elections >= 3]
+preconditions: [leader_changes >= 2]
 expect:
   same_term: 0
 liveness: {heal_at: 8s, within: 4s}

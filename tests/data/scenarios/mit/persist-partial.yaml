@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {every: 2s, first: 1s, until: 8s, crash: minority with the leader, restart_after: 1500ms}
-preconditions: [detail.elections >= 3]
+preconditions: [leader_changes >= 2]
 expect:
   # Three of five are always there.
   detail.gaps.no_majority: 0s

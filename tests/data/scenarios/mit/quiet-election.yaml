@@ -6,9 +6,9 @@ duration: 4s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
-preconditions: [detail.elections >= 1]
+preconditions: [detail.leaderships >= 1]
 expect:
-  detail.elections: 1
+  leader_changes: 0
   # Nothing disturbs it: no second candidate after the first election.
   detail.leaderships: 1
   detail.highest_term: <= 3

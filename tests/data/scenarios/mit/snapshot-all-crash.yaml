@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 40/s}
 faults:
   - {every: 2s, first: 1s, until: 8s, crash: all, restart_after: 200ms}
-preconditions: [detail.elections >= 4]
+preconditions: [leader_changes >= 3]
 expect:
   same_term: 0
 liveness: {heal_at: 9s, within: 4s}

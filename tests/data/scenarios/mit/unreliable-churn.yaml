@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 20/s, clients: 3}
 faults:
   - {every: 700ms, jitter: 300ms, until: 10s, isolate: a server, for: 700ms}
   - {rate: 40/min, until: 10s, crash: a server, restart_after: 600ms}
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   # The invariants and the clients' sessions check that acknowledged writes survive.
   detail.violations: 0

@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, bridge: n3, for: 10s}
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   # The other half campaigns within 300 ms, and n3 passes the term on.
   detail.highest_term: ">= 2"

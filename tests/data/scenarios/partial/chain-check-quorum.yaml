@@ -12,11 +12,11 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 2s, partition: [[n1], [n3]], for: 20s, description: n2 hears both}
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   # n3 starts a new term every 500 ms to 1 s for 20 s. One election follows the heal.
   detail.highest_term: ">= 15"
-  detail.elections: 2
+  leader_changes: 1
   # Omni-Paxos (Table 1 and its artifact) reports recovery within 8 election timeouts of 500 ms. Split votes double
   # that once in a few hundred runs.
   longest_outage: < 8s

@@ -12,10 +12,10 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, isolate: n2, direction: in, for: 10s}
-preconditions: [detail.elections >= 1]
+preconditions: [detail.leaderships >= 1]
 expect:
   # The follower's term deposes the leader only once, when it receives messages again at 13 s.
   detail.highest_term: ">= 33"
-  detail.elections: 1..2
+  leader_changes: 0..1
   longest_outage: < 2s
 liveness: {heal_at: 14s, within: 4s}

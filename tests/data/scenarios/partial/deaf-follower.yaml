@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, isolate: n2, direction: in, for: 10s}
-preconditions: [detail.elections >= 5]
+preconditions: [leader_changes >= 4]
 expect:
   # The follower starts a new term every 150 to 300 ms, and the resulting elections add more.
   detail.highest_term: ">= 33"

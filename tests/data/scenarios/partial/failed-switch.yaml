@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 10/s}
 faults:
   - {at: 0s, campaign: n3}
   - {at: 5s, partition: [[n1], [n3]], for: 60s}
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   # Each outage is short, because the third server votes for whichever side campaigns.
   longest_outage: < 8s

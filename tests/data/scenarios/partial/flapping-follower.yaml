@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, flap: {between: [n1, n2], up: 150ms, down: 400ms}, for: 10s}
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   # The link goes down 18 times, each longer than any election timeout. The first time deposes n1.
   leader_changes: ">= 1"

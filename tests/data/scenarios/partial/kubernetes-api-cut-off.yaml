@@ -12,6 +12,6 @@ expect:
   # In client-go the renew deadline of 10 s starts 2 s after the last renewal, and standbys wait 15 s.
   stale_leader_time: 0s
   leader_changes: 1
-  detail.election.elected.longest: [13s, 24s]
+  election_time: [13s, 24s]
   # There is no leader for at least 15 s - 12 s, minus the round trips.
   detail.gaps.claimed.longest: ">= 2.9s"

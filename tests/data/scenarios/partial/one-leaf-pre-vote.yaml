@@ -17,5 +17,4 @@ expect:
   # Howard and Abraham, 2020, second example. The outage lasts for at least 95 % of the 20 s partition.
   longest_outage: ">= 19s"
   leader_changes: 0
-  detail.elections: 1
 liveness: {heal_at: 23s, within: 4s}

@@ -17,5 +17,4 @@ expect:
   # The leader has no quorum, but nothing makes it step down. After the heal, a pre-vote beats its heartbeat with 4
   # seeds in 100.
   leader_changes: "<= 1"
-  detail.elections: "<= 2"
 liveness: {heal_at: 23s, within: 4s}

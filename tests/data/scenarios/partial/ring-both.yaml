@@ -11,9 +11,8 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 3s, ring: true, for: 10s}
-preconditions: [detail.elections >= 1]
+preconditions: [detail.leaderships >= 1]
 expect:
   # The leader keeps its two neighbours. The other two servers get pre-votes only from each other.
-  detail.elections: 1
   leader_changes: 0
 liveness: {heal_at: 14s, within: 4s}

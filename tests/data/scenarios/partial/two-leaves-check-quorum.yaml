@@ -15,11 +15,10 @@ faults:
   - {at: 2s, partition: [[n4], [n1, n3, n5]], for: 20s}
   - {at: 2s, cut: {from: n5, to: [n1, n2]}, for: 20s}
   - {at: 2s, cut: {from: [n1, n2], to: n5}, for: 20s}
-preconditions: [detail.elections >= 1]
+preconditions: [detail.leaderships >= 1]
 expect:
   # Howard and Abraham, 2020, first example. n4's term keeps rising during the partition.
   detail.highest_term: ">= 15"
   # When the links heal, the higher term of n4 may depose the leader.
-  detail.unforced_changes: 0..1
-  detail.elections: 1..2
+  leader_changes: 0..1
 liveness: {heal_at: 23s, within: 4s}

@@ -13,7 +13,7 @@ faults:
   - {at: 2s, partition: [[n4], [n1, n3, n5]], for: 20s}
   - {at: 2s, cut: {from: n5, to: [n1, n2]}, for: 20s}
   - {at: 2s, cut: {from: [n1, n2], to: n5}, for: 20s}
-preconditions: [detail.elections >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   # Howard and Abraham, 2020, first example. Whichever member of the clique leads, n4 or n5 receives no heartbeats
   # and campaigns within 1 s, and its neighbour passes the term on.
