@@ -198,7 +198,7 @@ def test_faults_without_an_end_last_to_the_end() -> None:
 EMPTY: dict[str, tuple[Callable[[], Any], str]] = {
     "cdf": (lambda: [], "no failover time was measured"),
     "tail": (lambda: nothing_happened(), "no failover time was measured"),
-    "phases": (lambda: nothing_happened(), "no failovers"),
+    "phases": (lambda: nothing_happened(), "no timed leader changes"),
     "availability": (lambda: [], "no runs"),
     "split-brain": (lambda: [], "no runs"),
     "messages": (lambda: [], "no runs"),
@@ -268,3 +268,36 @@ def test_plot_is_the_same_bytes_every_time() -> None:
 
     assert written[0] == written[1]
     assert b"<svg" in written[0]
+
+
+SLOW_HOLDER = """
+schema: 2
+duration: 30s
+protocol: {name: lock-server, ttl: 6s}
+faults:
+  - {at: 4s, clock: {of: leader, rate: 0%}}
+  - {at: 8s, partition: [[leader], [others]], for: 14s}
+workload: {name: external-store, rate: 4/s}
+"""
+
+
+def test_plots_of_availability_show_the_split_brain_that_raises_it() -> None:
+    """A holder whose clock runs at half speed works on after its successor is elected."""
+    sweep = leadersim.sweep(
+        leadersim.loads(SLOW_HOLDER), seeds=2, vary={"faults.0.clock.rate": ["0%", "-50%"]}
+    )
+
+    healthy, slow = (text for text in texts(plots.availability_over_time(sweep)) if "downtime" in text)
+    assert "no split brain" in healthy
+    assert "split brain in 2" in slow
+    assert sum("split brain" in text for text in texts(plots.heat_map(sweep, "availability"))) == 1
+
+
+def test_distribution_names_the_changes_that_it_cannot_show() -> None:
+    """A follower that returns with a higher term deposes a leader that nothing had impaired."""
+    faults = [{"at": "1s", "isolate": "a follower", "for": "1s"}, {"at": "4s", "crash": "leader"}]
+    scenario = leadersim.from_dict({"schema": 2, "duration": "5s", "protocol": "raft", "faults": faults})
+
+    legend = texts(plots.failover_cdf(leadersim.run(scenario), "election_time"))
+
+    assert "raft: 1 leader change without an onset, not timed" in legend

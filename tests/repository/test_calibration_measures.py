@@ -20,8 +20,11 @@ from sim.trace.records import (
     LeaderKnown,
     Led,
     Operation,
+    Paused,
+    Resumed,
     RunEnded,
     RunStarted,
+    Started,
 )
 from tests.support.scenarios import scenario_file
 from tools.calibration import measures
@@ -119,13 +122,20 @@ def test_no_outage_is_none() -> None:
 # After each fault ------------------------------------------------------------------------------------
 
 EACH = (measures.leader_ms, measures.step_down_ms, measures.overlap_ms, measures.several_campaigns_share)
-FAULT = FaultStarted(100 * MS, 0, "crash", ("n1",), "")
+FAULT = FaultStarted(100 * MS, 0, "pause", ("n1",), "")
+PAUSE = FAULT, Paused(100 * MS, "n1")
+
+
+def cluster(*records: Any, operations: Sequence[Operation] = ()) -> Result:
+    """Return the result of three nodes that start at once, with these further trace events."""
+    start = RunStarted(0, "trial", "raft", 0, 1000 * MS, NODES, NODES, (), (), 1000 * MS)
+    return result(start, *(Started(0, node, 0) for node in NODES), *records, operations=operations)
 
 
 def test_measures_begin_with_the_fault() -> None:
     """What was before it does not count, nor what the old leader does."""
-    found = result(
-        Campaigned(0, "n2", 1), Led(1, "n1", 1), FAULT, Campaigned(150 * MS, "n1", 2),
+    found = cluster(
+        Campaigned(0, "n2", 1), Led(1, "n1", 1), *PAUSE, Campaigned(150 * MS, "n1", 2),
         Campaigned(160 * MS, "n2", 2), Campaigned(170 * MS, "n3", 3), Led(200 * MS, "n3", 3),
         Followed(230 * MS, "n1", 1, "quorum_lost"), Campaigned(300 * MS, "n2", 4),
     )  # fmt: skip
@@ -135,12 +145,12 @@ def test_measures_begin_with_the_fault() -> None:
 
 def test_trials_in_a_row_are_told_apart() -> None:
     """Each from its fault to the next one; who leads is carried on, and a fault without a leader is none."""
-    early = FaultStarted(5, 0, "crash", ("n1",), "")
-    second = FaultStarted(900 * MS, 0, "crash", ("n3",), "")
-    found = result(
-        early, Led(10, "n1", 1), FAULT, Campaigned(150 * MS, "n3", 2), Led(200 * MS, "n3", 2),
-        Followed(230 * MS, "n1", 1, "quorum_lost"), second, Followed(905 * MS, "n3", 2, "crashed"),
-        Led(950 * MS, "n2", 3),
+    early = FaultStarted(5, 0, "pause", (), "", missed=True)
+    second = FaultStarted(900 * MS, 0, "pause", ("n3",), ""), Paused(900 * MS, "n3")
+    found = cluster(
+        early, Led(10, "n1", 1), *PAUSE, Campaigned(150 * MS, "n3", 2), Led(200 * MS, "n3", 2),
+        Resumed(230 * MS, "n1"), Followed(230 * MS, "n1", 1, "quorum_lost"), *second,
+        Followed(905 * MS, "n3", 2, "quorum_lost"), Led(950 * MS, "n2", 3),
     )  # fmt: skip
 
     assert [each(found) for each in EACH] == [(100.0, 50.0), (130.0, 5.0), (30.0, 0.0), (0.0, 0.0)]
@@ -149,9 +159,9 @@ def test_trials_in_a_row_are_told_apart() -> None:
 
 def test_what_never_came_is_none() -> None:
     """No fault, nobody who led, nobody who leads after it."""
-    assert measures.leader_ms(result(FIRST)) == ()
-    assert measures.leader_ms(result(FAULT, Led(101 * MS, "n2", 1))) == ()
-    stuck = result(Led(1, "n1", 1), FAULT)
+    assert measures.leader_ms(cluster(FIRST)) == ()
+    assert measures.leader_ms(cluster(*PAUSE, Led(101 * MS, "n2", 1))) == ()
+    stuck = cluster(Led(1, "n1", 1), *PAUSE)
     assert [each(stuck) for each in EACH] == [(None,)] * 4
     assert measures.last_leader_ms(stuck) is None
 
@@ -168,7 +178,7 @@ def test_writes_during_a_cut_count_if_the_old_leader_acknowledged_them() -> None
     records = [Led(1, "n1", 1), FAULT, Led(200 * MS, "n2", 2), healed, Led(400 * MS, "n1", 3)]
 
     def writes(*operations: Operation) -> Any:
-        return measures.acknowledged_writes(result(*records, operations=operations))
+        return measures.acknowledged_writes(cluster(*records, operations=operations))
 
     others = put("n1", at_ms=99), put("n2"), put("n1", command=("get", "k")), put("n1", at_ms=450)
     assert writes(put(""), *others) == (0.0,)
