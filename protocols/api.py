@@ -368,7 +368,7 @@ class SupportsLeads(Protocol):
 
 
 class SupportsResign(Protocol):
-    """A process that can give up its leadership. Workloads call this, for example to release a lock."""
+    """A process that can give up its leadership. See `ProtocolSpec.releases_lock`."""
 
     def resign(self) -> None:
         """Stop leading, and let another contender take over."""
@@ -669,6 +669,9 @@ class ProtocolSpec:
         ordered_terms: Whether a later leadership always has a higher term. If false, terms only identify
             acquisitions, as Redlock's random values do. To allow fencing, contenders must then report
             `acquiring` with the term before each attempt, and implement `SupportsResign`.
+        releases_lock: Whether `SupportsResign.resign` frees a lock that any contender, including this one,
+            can then acquire. Only then does the workload distributed-lock resign after each critical
+            section. A leadership transfer, an exit and a lease that is left to expire are not releases.
         independent_servers: Whether the servers are unaware of each other, so that a contender must reach a
             majority of them itself, as in Redlock.
         quorum: What a majority of the servers is needed for. "to_serve": a leader can do nothing without one,
@@ -722,6 +725,7 @@ class ProtocolSpec:
     assume: Callable[[Any], Assumptions] | None = None
     exclusive_leadership: bool = False
     ordered_terms: bool = True
+    releases_lock: bool = False
     independent_servers: bool = False
     quorum: Quorum = "to_elect"
     replication: bool = False

@@ -49,6 +49,7 @@ def make_spec(
         loss_notice=lambda parameters: WITHOUT_TCP if parameters.servers > 1 else "",
         term_name="revision",
         exclusive_leadership=naive,
+        releases_lock=True,
         presets=PRESETS,
         guarantees=("session_lifetime",),
         conditions=_naive_conditions if naive else conditions,

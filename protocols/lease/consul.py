@@ -579,6 +579,7 @@ SPEC = ProtocolSpec(
     ),
     check=check,
     term_name="index",
+    releases_lock=True,
     presets=PRESETS,
     conditions=lambda parameters: service_conditions(parameters.raft),
     notices=notices,

@@ -652,6 +652,7 @@ SPEC = ProtocolSpec(
     check=check,
     assume=assume,
     exclusive_leadership=True,
+    releases_lock=True,
     conditions=conditions,
     notices=notices,
     loss_notice=loss_notice,

@@ -542,4 +542,5 @@ SPEC = ProtocolSpec(
     term_name="token",
     assume=assume,
     exclusive_leadership=True,
+    releases_lock=True,
 )

@@ -453,6 +453,7 @@ SPEC = ProtocolSpec(
     term_name="value",
     assume=assume,
     exclusive_leadership=True,
+    releases_lock=True,
     conditions=conditions,
     notices=notices,
     ordered_terms=False,

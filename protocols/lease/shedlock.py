@@ -244,6 +244,7 @@ SPEC = ProtocolSpec(
     roles=(contender_role(Scheduler), server_role(LockTable)),
     check=check,
     term_name="run",
+    releases_lock=True,
     presets=PRESETS,
     # Nobody leads between two runs, and overlapping runs are measured as split brain.
     conditions=lambda parameters: dict.fromkeys(("convergence", "lasting_split", "stability")),

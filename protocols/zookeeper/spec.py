@@ -51,6 +51,7 @@ def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> 
         ),
         check=check,
         term_name="czxid",
+        releases_lock=True,
         guarantees=("primary_order", "ephemeral_lifetime", "session_lifetime"),
         conditions=conditions,
         notices=notices,

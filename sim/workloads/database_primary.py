@@ -95,6 +95,13 @@ def notices(parameters: Parameters, protocol: ProtocolSpec) -> Iterable[str]:
         yield "workload.health_check has no effect, because there is no primary with replicas"
 
 
+def variant(parameters: Parameters, protocol: ProtocolSpec) -> str:
+    """Name the store that the clients' writes go to with this protocol."""
+    if _resources(parameters, protocol):
+        return "external store"
+    return "stored by the primary" if protocol.replication else "stored in the log"
+
+
 class Primary(Application):
     """Executes the clients' commands on an external store, one at a time for each key."""
 
@@ -288,4 +295,5 @@ SPEC = WorkloadSpec(
     attach=_attach,
     anomalies=BUILT_IN["database-primary"],
     notices=notices,
+    variant=variant,
 )

@@ -1,9 +1,11 @@
 """Distributed lock: the leader holds a lock, and only the holder may be in the critical section.
 
 The holder enters the section at the resource, reads the protected value, waits, writes the value and leaves.
-This sequence is called a visit. The holder then resigns if its protocol supports that, so that a waiter is
-notified. If another node wrote between the read and the write, its update is lost (as in the set workload of
-Jepsen's etcd 3.4.3 lock tests).
+This sequence is called a visit. If another node wrote between the read and the write, its update is lost (as
+in the set workload of Jepsen's etcd 3.4.3 lock tests).
+
+After a visit, the holder releases the lock if its protocol has one to release (`ProtocolSpec.releases_lock`).
+Otherwise it keeps the lock, because giving up the leadership would be a failover.
 
 A holder that learns that it has lost the lock leaves immediately without writing. A paused holder cannot
 learn that.
@@ -15,7 +17,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import MS, NodeId, parameter, record
+from protocols.api import MS, NodeId, ProtocolSpec, parameter, record
 from sim.rng.distributions import Uniform
 from sim.workloads.application import Application, Applications
 from sim.workloads.fencing import resign
@@ -47,7 +49,10 @@ class Parameters:
         1,
     )
     resign: bool = parameter(
-        True, "flag", "Release the lock after each critical section, if the protocol supports resigning."
+        True,
+        "flag",
+        "Release the lock after each critical section. Only the clients of a lock service can; with other "
+        "protocols, such as raft and kubernetes, the leader keeps the lock.",
     )
     notification_timeout: int = parameter(
         10_000 * MS,
@@ -73,13 +78,19 @@ def check(parameters: Parameters) -> Iterable[str]:
         yield "notification_timeout must be longer than gap"
 
 
+def variant(parameters: Parameters, protocol: ProtocolSpec) -> str:
+    """Say that the holder keeps the lock, if it is meant to release it and cannot."""
+    return "never released" if parameters.resign and not protocol.releases_lock else ""
+
+
 class Holder(Application):
-    """Enters the critical section, waits, writes and leaves, and then resigns."""
+    """Enters the critical section, waits, writes and leaves, and then releases the lock if it can."""
 
     def __init__(self, node: Node, world: World, parameters: Parameters, checker: SectionChecker) -> None:
         super().__init__(node, world, parameters.fenced, parameters.retry, Uniform(*parameters.hold))
         self._parameters = parameters
         self._checker = checker
+        self._releases = parameters.resign and world.protocol.releases_lock
         self._next = self.host.timer("next section", self._check)
         self._visit = node.incarnation * VISITS_PER_INCARNATION
 
@@ -110,7 +121,7 @@ class Holder(Application):
 
     def _left(self) -> None:
         self._next.set(self._parameters.gap)  # `stop` cancels it if leadership ends first
-        if self._parameters.resign:
+        if self._releases:
             resign(self.node)
 
 
@@ -243,4 +254,5 @@ SPEC = WorkloadSpec(
     check=check,
     attach=_attach,
     anomalies=BUILT_IN["distributed-lock"],
+    variant=variant,
 )

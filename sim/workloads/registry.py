@@ -96,6 +96,8 @@ class WorkloadSpec:
     anomalies: Mapping[str, str] = field(default_factory=dict)  # as in `BUILT_IN`
     notices: Callable[[Any, ProtocolSpec], Iterable[str]] = lambda parameters, protocol: ()
     """Yields a line for each setting that has no effect with this protocol."""
+    variant: Callable[[Any, ProtocolSpec], str] = lambda parameters, protocol: ""
+    """Returns a few words that results add to the name, if what the workload does depends on the protocol."""
 
 
 def keeps_log(protocol: ProtocolSpec) -> bool:

@@ -98,7 +98,7 @@ def test_paused_leader_causes_anomalies_unless_it_is_fenced(protocol: str, workl
     assert fenced_accepted > 0.8 * accepted
 
 
-RESIGNING = ("database-row", "etcd-election", "lock-server", "raft", "redlock", "zookeeper-election")
+RESIGNING = ("database-row", "etcd-election", "lock-server", "redlock", "zookeeper-election")
 
 
 @pytest.mark.slow
@@ -107,8 +107,6 @@ def test_holder_that_resigns_hands_the_lock_over(protocol: str) -> None:
     """Contenders take turns, there are no anomalies, and the handover time is measured."""
     lock = {"name": "distributed-lock", "hold": ["0s", "100ms"]}
     described = scenario(protocol, "distributed-lock", False, workload=lock, duration="10s")
-    if protocol == "raft":
-        described["protocol"]["leadership_transfer"] = True
     result = run(described, seed=2)
 
     assert (result.metrics["leader_changes"] or 0) >= 3
