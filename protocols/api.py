@@ -546,6 +546,19 @@ def fields_of_kind(parameters: Any, kind: ParameterKind) -> list[Field[Any]]:
     return [declared for declared in fields(parameters) if declared.metadata["kind"] == kind]
 
 
+def longest_poll_ns(parameters: Any) -> int:
+    """Return how long a contender may take to ask for a lock again; 0 if it does not poll."""
+    longest_ns = 0
+    for declared in fields_of_kind(parameters, "poll"):
+        value = getattr(parameters, declared.name)
+        if isinstance(value, tuple):
+            longest_ns = max(longest_ns, *value)
+        elif isinstance(value, int):  # and not a choice such as `waiters: notify`
+            longest_ns = max(longest_ns, value)
+    # Clients add jitter to their polling interval: up to 120 % in client-go.
+    return 3 * longest_ns
+
+
 @dataclass(frozen=True, slots=True)
 class Role:
     """A kind of node in a protocol, and how to create its processes.

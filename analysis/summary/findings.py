@@ -39,7 +39,7 @@ ANOMALY_NOUNS = {
 }
 """The metrics that count anomalies, the most severe first, with their nouns in singular and plural."""
 _DELAYS = tuple(map(anomaly_metric, ("missed_notifications", "late_starts", "refused_below_limit")))
-"""Anomalies that merely reflect an outage or the first election. They are reported with the availability."""
+"""Anomalies that merely reflect an outage. They are reported with the availability."""
 _UNEXPLAINED = 0.05
 """From this fraction of failed requests beyond the outages on, downtime does not describe the service."""
 _STUCK = ("convergence", "lasting_split")
@@ -308,7 +308,9 @@ class _Writer:
         down, longest = summary.values("downtime"), summary.values("longest_outage")  # not if it is censored
         stale = summary.values("detail.anomalies.staleness.max")
         if waits := {s: t for s, t in stale.items() if s in longest and t > max(down[s], longest[s]) + 2}:
-            text = f"A subscriber waited {self._up_to(waits)} for a new configuration{self._in(waits)}."
+            text = (
+                f"A subscriber waited {self._up_to(waits)} too long for a new configuration{self._in(waits)}."
+            )
             yield Finding("clients", text, _highest(waits), topics=("outdated subscribers",))
 
     def unfinished(self) -> Iterator[Finding]:

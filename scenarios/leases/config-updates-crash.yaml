@@ -14,4 +14,4 @@ expect:
   # No version number is issued twice. Subscribers keep their version while there is no leader.
   detail.anomalies.duplicate_numbers: 0
   detail.anomalies.older_after_newer: 0
-  detail.anomalies.staleness.max: [1.8s, 3.6s]
+  detail.anomalies.staleness.max: [1.55s, 3.35s]

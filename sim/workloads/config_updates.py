@@ -7,6 +7,9 @@ have failed before pushing it.
 
 A fenced subscriber rejects pushes from an old leader, and configurations older than its own. If terms are
 unordered, the subscribers use the fenced registry's count of its owners as the fencing token.
+
+Staleness is the time by which a subscriber waits longer than `interval` for a newer configuration. Its first
+wait begins when the first leader reaches the registry, just as the first election is not downtime.
 """
 
 from __future__ import annotations
@@ -174,6 +177,14 @@ class ConfigurationChecker(AnomalyChecker):
         super().__init__(world, SPEC.anomalies)
         self._publishers: dict[int, tuple[NodeId, int]] = {}
         self._newest_at = dict.fromkeys(subscribers(parameters), (0, 0))  # (number, arrival time)
+        self._interval_ns = parameters.interval
+        self._has_had_leader = False
+
+    def on_access(self, term: int) -> None:
+        """Begin the subscribers' first wait when the first leader reads the registry."""
+        if not self._has_had_leader:
+            self._has_had_leader = True
+            self._newest_at = dict.fromkeys(self._newest_at, (0, self.world.now))
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
         """Check a commit at the registry, or an update of a subscriber whose previous number was `result`."""
@@ -194,13 +205,16 @@ class ConfigurationChecker(AnomalyChecker):
             self.count("older_after_newer", subscriber, node, term, detail)
         newest, since = self._newest_at[subscriber]
         if number > newest:
-            self.measure("staleness", self.world.now - since)
+            self._measure_wait(since)
             self._newest_at[subscriber] = number, self.world.now
 
     def close(self) -> None:
         """Measure each subscriber's staleness from its last update to the end of the run."""
         for _, since in self._newest_at.values():
-            self.measure("staleness", self.world.now - since)
+            self._measure_wait(since)
+
+    def _measure_wait(self, since_ns: int) -> None:
+        self.measure("staleness", max(0, self.world.now - since_ns - self._interval_ns))
 
 
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:

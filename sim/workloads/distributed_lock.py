@@ -17,7 +17,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import MS, NodeId, ProtocolSpec, parameter, record
+from protocols.api import MS, RELEASED, NodeId, ProtocolSpec, longest_poll_ns, parameter, record
 from sim.rng.distributions import Uniform
 from sim.workloads.application import Application, Applications
 from sim.workloads.fencing import resign
@@ -58,7 +58,8 @@ class Parameters:
         10_000 * MS,
         "duration",
         "A lock that stays free for longer than this counts as a missed notification (missed_notifications). "
-        "Must be longer than gap; set it above the failover time.",
+        "After a release, the time that waiters need to poll is added. Must be longer than gap; set it above "
+        "the failover time.",
         1,
     )
     retry: int = parameter(
@@ -174,6 +175,8 @@ class SectionChecker(AnomalyChecker):
         self._last_ended: dict[NodeId, int] = {}  # the last visit that each node ended
         self._holder = ""  # the node that entered last
         self._free_since: int | None = None
+        self._poll_ns = longest_poll_ns(world.parameters)
+        self._was_released = False
         world.trace.listen("followed", self._followed)
         world.trace.listen("crashed", self._crashed)
 
@@ -217,6 +220,7 @@ class SectionChecker(AnomalyChecker):
     def _followed(self, node: NodeId, reason: str) -> None:
         if node == self._holder:
             self._free_since = self.world.now
+            self._was_released = reason in RELEASED
 
     def _hand_over(self, node: NodeId, term: int) -> None:
         if self._free_since is not None:
@@ -227,7 +231,10 @@ class SectionChecker(AnomalyChecker):
         self._holder, self._free_since = node, None
 
     def _check_free_time(self, node: NodeId, term: int, free_ns: int) -> None:
-        if free_ns > self._parameters.notification_timeout:
+        limit_ns = self._parameters.notification_timeout
+        if self._was_released:  # waiters that poll are not notified, so their wait is as configured
+            limit_ns += self._poll_ns
+        if free_ns > limit_ns:
             detail = f"free for {free_ns / 1e9:g} s after {self._holder} held it"
             self.count("missed_notifications", RESOURCE, node, term, detail)
 

@@ -3,6 +3,9 @@
 Job k is due k intervals after the start of the run. Like cron, the leader follows its own wall clock. It
 starts a job by sending a request to the executor, which is the resource. A new leader asks the executor which
 job ran last, and then starts the overdue jobs, except those that are overdue by more than `catch_up`.
+
+A job is on time if it starts `work` after it was due. Jobs that were due before the first leader reached the
+executor are neither late nor missed, just as the first election is not downtime.
 """
 
 from __future__ import annotations
@@ -39,7 +42,10 @@ class Parameters:
         0,
     )
     late_after: int = parameter(
-        100 * MS, "duration", "A job counts as late if it starts more than this long after it was due.", 0
+        100 * MS,
+        "duration",
+        "A job counts as late if it starts more than this long after it was due, not counting work.",
+        0,
     )
     retry: int = parameter(
         300 * MS,
@@ -146,6 +152,14 @@ class ScheduleChecker(AnomalyChecker):
         super().__init__(world, SPEC.anomalies)
         self._parameters = parameters
         self._ran: dict[int, tuple[NodeId, int]] = {}
+        self._first_job = 1  # the first that can be late or missed
+        self._has_had_leader = False
+
+    def on_access(self, term: int) -> None:
+        """Excuse the jobs that were already due when the first leader asked for the last one."""
+        if not self._has_had_leader:
+            self._has_had_leader = True
+            self._first_job = self.world.now // self._parameters.interval + 1
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
         """Check whether a job that started is a duplicate or late."""
@@ -157,17 +171,20 @@ class ScheduleChecker(AnomalyChecker):
             detail = f"job {job} ran before, started by {first[0]} in term {first[1]}"
             self.count("jobs_run_twice", resource, node, term, detail)
             return
-        late_ns = self.world.now - job * self._parameters.interval
+        if job < self._first_job:
+            return
+        late_ns = self.world.now - job * self._parameters.interval - self._parameters.work
         self.measure("late_start", max(0, late_ns))
         if late_ns > self._parameters.late_after:
-            detail = f"job {job} started {late_ns / 1e6:g} ms after its time"
+            detail = f"job {job} started {late_ns / 1e6:g} ms late"
             self.count("late_starts", resource, node, term, detail)
 
     def close(self) -> None:
         """Count the jobs that never ran, except those that could still start on time."""
-        due_ns = min(self.world.scenario.duration_ns, self.world.now - self._parameters.late_after)
+        allowed_ns = self._parameters.work + self._parameters.late_after
+        due_ns = min(self.world.scenario.duration_ns, self.world.now - allowed_ns)
         last = due_ns // self._parameters.interval
-        for job in range(1, last + 1):
+        for job in range(self._first_job, last + 1):
             if job not in self._ran:
                 self.count("jobs_missed", RESOURCE, "", -1, f"job {job} never ran")
             if job % self.world.kernel.check_every == 0:

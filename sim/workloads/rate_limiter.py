@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import MS, NodeId, Request, parameter, record
+from sim.engine.clock import WALL_EPOCH_NS
 from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
 from sim.workloads.client import ClientParameters, check_clients, client_names, clients
@@ -152,9 +153,10 @@ class Backend(Resource):
 class WindowChecker(AnomalyChecker):
     """Detects windows in which too many requests were served, or requests were refused needlessly."""
 
-    def __init__(self, world: World, limit: int) -> None:
+    def __init__(self, world: World, parameters: Parameters) -> None:
         super().__init__(world, SPEC.anomalies)
-        self._limit = limit
+        self._parameters = parameters
+        self._limit = parameters.limit
         self._served: Counter[int] = Counter()
         self.refused: Counter[int] = Counter()  # per window; the leaders increment it
 
@@ -170,15 +172,18 @@ class WindowChecker(AnomalyChecker):
 
     def close(self) -> None:
         """Count the needless refusals: in each window, at most as many as its unused capacity."""
+        # Requests that were admitted just before the end of the run are still on their way to the backend.
+        settled_ns = WALL_EPOCH_NS + self.world.now - self._parameters.work - self._parameters.retry
+        first_unsettled = settled_ns // self._parameters.window
         for window, number in sorted(self.refused.items()):
             room = min(number, self._limit - self._served[window])
-            if room > 0:
+            if room > 0 and window < first_unsettled:
                 detail = f"{self._served[window]} served in the window, of {self._limit}"
                 self.count("refused_below_limit", RESOURCE, "", -1, detail, room)
 
 
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
-    checker = WindowChecker(world, parameters.limit)
+    checker = WindowChecker(world, parameters)
     Applications(world, lambda node: Limiter(node, world, parameters, checker))
     backend = ExtraNode(lambda host, image: Backend(host, image, parameters.fenced, checker), BackendImage())
     return {RESOURCE: backend, **clients(world, parameters, lambda choices, value: ("admit",))}

@@ -34,8 +34,8 @@ BUILT_IN: dict[str, dict[str, str]] = {
     "job-scheduler": {
         "jobs_run_twice": "duplicate starts of a job that another leader had already started",
         "jobs_missed": "jobs that never ran",
-        "late_starts": "jobs that started more than late_after behind schedule",
-        "late_start.max": "the longest delay between a job's scheduled time and its start",
+        "late_starts": "jobs that started more than late_after behind schedule, not counting their work",
+        "late_start.max": "the longest time by which a job started behind schedule, not counting its work",
     },
     "distributed-lock": {
         "two_in_critical_section": "entries into a critical section while another node was in it",
@@ -47,8 +47,8 @@ BUILT_IN: dict[str, dict[str, str]] = {
     "config-updates": {
         "duplicate_numbers": "configurations published under a number that was already used",
         "older_after_newer": "configurations that a subscriber applied after a newer one",
-        "staleness.mean": "mean time that a subscriber waited for a newer configuration",
-        "staleness.max": "the longest time that a subscriber waited for a newer configuration",
+        "staleness.mean": "mean time that a subscriber waited for a newer configuration, beyond the interval",
+        "staleness.max": "the longest wait of a subscriber for a newer configuration, beyond the interval",
     },
     "rate-limiter": {
         "admitted_over_limit": "requests served beyond the limit of their window",

@@ -208,7 +208,7 @@ def test_subscriber_takes_an_older_configuration_after_a_newer_one(fenced: bool)
     found = bench.anomalies(2000)
 
     assert found["older_after_newer"] == (0 if fenced else 1)
-    assert found["staleness.max"] == 1980 * MS  # from 20 ms to the end
+    assert found["staleness.max"] == 1480 * MS  # from 20 ms to the end, less the interval of 500 ms
     assert found["duplicate_numbers"] == 0
 
 

@@ -14,5 +14,5 @@ expect:
   detail.violations.assumptions_broken: 0
   detail.anomalies.duplicate_numbers: 0
   detail.anomalies.older_after_newer: 0
-  # Slightly more than the update interval, because the old publisher keeps publishing until its lease expires.
-  detail.anomalies.staleness.max: < 700ms
+  # Short, because the old publisher keeps publishing until its lease expires.
+  detail.anomalies.staleness.max: < 450ms
