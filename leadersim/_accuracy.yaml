@@ -129,7 +129,7 @@ shedlock:
     - The store is one durable process, so a Redis that loses the key in a restart or failover is not modelled.
     - Runs are due at fixed wall-clock times. `fixedDelay`, `KeepAliveLockProvider` and extending a lock are not
       modelled; for a lock that is renewed, use `database-row` or `redlock`.
-    - A run that is skipped, or repeated by another node after it has ended, is not counted as an anomaly.
+    - A run that another node repeats after it has ended is not counted as an anomaly.
     - Each run has a number that can serve as a fencing token. The real lock has none.
   presets:
     redis:

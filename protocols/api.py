@@ -697,6 +697,10 @@ class ProtocolSpec:
             function from the parameters to the number of servers that a failover needs.
         never_promoted: A function from the parameters to the setting that keeps contenders from being
             elected, such as "priority 0", and those contenders.
+        schedule: For a protocol whose leader runs a scheduled job, as with ShedLock. A function from the
+            parameters to the interval between runs and the duration of the job, in nanoseconds. The first
+            run is due at the start, and a duration of 0 means until the next one. A run for which no node
+            begins to lead is counted as a missed job.
         daemons: The programs of a contender, if it has several. It then implements `RunsDaemons`.
         read_config: Reads the product's own configuration, which the parameter `config` of the unit "file"
             names. It takes the text of the file or a mapping, and the names of the parameters that the
@@ -744,6 +748,7 @@ class ProtocolSpec:
     replication: bool = False
     monitors: Callable[[Any], int] | None = None
     never_promoted: Callable[[Any], tuple[str, tuple[NodeId, ...]]] | None = None
+    schedule: Callable[[Any], tuple[int, int]] | None = None
     daemons: tuple[Daemon, ...] = ()
     read_config: Callable[[str | Mapping[str, Any], Container[str]], Mapping[str, Any]] | None = None
     times_ns: tuple[int, ...] = (100_000_000,)

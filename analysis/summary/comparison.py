@@ -334,10 +334,11 @@ class Comparison:
                 f"{self.name(s)} is not ranked. {self.objection(s)}" for s in summaries if self.objection(s)
             ]
         systems = {summary.protocol: summary.system for summary in reversed(summaries)}
-        if not summaries[0].varied:
+        if summaries[0].varied and self.best:
+            systems[self.best[0].protocol] = self.best[0].system
+        # With several protocols each needs its line, because they may give the workload different stores.
+        if not summaries[0].varied or self.best or len(systems) > 1:
             notes += [f"Simulated: {system}." for system in reversed(systems.values())]
-        elif self.best:
-            notes.append(f"Simulated: {self.best[0].system}.")
         if any("[" in cell for row in self.table for cell in row[1:]):
             notes.append("In brackets: the 95 % confidence interval of the mean.")
         if self.purpose == "tune" and self.best:

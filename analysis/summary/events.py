@@ -48,7 +48,7 @@ def events(facts: Facts) -> list[Event]:
         )
         listed.append(Event(incident.from_ns, "split brain", effect, inf))
     for lost in facts.of(AnomalyDetected):
-        if lost.since_ns >= 0:
+        if lost.anomaly == "updates_lost" and lost.since_ns >= 0:
             effect = f"{lost.amount:,} write{'s' * (lost.amount > 1)}, {lost.detail}"
             listed.append(Event(lost.since_ns, f"{lost.node} began to lose writes", effect, inf))
     return sorted([*listed, *_stale_writes(facts)], key=lambda event: event.at_ns)

@@ -3,6 +3,9 @@
 At each scheduled time, every node that is not running the job tries to take the lock, and skips this run if
 it cannot. A node leads while it runs the job. Nothing stops the job when its lock expires.
 
+Unless it is given a duration, the job works until just before the next run, as one that polls a queue does.
+There is then nearly always a leader, so that the lock can be compared with a leader election.
+
 Sources: lukas-krecan/ShedLock, `LockConfiguration.java`, `SqlStatementsSource.java` and
 `InternalRedisLockProvider.java`.
 """
@@ -14,6 +17,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from protocols.api import (
+    MS,
     SECOND,
     Group,
     Host,
@@ -41,6 +45,8 @@ TIMES = ("client", "database")
 UNLOCKS = ("own", "any")
 SCHEDULE_START = 1_700_000_000 * SECOND
 """A wall-clock time at which a run is due. It is the time at which simulations start."""
+TIME_TO_UNLOCK = 50 * MS
+"""How long before the next run a job without a duration ends, so that the lock is free by then."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,8 +72,8 @@ class ShedLockParameters:
     job_duration: int = parameter(
         0,
         "duration",
-        "How long the job runs. With 0 it runs until the workload releases the lock, as distributed-lock "
-        "does, and otherwise indefinitely.",
+        "How long the job runs. With 0 it runs until 50 ms before the next run is due. The workload "
+        "distributed-lock ends it sooner, when it releases the lock.",
         0,
         kind="hold_time",
     )
@@ -111,13 +117,21 @@ def check(parameters: ShedLockParameters) -> Iterator[str]:
 
 
 def notices(parameters: ShedLockParameters) -> Iterator[str]:
-    """Yield a line if the job outlasts its lock, or may."""
-    lock = f"the lock expires after {seconds(parameters.lock_at_most_for)} and is never renewed"
+    """Yield a line if the job has no duration, or if the settings alone let runs overlap, skip or repeat."""
+    held = max(parameters.job_duration, parameters.lock_at_least_for)
     if not parameters.job_duration:
-        yield f"{lock}; without job_duration, the job runs until a workload ends it"
-    elif parameters.job_duration > parameters.lock_at_most_for:
-        yield f"{lock}, but the job takes {seconds(parameters.job_duration)}"
-    elif (held := max(parameters.job_duration, parameters.lock_at_least_for)) < 5 * SECOND:
+        yield "without job_duration, the job runs until just before the next run is due"
+    if parameters.job_duration > parameters.lock_at_most_for:
+        yield (
+            f"the lock expires after {seconds(parameters.lock_at_most_for)} and is never renewed, but the "
+            f"job takes {seconds(parameters.job_duration)}"
+        )
+    elif held >= parameters.interval:
+        yield (
+            f"the lock is held for {seconds(held)} and a run is due every {seconds(parameters.interval)}, "
+            "so jobs are missed even without a fault"
+        )
+    elif parameters.job_duration and held < 5 * SECOND:
         yield (
             f"the lock is free again after {seconds(held)}, so a node whose clock is further behind repeats "
             "the run, which is not counted as an anomaly; a longer lock_at_least_for prevents it"
@@ -209,13 +223,18 @@ class Scheduler(TcpContender):
             if reply is not None and reply.ok:
                 self.locked_at = reply.row.locked_at
                 self.lead(reply.row.run)
-                self.begin_tenure(parameters.job_duration)
+                self.begin_tenure(parameters.job_duration or self._time_left(due))
                 while not self.is_tenure_over():
                     yield from self.rest(parameters.lock_at_most_for)
                 self.lose("released")
                 yield from self.release(reply.row.run)
             elif reply is not None:
                 self.learn(reply.row.locked_by, reply.row.run)
+
+    def _time_left(self, due: int) -> int:
+        """Return how long a job without a duration may run, if it was due at that wall-clock time."""
+        end = due + self.parameters.interval - TIME_TO_UNLOCK
+        return max(end - self.host.wall(), 1)  # a tenure of 0 would never end
 
     def release(self, term: int | None) -> Script:
         """Unlock. If that fails, the lock stays taken until it expires."""
@@ -245,6 +264,7 @@ SPEC = ProtocolSpec(
     check=check,
     term_name="run",
     releases_lock=True,
+    schedule=lambda parameters: (parameters.interval, parameters.job_duration),
     presets=PRESETS,
     # Nobody leads between two runs, and overlapping runs are measured as split brain.
     conditions=lambda parameters: dict.fromkeys(("convergence", "lasting_split", "stability")),

@@ -11,3 +11,5 @@ expect:
   split_brain_time: 0s
   # The lock was taken at 2 min, so the next run is at 12 min.
   failover_time: [589s, 591s]
+  # The runs at 3 min to 11 min.
+  detail.anomalies.jobs_missed: 9

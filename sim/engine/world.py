@@ -43,6 +43,10 @@ class WorkloadSettings(Protocol):
     """The `workload:` block of a scenario."""
 
     @property
+    def spec(self) -> Any:
+        """The workload's `WorkloadSpec`."""
+
+    @property
     def parameters(self) -> Any:
         """An instance of the workload's parameters dataclass."""
 

@@ -13,7 +13,7 @@ from pydantic_core import core_schema
 from sim.faults import Fault, FaultField, check_occurrences, conflicts
 from sim.faults.triggers import Trigger
 from sim.scenario import validation
-from sim.scenario.components import Protocol, Workload
+from sim.scenario.components import Component, Protocol, Workload
 from sim.scenario.expectations import Expect, Preconditions, expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.notices import of_combinations
@@ -218,6 +218,13 @@ class Scenario(Model):
     @classmethod
     def _record_duration(cls, value: int, info: ValidationInfo[Context]) -> int:
         info.context.duration_ns = value
+        return value
+
+    @field_validator("workload")
+    @classmethod
+    def _suits_the_protocol(cls, value: Component | None, info: ValidationInfo[Context]) -> Component | None:
+        if value is not None and (protocol := info.data.get("protocol")) is not None:
+            validation.check_workload(value, protocol)
         return value
 
     @field_validator("liveness")

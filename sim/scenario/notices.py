@@ -32,7 +32,7 @@ def of_combinations(
     if has_packet_loss(network, faults) and (line := spec.loss_notice(protocol.parameters)):
         yield line
     if workload is not None and spec.workload is None:
-        yield from workload.spec.notices(workload.parameters, spec)
+        yield from workload.spec.notices(workload.parameters, spec, protocol.parameters)
     is_restarted = any(isinstance(fault, Restart) for fault in faults)
     for fault in faults:
         match fault:

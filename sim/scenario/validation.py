@@ -1,4 +1,4 @@
-"""Checks of faults and triggers against the protocol: class names and admin commands.
+"""Checks of workloads, faults and triggers against the protocol, such as class names and admin commands.
 
 A misspelt message or record class would match nothing, so the fault would never fire and the run would pass
 without having tested anything. Protocols do not declare the classes that they send and save, so the name of
@@ -26,6 +26,26 @@ from sim.workloads import registry as workloads
 
 _known: dict[str, bool] = {}
 """The classes found by the last scan, and whether each is a dataclass. Only dataclasses are suggested."""
+
+
+def check_workload(workload: Component, protocol: Component) -> None:
+    """Reject a workload that needs a leader at all times, if the protocol has one only during a job.
+
+    Its requests would fail between two runs, although that time counts as available.
+
+    Raises:
+        ValueError: The workload has no meaning with this protocol.
+    """
+    schedule = protocol.spec.schedule
+    if schedule is None or not workload.spec.needs_constant_leader:
+        return
+    _, job_ns = schedule(protocol.parameters)
+    if job_ns:
+        raise ValueError(
+            f"{workload.name} needs a leader at all times, but {protocol.name} has none between two runs of "
+            "its job; use external-store for the job's writes, or no workload (missed jobs are counted "
+            "either way), or leave out protocol.job_duration for a job that runs until the next one"
+        )
 
 
 def check_class_names(named: dict[Any, str], protocol: ProtocolSpec) -> None:

@@ -241,4 +241,5 @@ SPEC = WorkloadSpec(
     clients=subscribers,
     attach=_attach,
     anomalies=BUILT_IN["config-updates"],
+    needs_constant_leader=True,
 )

@@ -28,6 +28,9 @@ if TYPE_CHECKING:
     from sim.engine.world import World
     from sim.rng.streams import Stream
 
+_BUSY = 0.5
+"""From this utilisation of a key on, random arrivals make a write wait for several others now and then."""
+
 
 @dataclass(frozen=True, slots=True)
 class Parameters(ClientParameters):
@@ -73,8 +76,8 @@ def check(parameters: Parameters) -> Iterable[str]:
         yield "a loyal client never changes its server, so it cannot follow a health_check"
 
 
-def notices(parameters: Parameters, protocol: ProtocolSpec) -> Iterable[str]:
-    """Yield a line for each setting that has no effect with the store that is used."""
+def notices(parameters: Parameters, protocol: ProtocolSpec, settings: Any) -> Iterable[str]:
+    """Yield a line for each setting that has no effect with the store that is used, or overloads it."""
     has_replicas = _has_replicas(parameters, protocol)
     store = "primary" if has_replicas else "log"
     for name in ("fenced", "work"):
@@ -93,6 +96,12 @@ def notices(parameters: Parameters, protocol: ProtocolSpec) -> Iterable[str]:
         )
     if parameters.health_check and not has_replicas:
         yield "workload.health_check has no effect, because there is no primary with replicas"
+    load = parameters.work * (1 - parameters.reads) / (parameters.rate * parameters.keys)
+    if load >= _BUSY and _resources(parameters, protocol):
+        yield (
+            f"workload.work: the writes to a key run one at a time and need {load:.0%} of the time, so they "
+            "queue and may fail even without a fault; lower the rate or add keys"
+        )
 
 
 def variant(parameters: Parameters, protocol: ProtocolSpec) -> str:
@@ -294,6 +303,7 @@ SPEC = WorkloadSpec(
     resources=_resources,
     attach=_attach,
     anomalies=BUILT_IN["database-primary"],
+    needs_constant_leader=True,
     notices=notices,
     variant=variant,
 )

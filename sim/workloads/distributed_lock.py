@@ -79,6 +79,18 @@ def check(parameters: Parameters) -> Iterable[str]:
         yield "notification_timeout must be longer than gap"
 
 
+def notices(parameters: Parameters, protocol: ProtocolSpec, settings: Any) -> Iterable[str]:
+    """Yield a line if the protocol runs a scheduled job that can end inside the critical section."""
+    if protocol.schedule is None:
+        return
+    interval_ns, job_ns = protocol.schedule(settings)
+    if parameters.hold[1] >= (job_ns or interval_ns):
+        yield (
+            f"workload.hold: the job of {protocol.name} can end before the critical section does, which is "
+            "then left without a write; set protocol.job_duration above hold"
+        )
+
+
 def variant(parameters: Parameters, protocol: ProtocolSpec) -> str:
     """Say that the holder keeps the lock, if it is meant to release it and cannot."""
     return "never released" if parameters.resign and not protocol.releases_lock else ""
@@ -261,5 +273,6 @@ SPEC = WorkloadSpec(
     check=check,
     attach=_attach,
     anomalies=BUILT_IN["distributed-lock"],
+    notices=notices,
     variant=variant,
 )

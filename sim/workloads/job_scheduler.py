@@ -208,4 +208,5 @@ SPEC = WorkloadSpec(
     check=check,
     attach=_attach,
     anomalies=BUILT_IN["job-scheduler"],
+    needs_constant_leader=True,
 )

@@ -197,4 +197,5 @@ SPEC = WorkloadSpec(
     clients=client_names,
     attach=_attach,
     anomalies=BUILT_IN["rate-limiter"],
+    needs_constant_leader=True,
 )

@@ -103,7 +103,7 @@ JOB = {"name": "shedlock", "nodes": 1, "lock_at_most_for": "10min", "job_duratio
 def test_a_fault_of_any_node_also_hits_one_between_two_jobs() -> None:
     estimate = year(JOB, {"rate": "1/year", "crash": "each contender", "restart_after": "5s"})
 
-    assert estimate.summary.headline.startswith("Downtime")
+    assert [finding.kind for finding in estimate.summary.findings][:2] == ["anomaly", "outage"]  # missed jobs
     assert not any(row["missed"] for row in estimate.rows)
     idle = next(row for row in estimate.rows if row["who"] == "a contender")
     assert leadersim.run(estimate.incident(idle["seed"])).metrics["detail.missed_faults"] == 0
@@ -116,7 +116,7 @@ def test_a_fault_of_the_leader_tests_nothing_only_if_it_never_hits() -> None:
         year(JOB | {"job_duration": "1s"}, fault | {"rate": "0.1/year"}).summary,
     )
 
-    assert [finding.kind for finding in sometimes.findings] == ["outage", "margin"]
+    assert [finding.kind for finding in sometimes.findings] == ["anomaly", "outage", "margin"]
     assert never.headline.startswith("The fault hit no node")
 
 

@@ -8,6 +8,7 @@ import pytest
 
 import leadersim
 from leadersim._loading import from_dict
+from leadersim.errors import ScenarioError
 from sim.run import simulate
 from sim.trace.records import Led
 
@@ -29,7 +30,10 @@ def test_one_node_runs_a_short_job_at_each_scheduled_time() -> None:
     "job",
     [
         {"protocol": LONG_JOB | {"job_duration": "5min"}},
-        {"protocol": LONG_JOB, "workload": {"name": "distributed-lock", "hold": ["5min", "5min"]}},
+        {
+            "protocol": LONG_JOB | {"job_duration": "10min"},
+            "workload": {"name": "distributed-lock", "hold": ["5min", "5min"]},
+        },
     ],
 )
 def test_a_job_that_outlasts_its_lock_runs_on_several_nodes(job: dict[str, Any]) -> None:
@@ -59,5 +63,58 @@ def test_a_plain_del_releases_the_lock_of_a_later_run() -> None:
 def test_a_clock_that_is_ahead_takes_the_lock_only_with_client_time() -> None:
     ahead = {"at": "10s", "clock": {"of": "followers", "step": "10min"}}
 
-    assert starts(ahead, nodes=2) == [0, 60]
-    assert starts(ahead, nodes=2, time="database") == [0]
+    assert starts(ahead, nodes=2, job_duration="5min") == [0, 60]
+    assert starts(ahead, nodes=2, job_duration="5min", time="database") == [0]
+
+
+def missed(*faults: dict[str, Any], workload: str | None = None, **settings: Any) -> float | None:
+    """Return the missed jobs of ten minutes."""
+    values = {"duration": "10min", "protocol": {"name": "shedlock", **settings}, "faults": [*faults]}
+    if workload is not None:
+        values["workload"] = workload
+    return leadersim.run(values).metrics["detail.anomalies.jobs_missed"]
+
+
+@pytest.mark.parametrize("workload", [None, "external-store"])
+def test_the_runs_that_a_dead_holder_blocks_are_missed(workload: str | None) -> None:
+    """The lock is taken at 1 min and expires at 4.5 min, so the runs at 2, 3 and 4 min are skipped."""
+    crash = {"at": "65s", "crash": "leader"}
+
+    assert missed(crash, workload=workload, job_duration="10s", lock_at_most_for="210s") == 3
+    assert missed(workload=workload, job_duration="10s", lock_at_most_for="210s") == 0
+
+
+def test_the_summary_shows_missed_jobs_and_no_lost_writes() -> None:
+    summary = str(leadersim.run("shedlock-node-killed").summary)
+
+    assert "9 missed jobs" in summary
+    assert "lose writes" not in summary
+
+
+def test_a_job_that_outlasts_the_interval_misses_every_other_run_with_a_notice() -> None:
+    scenario = from_dict({"duration": "1min", "protocol": {"name": "shedlock", "job_duration": "90s"}})
+
+    assert missed(job_duration="90s") == 5
+    assert any("missed even without a fault" in notice for notice in scenario.notices)
+
+
+@pytest.mark.parametrize("step", ["-20s", "20s"])
+def test_a_run_on_a_wrong_clock_is_not_missed(step: str) -> None:
+    assert missed({"at": "5s", "clock": {"of": "n1", "step": step}}, nodes=1, job_duration="10s") == 0
+
+
+def test_a_job_without_a_duration_ends_in_time_for_the_next_run() -> None:
+    assert starts() == [0, 60, 120, 180, 240]
+
+
+@pytest.mark.parametrize("workload", ["config-updates", "database-primary", "job-scheduler", "rate-limiter"])
+def test_a_workload_that_needs_a_leader_between_runs_is_refused(workload: str) -> None:
+    with pytest.raises(ScenarioError, match=f"{workload} needs a leader at all times.*use external-store"):
+        missed(workload=workload, job_duration="20s")
+
+
+def test_a_critical_section_that_outlasts_the_job_has_a_notice() -> None:
+    lock = {"name": "distributed-lock", "hold": ["5min", "5min"]}
+    scenario = from_dict({"duration": "1min", "protocol": "shedlock", "workload": lock})
+
+    assert any("set protocol.job_duration above hold" in notice for notice in scenario.notices)

@@ -124,6 +124,28 @@ def test_job_that_starts_late_or_never_is_counted() -> None:
     }
 
 
+def test_job_is_late_only_beyond_its_work() -> None:
+    """With 500 ms of work, job 2 is 150 ms late, and job 3 may still come in time."""
+    bench = Bench("job-scheduler", False, interval="1s", work="500ms", late_after="100ms")
+    bench.write(1500, "n1", 1, 1)
+    bench.write(2650, "n1", 1, 2)
+    found = bench.anomalies(3550)
+
+    assert (found["late_starts"], found["late_start.max"], found["jobs_missed"]) == (1, 150 * MS, 0)
+
+
+def test_only_the_first_election_excuses_jobs() -> None:
+    """Jobs 1 and 2 are due before the first leader. Jobs 3 and 4 are due before the second."""
+    bench = executor(fenced=False)
+    bench.read(2500, "n1", 1, "last job")
+    bench.write(2510, "n1", 1, 2)
+    bench.read(4500, "n2", 2, "last job")
+    bench.write(4510, "n2", 2, 4)
+    found = bench.anomalies(4600)
+
+    assert (found["late_starts"], found["jobs_missed"]) == (1, 1)
+
+
 def test_repeated_request_starts_a_job_once() -> None:
     """A leader that got no answer asks again: that is not a second run."""
     bench = executor(fenced=False)

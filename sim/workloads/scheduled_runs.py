@@ -1,0 +1,52 @@
+"""Counts the skipped runs of a protocol whose leader runs a scheduled job; see `ProtocolSpec.schedule`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from protocols.api import NodeId
+from sim.workloads.resource import AnomalyChecker
+
+if TYPE_CHECKING:
+    from sim.engine.world import World
+
+MISSED = "jobs_missed"
+
+
+class SkippedRuns(AnomalyChecker):
+    """Counts each scheduled run that no node began, whatever the reason, as a missed job.
+
+    Nodes follow their own wall clocks, so a leadership counts for the run that is nearest in true time. Runs
+    before the first leadership are not counted, just as the first election is not downtime.
+    """
+
+    def __init__(self, world: World, interval_ns: int) -> None:
+        super().__init__(world, (MISSED,))
+        self._interval_ns = interval_ns
+        self._begun: set[int] = set()
+        world.trace.listen("led", self._led)
+
+    def _led(self, node: NodeId, term: int) -> None:
+        self._begun.add((self.world.now + self._interval_ns // 2) // self._interval_ns)
+
+    def close(self) -> None:
+        """Count the runs that were due within the duration, except one that may still be taking the lock."""
+        world = self.world
+        end_ns = min(world.scenario.duration_ns, world.now - world.scenario.client_timeout_ns)
+        first = min(self._begun, default=0)
+        for due_ns in range(first * self._interval_ns, end_ns, self._interval_ns):
+            run = due_ns // self._interval_ns
+            if run not in self._begun:
+                detail = f"no node began the run that was due at {due_ns / 1e9:g} s"
+                self.count(MISSED, "", "", -1, detail, since_ns=due_ns)
+            if run % world.kernel.check_every == 0:
+                world.kernel.check_limits()
+
+
+def count_skipped_runs(world: World) -> None:
+    """Count the skipped runs if the protocol has a schedule, unless the workload counts jobs of its own."""
+    schedule, workload = world.protocol.schedule, world.scenario.workload
+    if schedule is None or (workload is not None and MISSED in workload.spec.anomalies):
+        return
+    interval_ns, _ = schedule(world.parameters)
+    SkippedRuns(world, interval_ns)

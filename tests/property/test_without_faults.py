@@ -1,0 +1,129 @@
+"""Without faults, every protocol that is not marked UNSAFE serves every workload without any damage."""
+
+from __future__ import annotations
+
+from itertools import cycle
+from typing import Any
+
+import pytest
+
+import leadersim
+from protocols import registry
+from protocols.api import RELEASED
+from sim.run import topology_of
+from sim.trace.records import Followed, Led
+from sim.workloads import registry as workloads
+
+Entry = dict[str, Any]
+
+PROTOCOLS = [name for name in registry.BUILT_IN if not registry.get(name).summary.startswith("UNSAFE")]
+WORKLOADS = [None, *workloads.BUILT_IN]
+NETWORKS: list[Entry] = [{}, {"latency": {"uniform": ["1ms", "3ms"]}}]
+LOCK_SERVICES = {
+    "consul-lock", "database-row", "etcd-election", "lock-server", "redlock", "shedlock", "zk-create-watch",
+    "zookeeper-election",
+}  # fmt: skip
+
+
+def run(protocol: str | Entry, workload: str | Entry | None, seed: int = 1, **keys: Any) -> leadersim.Result:
+    """Run for longer than the slowest first election, and end in the middle of a second."""
+    scenario = {"duration": "12.7s", "protocol": protocol, "network": NETWORKS[1], **keys}
+    if workload is not None:
+        scenario["workload"] = workload
+    return leadersim.run(scenario, seed=seed)
+
+
+def assert_undamaged(result: leadersim.Result) -> None:
+    """Assert that a run passed, and that nothing in it could be read as the effect of a fault."""
+    metrics = result.metrics
+    reasons = {record.reason for record in result.records if isinstance(record, Followed)}
+
+    assert result.summary.status == "pass"
+    assert not [finding for finding in result.summary.findings if finding.kind in ("anomaly", "clients")]
+    assert metrics["availability"] == 1
+    assert reasons <= set(RELEASED)
+    for name in ("outages", "stale_leader_time", "failed_writes", "detail.anomalies"):
+        assert not metrics[name], name
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("workload", WORKLOADS)
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_every_protocol_with_every_workload(protocol: str, workload: str | None) -> None:
+    duration = "11min" if protocol == "shedlock" else "70s"  # longer than any lease
+    for network in NETWORKS:
+        for seed in range(3):
+            assert_undamaged(run(protocol, workload, seed, network=network, duration=duration))
+
+
+@pytest.mark.parametrize(
+    ("protocol", "workload"),
+    list(zip([name for name in PROTOCOLS if not registry.get(name).is_hosted], cycle(WORKLOADS))),
+)
+def test_each_protocol_with_one_workload(protocol: str, workload: str | None) -> None:
+    assert_undamaged(run(protocol, workload))
+
+
+@pytest.mark.parametrize("workload", WORKLOADS)
+def test_each_workload_after_a_slow_first_election(workload: str | None) -> None:
+    assert_undamaged(run("consul-cluster", workload))
+
+
+@pytest.mark.parametrize("workload", WORKLOADS)
+def test_each_workload_over_several_runs_of_a_scheduled_job(workload: str | None) -> None:
+    assert_undamaged(run({"name": "shedlock", "interval": "3s", "lock_at_most_for": "5s"}, workload))
+
+
+@pytest.mark.parametrize(
+    ("protocol", "workload", "duration"),
+    [
+        ("lock-server", {"name": "job-scheduler", "interval": "2s", "work": "500ms"}, "10.3s"),
+        ("consul-cluster", {"name": "job-scheduler", "catch_up": "1s"}, "20s"),
+        ("lock-server", {"name": "config-updates", "interval": "10s", "work": "5s"}, "30s"),
+        ("lock-server", {"name": "rate-limiter", "rate": "100/s", "work": "250ms"}, "5.2s"),
+        ({"name": "lock-server", "nodes": 1, "poll_interval": "20s"}, "distributed-lock", "2min"),
+    ],
+)
+def test_configured_delays_are_not_anomalies(protocol: str | Entry, workload: Entry, duration: str) -> None:
+    assert_undamaged(run(protocol, workload, duration=duration))
+
+
+def test_work_that_overloads_the_store_has_a_notice() -> None:
+    """Ten writes a second to one key, of 100 ms each, keep it busy all the time."""
+    workload = {"name": "database-primary", "rate": "10/s", "keys": 1, "work": "100ms"}
+    scenario = leadersim.load({"duration": "1s", "protocol": "lock-server", "workload": workload})
+
+    assert any("need 100% of the time" in notice for notice in scenario.notices)
+
+
+@pytest.mark.parametrize("protocol", [name for name in PROTOCOLS if not registry.get(name).is_hosted])
+def test_only_a_lock_service_releases_the_lock_and_the_result_says_so(protocol: str) -> None:
+    result = run(protocol, "distributed-lock")
+    was_released = any(isinstance(record, Followed) for record in result.records)
+
+    assert_undamaged(result)
+    assert was_released == (protocol in LOCK_SERVICES)
+    assert result.summary.system.endswith("(never released)") != was_released
+    if not was_released:
+        assert sum(isinstance(record, Led) for record in result.records) == 1
+
+
+@pytest.mark.parametrize(
+    ("protocol", "external", "store"),
+    [
+        ("raft", False, "stored in the log"),
+        ("raft", True, "external store"),
+        ("redis-sentinel", False, "stored by the primary"),
+        ("kubernetes", False, "external store"),
+    ],
+)
+def test_the_result_names_the_store(protocol: str, external: bool, store: str) -> None:
+    result = run(protocol, {"name": "database-primary", "external": external}, duration="1s")
+
+    assert result.summary.system.endswith(f"database-primary ({store})")
+
+
+def test_the_result_says_that_a_service_replaces_the_workload() -> None:
+    scenario = {"duration": "1s", "protocol": "tests.sim.hosted.lock:PAYING", "workload": "job-scheduler"}
+
+    assert topology_of(leadersim.load(scenario)).start_record.system.endswith("instead of job-scheduler")
