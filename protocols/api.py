@@ -368,7 +368,7 @@ class SupportsLeads(Protocol):
 
 
 class SupportsResign(Protocol):
-    """A process that can give up its leadership. Workloads call this, for example to release a lock."""
+    """A process that can give up its leadership. See `ProtocolSpec.releases_lock`."""
 
     def resign(self) -> None:
         """Stop leading, and let another contender take over."""
@@ -546,6 +546,19 @@ def fields_of_kind(parameters: Any, kind: ParameterKind) -> list[Field[Any]]:
     return [declared for declared in fields(parameters) if declared.metadata["kind"] == kind]
 
 
+def longest_poll_ns(parameters: Any) -> int:
+    """Return how long a contender may take to ask for a lock again; 0 if it does not poll."""
+    longest_ns = 0
+    for declared in fields_of_kind(parameters, "poll"):
+        value = getattr(parameters, declared.name)
+        if isinstance(value, tuple):
+            longest_ns = max(longest_ns, *value)
+        elif isinstance(value, int):  # and not a choice such as `waiters: notify`
+            longest_ns = max(longest_ns, value)
+    # Clients add jitter to their polling interval: up to 120 % in client-go.
+    return 3 * longest_ns
+
+
 @dataclass(frozen=True, slots=True)
 class Role:
     """A kind of node in a protocol, and how to create its processes.
@@ -669,6 +682,9 @@ class ProtocolSpec:
         ordered_terms: Whether a later leadership always has a higher term. If false, terms only identify
             acquisitions, as Redlock's random values do. To allow fencing, contenders must then report
             `acquiring` with the term before each attempt, and implement `SupportsResign`.
+        releases_lock: Whether `SupportsResign.resign` frees a lock that any contender, including this one,
+            can then acquire. Only then does the workload distributed-lock resign after each critical
+            section. A leadership transfer, an exit and a lease that is left to expire are not releases.
         independent_servers: Whether the servers are unaware of each other, so that a contender must reach a
             majority of them itself, as in Redlock.
         quorum: What a majority of the servers is needed for. "to_serve": a leader can do nothing without one,
@@ -685,6 +701,10 @@ class ProtocolSpec:
             function from the parameters to the number of servers that a failover needs.
         never_promoted: A function from the parameters to the setting that keeps contenders from being
             elected, such as "priority 0", and those contenders.
+        schedule: For a protocol whose leader runs a scheduled job, as with ShedLock. A function from the
+            parameters to the interval between runs and the duration of the job, in nanoseconds. The first
+            run is due at the start, and a duration of 0 means until the next one. A run for which no node
+            begins to lead is counted as a missed job.
         daemons: The programs of a contender, if it has several. It then implements `RunsDaemons`.
         read_config: Reads the product's own configuration, which the parameter `config` of the unit "file"
             names. It takes the text of the file or a mapping, and the names of the parameters that the
@@ -726,6 +746,7 @@ class ProtocolSpec:
     assume: Callable[[Any], Assumptions] | None = None
     exclusive_leadership: bool = False
     ordered_terms: bool = True
+    releases_lock: bool = False
     independent_servers: bool = False
     quorum: Quorum = "to_elect"
     servers_needed: Callable[[Any], int] | None = None
@@ -733,6 +754,7 @@ class ProtocolSpec:
     replication: bool = False
     monitors: Callable[[Any], int] | None = None
     never_promoted: Callable[[Any], tuple[str, tuple[NodeId, ...]]] | None = None
+    schedule: Callable[[Any], tuple[int, int]] | None = None
     daemons: tuple[Daemon, ...] = ()
     read_config: Callable[[str | Mapping[str, Any], Container[str]], Mapping[str, Any]] | None = None
     times_ns: tuple[int, ...] = (100_000_000,)

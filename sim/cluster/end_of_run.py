@@ -7,8 +7,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
+from protocols.api import RELEASED
 from sim.trace.cluster_state import State
-from sim.trace.records import FaultEnded, FaultStarted
+from sim.trace.records import FaultEnded, FaultStarted, Followed, Led, Record
 
 if TYPE_CHECKING:
     from sim.engine.world import World
@@ -36,6 +37,7 @@ class RunEnd:
         self._state: State | None = None
         self._seen = 0
         self._random_faults: Counter[int] = Counter()  # the occurrences in progress, by index
+        self._has_had_holder = False  # whether a sound leader has come and gone between two checks
         self._latest_ns = world.scenario.duration_ns + extension_ns
 
     def check(self, _: Any) -> None:
@@ -44,7 +46,7 @@ class RunEnd:
         leaders = state.effective_leaders([node for node in state.leader_terms if self._is_stalled(node)])
         if self._random_faults and world.now <= 2 * world.scenario.duration_ns:
             self._latest_ns = world.now + world.scenario.client_timeout_ns + self._extension_ns
-        if not all(map(state.is_impaired, leaders)):
+        if self._has_had_holder or not all(map(state.is_impaired, leaders)):
             world.stop("duration")
         elif world.now >= self._latest_ns:
             world.stop("duration" if leaders else "no leader")
@@ -57,6 +59,8 @@ class RunEnd:
         if self._state is None:
             self._state = State(events[0])
         for record in events[self._seen :]:
+            if type(record) in (Led, Followed):
+                self._has_had_holder = self._is_late_release(record, self._state)
             if self._state.apply(record):
                 self._state.raise_fence()
             if type(record) is FaultStarted and record.random and self._ends_by_itself(record):
@@ -65,6 +69,13 @@ class RunEnd:
                 self._random_faults -= Counter([record.fault])
         self._seen = len(events)
         return self._state
+
+    def _is_late_release(self, record: Record, state: State) -> bool:
+        """Return whether an effective and sound holder releases its lock during the extension."""
+        if type(record) is not Followed or record.reason not in RELEASED:
+            return False
+        is_late = record.at_ns > self._world.scenario.duration_ns
+        return is_late and record.node in state.effective_leaders() and not state.is_impaired(record.node)
 
     def _ends_by_itself(self, record: FaultStarted) -> bool:
         return not record.at_once and self._faults[record.fault].duration_ns is not None

@@ -1,9 +1,11 @@
 """Distributed lock: the leader holds a lock, and only the holder may be in the critical section.
 
 The holder enters the section at the resource, reads the protected value, waits, writes the value and leaves.
-This sequence is called a visit. The holder then resigns if its protocol supports that, so that a waiter is
-notified. If another node wrote between the read and the write, its update is lost (as in the set workload of
-Jepsen's etcd 3.4.3 lock tests).
+This sequence is called a visit. If another node wrote between the read and the write, its update is lost (as
+in the set workload of Jepsen's etcd 3.4.3 lock tests).
+
+After a visit, the holder releases the lock if its protocol has one to release (`ProtocolSpec.releases_lock`).
+Otherwise it keeps the lock, because giving up the leadership would be a failover.
 
 A holder that learns that it has lost the lock leaves immediately without writing. A paused holder cannot
 learn that.
@@ -15,7 +17,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import MS, NodeId, parameter, record
+from protocols.api import MS, RELEASED, NodeId, ProtocolSpec, longest_poll_ns, parameter, record
 from sim.rng.distributions import Uniform
 from sim.workloads.application import Application, Applications
 from sim.workloads.fencing import resign
@@ -47,13 +49,17 @@ class Parameters:
         1,
     )
     resign: bool = parameter(
-        True, "flag", "Release the lock after each critical section, if the protocol supports resigning."
+        True,
+        "flag",
+        "Release the lock after each critical section. Only the clients of a lock service can; with other "
+        "protocols, such as raft and kubernetes, the leader keeps the lock.",
     )
     notification_timeout: int = parameter(
         10_000 * MS,
         "duration",
         "A lock that stays free for longer than this counts as a missed notification (missed_notifications). "
-        "Must be longer than gap; set it above the failover time.",
+        "After a release, the time that waiters need to poll is added. Must be longer than gap; set it above "
+        "the failover time.",
         1,
     )
     retry: int = parameter(
@@ -73,13 +79,31 @@ def check(parameters: Parameters) -> Iterable[str]:
         yield "notification_timeout must be longer than gap"
 
 
+def notices(parameters: Parameters, protocol: ProtocolSpec, settings: Any) -> Iterable[str]:
+    """Yield a line if the protocol runs a scheduled job that can end inside the critical section."""
+    if protocol.schedule is None:
+        return
+    interval_ns, job_ns = protocol.schedule(settings)
+    if parameters.hold[1] >= (job_ns or interval_ns):
+        yield (
+            f"workload.hold: the job of {protocol.name} can end before the critical section does, which is "
+            "then left without a write; set protocol.job_duration above hold"
+        )
+
+
+def variant(parameters: Parameters, protocol: ProtocolSpec) -> str:
+    """Say that the holder keeps the lock, if it is meant to release it and cannot."""
+    return "never released" if parameters.resign and not protocol.releases_lock else ""
+
+
 class Holder(Application):
-    """Enters the critical section, waits, writes and leaves, and then resigns."""
+    """Enters the critical section, waits, writes and leaves, and then releases the lock if it can."""
 
     def __init__(self, node: Node, world: World, parameters: Parameters, checker: SectionChecker) -> None:
         super().__init__(node, world, parameters.fenced, parameters.retry, Uniform(*parameters.hold))
         self._parameters = parameters
         self._checker = checker
+        self._releases = parameters.resign and world.protocol.releases_lock
         self._next = self.host.timer("next section", self._check)
         self._visit = node.incarnation * VISITS_PER_INCARNATION
 
@@ -110,7 +134,7 @@ class Holder(Application):
 
     def _left(self) -> None:
         self._next.set(self._parameters.gap)  # `stop` cancels it if leadership ends first
-        if self._parameters.resign:
+        if self._releases:
             resign(self.node)
 
 
@@ -163,6 +187,8 @@ class SectionChecker(AnomalyChecker):
         self._last_ended: dict[NodeId, int] = {}  # the last visit that each node ended
         self._holder = ""  # the node that entered last
         self._free_since: int | None = None
+        self._poll_ns = longest_poll_ns(world.parameters)
+        self._was_released = False
         world.trace.listen("followed", self._followed)
         world.trace.listen("crashed", self._crashed)
 
@@ -206,6 +232,7 @@ class SectionChecker(AnomalyChecker):
     def _followed(self, node: NodeId, reason: str) -> None:
         if node == self._holder:
             self._free_since = self.world.now
+            self._was_released = reason in RELEASED
 
     def _hand_over(self, node: NodeId, term: int) -> None:
         if self._free_since is not None:
@@ -216,7 +243,10 @@ class SectionChecker(AnomalyChecker):
         self._holder, self._free_since = node, None
 
     def _check_free_time(self, node: NodeId, term: int, free_ns: int) -> None:
-        if free_ns > self._parameters.notification_timeout:
+        limit_ns = self._parameters.notification_timeout
+        if self._was_released:  # waiters that poll are not notified, so their wait is as configured
+            limit_ns += self._poll_ns
+        if free_ns > limit_ns:
             detail = f"free for {free_ns / 1e9:g} s after {self._holder} held it"
             self.count("missed_notifications", RESOURCE, node, term, detail)
 
@@ -243,4 +273,6 @@ SPEC = WorkloadSpec(
     check=check,
     attach=_attach,
     anomalies=BUILT_IN["distributed-lock"],
+    notices=notices,
+    variant=variant,
 )

@@ -33,9 +33,9 @@ BUILT_IN: dict[str, dict[str, str]] = {
     },
     "job-scheduler": {
         "jobs_run_twice": "duplicate starts of a job that another leader had already started",
-        "jobs_missed": "jobs that never ran",
-        "late_starts": "jobs that started more than late_after behind schedule",
-        "late_start.max": "the longest delay between a job's scheduled time and its start",
+        "jobs_missed": "jobs that never ran, or without job-scheduler, the runs that shedlock skipped",
+        "late_starts": "jobs that started more than late_after behind schedule, not counting their work",
+        "late_start.max": "the longest time by which a job started behind schedule, not counting its work",
     },
     "distributed-lock": {
         "two_in_critical_section": "entries into a critical section while another node was in it",
@@ -47,8 +47,8 @@ BUILT_IN: dict[str, dict[str, str]] = {
     "config-updates": {
         "duplicate_numbers": "configurations published under a number that was already used",
         "older_after_newer": "configurations that a subscriber applied after a newer one",
-        "staleness.mean": "mean time that a subscriber waited for a newer configuration",
-        "staleness.max": "the longest time that a subscriber waited for a newer configuration",
+        "staleness.mean": "mean time that a subscriber waited for a newer configuration, beyond the interval",
+        "staleness.max": "the longest wait of a subscriber for a newer configuration, beyond the interval",
     },
     "rate-limiter": {
         "admitted_over_limit": "requests served beyond the limit of their window",
@@ -94,8 +94,12 @@ class WorkloadSpec:
     clients: Callable[[Any], tuple[str, ...]] = lambda parameters: ()
     resources: Callable[[Any, ProtocolSpec], tuple[str, ...]] = lambda parameters, protocol: (RESOURCE,)
     anomalies: Mapping[str, str] = field(default_factory=dict)  # as in `BUILT_IN`
-    notices: Callable[[Any, ProtocolSpec], Iterable[str]] = lambda parameters, protocol: ()
-    """Yields a line for each setting that has no effect with this protocol."""
+    needs_constant_leader: bool = False
+    """Whether its work arrives at all times, so that a leader that runs only now and then cannot do it."""
+    notices: Callable[[Any, ProtocolSpec, Any], Iterable[str]] = lambda parameters, protocol, settings: ()
+    """Yields a line for each setting that does not have its usual effect with a protocol and its settings."""
+    variant: Callable[[Any, ProtocolSpec], str] = lambda parameters, protocol: ""
+    """Returns a few words that results add to the name, if what the workload does depends on the protocol."""
 
 
 def keeps_log(protocol: ProtocolSpec) -> bool:

@@ -143,8 +143,9 @@ class HealthCheckedClient(DatabaseClient):
         self.handlers = {**self.handlers, PrimaryIs: self._on_answer}
 
     def start(self) -> None:
-        """Start the writes and the health checks, whose phase is random."""
+        """Start the writes and the health checks. The first check is at once, and then the phase is random."""
         super().start()
+        self._check()
         self._timer.set(self._host.random.randrange(0, self._interval_ns))
 
     def _check(self) -> None:
