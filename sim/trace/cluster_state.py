@@ -178,12 +178,12 @@ class State:
             return 0.0
         if not self.cut:
             return 1.0
-        clients = self.running.intersection(self.start.clients)
+        clients = [client for client in self.start.clients if client in self.running]
         if clients:
             served = [client for client in clients if any(self._connected(client, n) for n in leaders)]
             return len(served) / len(clients)
-        nodes = {*self._peers, *self.start.resources}
-        return float(any(self._connected(a, b) for a in leaders for b in nodes - {a}))
+        nodes = *self._peers, *self.start.resources
+        return float(any(self._connected(a, b) for a in leaders for b in nodes if b != a))
 
     @property
     def leaders_act_alone(self) -> bool:
@@ -255,7 +255,7 @@ class State:
         if record.category == "daemon" and not record.at_once:
             self._daemon_faults[record.fault, record.targets] += 1
         elif record.category == "crash" and record.action == "stop":
-            self.stopping.update(dict.fromkeys(self.live.intersection(record.targets), record))
+            self.stopping |= {node: record for node in record.targets if node in self.live}
 
     def _fault_ended(self, record: FaultEnded) -> None:
         self._daemon_faults -= Counter([(record.fault, record.targets)])
