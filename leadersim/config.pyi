@@ -388,7 +388,7 @@ class Shedlock(_Protocol):
             nodes: Number of instances that schedule the job.
             lock_at_most_for: lockAtMostFor, or EX in Redis: the lock expires this long after it was taken, even if the job is still running.
             lock_at_least_for: lockAtLeastFor: the lock stays taken for this long even if the job ends sooner, so that a node whose clock is behind does not repeat the same run.
-            job_duration: How long the job runs. With 0 it runs until the workload releases the lock, as distributed-lock does, and otherwise indefinitely.
+            job_duration: How long the job runs. With 0 it runs until 50 ms before the next run is due. The workload distributed-lock ends it sooner, when it releases the lock.
             interval: Interval between scheduled runs. They are due at the same wall-clock time on every node, as with cron, and the first is due when the scenario starts.
             time: Whose wall clock sets and checks the expiry: that of each node (client), or that of the store (database), as with usingDbTime() and in Redis.
             unlock: Which lock a finished job releases: only its own, or any, even that of a later run (a plain DEL).
@@ -517,8 +517,8 @@ class DistributedLock(_Workload):
         Args:
             hold: Time spent in the critical section, drawn uniformly from this range.
             gap: Time before a node that still holds the lock enters the critical section again.
-            resign: Release the lock after each critical section, if the protocol supports resigning.
-            notification_timeout: A lock that stays free for longer than this counts as a missed notification (missed_notifications). Must be longer than gap; set it above the failover time.
+            resign: Release the lock after each critical section. Only the clients of a lock service can; with other protocols, such as raft and kubernetes, the leader keeps the lock.
+            notification_timeout: A lock that stays free for longer than this counts as a missed notification (missed_notifications). After a release, the time that waiters need to poll is added. Must be longer than gap; set it above the failover time.
             retry: Timeout after which a request to the resource is retried. Set it above the round-trip time.
             fenced: The protected resource checks fencing tokens and rejects old lock holders.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
@@ -543,7 +543,7 @@ class JobScheduler(_Workload):
             interval: Time between two scheduled jobs.
             work: Time from the leadership check to starting the job. Must be shorter than interval.
             catch_up: A new leader skips jobs that are overdue by more than this. Set it above the failover time to miss no jobs.
-            late_after: A job counts as late if it starts more than this long after it was due.
+            late_after: A job counts as late if it starts more than this long after it was due, not counting work.
             retry: Timeout after which a request to the executor is retried. Set it above the round-trip time.
             fenced: The executor checks fencing tokens and rejects old leaders.
             unsafe: Allow parameters that fail the protocol's or workload's checks.

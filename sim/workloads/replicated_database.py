@@ -143,7 +143,7 @@ class HealthCheckedClient(DatabaseClient):
         self.handlers = {**self.handlers, PrimaryIs: self._on_answer}
 
     def start(self) -> None:
-        """Start the writes and the health checks. The first check is at once, and then the phase is random."""
+        """Start the writes, and the health checks: one at once, and the others at a random phase."""
         super().start()
         self._check()
         self._timer.set(self._host.random.randrange(0, self._interval_ns))
