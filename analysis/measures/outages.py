@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import dropwhile, groupby
+from itertools import dropwhile
 
 from analysis.measures.leader_changes import LeaderChange
 from analysis.measures.state_history import FaultSpan, cause_name, only_fault
@@ -42,7 +42,7 @@ def outages(
     """Yield the outages that began within the scenario's `duration`, in time order."""
     # A stall is dated from the start of its write, which may be that much earlier than the fault.
     margin_ns = start.client_timeout_ns
-    for from_ns, end_ns, unserved in _unserved(line):
+    for from_ns, end_ns in _unserved(line):
         if from_ns > start.duration_ns:
             return
         to_ns = line.to_ns if end_ns is None else end_ns
@@ -57,7 +57,7 @@ def outages(
             from_ns,
             to_ns,
             recovered=end_ns is not None,
-            unserved=unserved,
+            unserved=line.downtime_ns(from_ns, to_ns) / (to_ns - from_ns) if to_ns > from_ns else 1.0,
             downtime_ns=line.downtime_ns(from_ns, min(to_ns, start.duration_ns)),
             fault=fault,
             cause=cause_name(fault, faults, latest_ns),
@@ -65,19 +65,17 @@ def outages(
         )
 
 
-def _unserved(line: Timeline) -> Iterator[tuple[int, int | None, float]]:
-    """Yield the start of each outage, its end or None, and the largest fraction of clients not served."""
-    moments = dropwhile(lambda moment: not moment.effective, line.moments)
-    begun: tuple[int, float] | None = None
-    for is_outage, group in groupby(moments, lambda moment: moment.served < 1):
-        listed = list(group)
-        if is_outage:
-            begun = listed[0].at_ns, 1 - min(moment.served for moment in listed)
-        elif begun is not None:
-            yield begun[0], listed[0].at_ns, begun[1]
-            begun = None
-    if begun is not None:
-        yield begun[0], None, begun[1]
+def _unserved(line: Timeline) -> Iterator[tuple[int, int | None]]:
+    """Yield the start of each outage, and its end or None."""
+    since_ns = None
+    for moment in dropwhile(lambda moment: not moment.effective, line.moments):
+        if moment.served < 1 and since_ns is None:
+            since_ns = moment.at_ns
+        elif moment.served == 1 and since_ns is not None:
+            yield since_ns, moment.at_ns
+            since_ns = None
+    if since_ns is not None:
+        yield since_ns, None
 
 
 _IN_TIMELINE = ("crash", "stop", "pause", "partition")

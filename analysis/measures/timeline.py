@@ -22,7 +22,7 @@ from analysis.measures.state_history import instants, started
 from analysis.measures.succession import Impairments, Leader, Release, Replacement, Succession
 from protocols.api import RELEASED
 from sim.trace.cluster_state import DISTURBANCES, State
-from sim.trace.records import Crashed, FaultStarted, Followed, Led, Record, Stalled
+from sim.trace.records import Crashed, FaultContinued, FaultStarted, Followed, Led, Record, Stalled
 
 Interval = tuple[int, int]
 _AT = attrgetter("at_ns")
@@ -169,6 +169,7 @@ class _Scan:
         self._stalls: Counter[tuple[str, int]] = Counter()  # stalled writes by (node, term)
         self._stale: set[str] = set()
         self._faults: list[FaultStarted] = []  # those that have hit a node so far
+        self._acting: tuple[int, FaultStarted | None] = -1, None  # when a fault last acted, and which
 
     def apply(self, record: Record) -> bool:
         """Apply one event, and return whether it can change the timeline."""
@@ -183,6 +184,9 @@ class _Scan:
             self._succession.stepped_down(record.at_ns, record.node, getattr(record, "reason", ""))
         elif kind is FaultStarted and not record.missed:
             self._faults.append(record)
+            self._acting = record.at_ns, record
+        elif kind is FaultContinued:
+            self._acting = record.at_ns, self._continued(record)
         if kind not in DISTURBANCES:
             return self._cluster.apply(record)
         self._apply_with_cause(record)
@@ -198,6 +202,14 @@ class _Scan:
             if node != led.node:
                 self._stale.add(node if term <= led.term else led.node)
 
+    def _continued(self, step: FaultContinued) -> FaultStarted | None:
+        """Return the fault of a step, unless it is a later flap: the earlier ones may have done the harm."""
+        started_by = (f for f in reversed(self._faults) if (f.fault, f.targets) == (step.fault, step.targets))
+        fault = next(started_by, None)
+        if fault and fault.intermittent and fault.at_ns < step.at_ns:
+            return None
+        return fault
+
     def _apply_with_cause(self, record: Record) -> None:
         """Apply an event that may impair contenders or leave clients unserved, and note its fault."""
         at_ns, fault = record.at_ns, self._cause_of(record)
@@ -211,7 +223,8 @@ class _Scan:
     def _cause_of(self, record: Record) -> FaultStarted | None:
         """Return the fault that directly brought an event about, if any.
 
-        A fault acts right after its `FaultStarted`. Only SIGTERM and a full disk end a process later.
+        A fault acts right after its `FaultStarted` or `FaultContinued`. Only SIGTERM and a full disk end a
+        process later.
         """
         if type(record) is Crashed:
             if record.cause == "stop" and record.node in self._cluster.stopping:
@@ -221,9 +234,8 @@ class _Scan:
                     f for f in reversed(self._faults) if f.category == "disk" and record.node in f.targets
                 )
                 return next(of_disk, None)
-        if self._faults and self._faults[-1].at_ns == record.at_ns and not _is_own_exit(record):
-            return self._faults[-1]
-        return None
+        at_ns, fault = self._acting
+        return fault if at_ns == record.at_ns and not _is_own_exit(record) else None
 
     def evaluate(self, at_ns: int) -> None:
         """Record the state that holds from `at_ns` on."""

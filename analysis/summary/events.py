@@ -65,7 +65,7 @@ def _leader_change(change: LeaderChange) -> Event:
             effect += f", of which {format_duration(change.blocked_ns)} blocked"
     weight = change.to_ns - change.from_ns if change.recovered else inf
     if onset is None:
-        return Event(change.from_ns, f"{old} lost its leadership", effect, weight)
+        return Event(change.from_ns, f"{old} was replaced" if new else f"{old} stepped down", effect, weight)
     victims = (old,) if old in onset.fault.targets else onset.fault.targets
     return Event(onset.at_ns, _hit(onset.fault, victims), effect, weight)
 
@@ -75,7 +75,9 @@ def _outage(outage: Outage) -> Event:
     if outage.unserved < 1:
         effect += f" to {format_value(outage.unserved, 'fraction')} of the clients"
     effect += f" for {format_duration(outage.duration_ns)}" if outage.recovered else " until the run ended"
-    what = _hit(outage.fault, outage.fault.targets) if outage.fault else "outage"
+    what = "outage"
+    if outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:  # else its time would be wrong
+        what = _hit(outage.fault, outage.fault.targets)
     return Event(outage.from_ns, what, effect, outage.duration_ns if outage.recovered else inf)
 
 

@@ -429,7 +429,10 @@ class _Writer:
             text = _sentence(f"{election.label}{self._how_often(election)}: {self._spread(election)}")
             if _longest_completed(failover):
                 text += f" Failover time: {self._spread(failover)}."
-            yield Finding("outage", text + self._blocked(election), _highest(_longest_completed(election)))
+            text += self._blocked(election)
+            if others := sum(row.metric == "election_time" for row in rows) - 1:
+                text += f" {_count(others, 'other fault')} also caused a failover."
+            yield Finding("outage", text, _highest(_longest_completed(election)))
         handover = _slowest(row for row in rows if row.metric == "handover_time")
         if handover is not None:
             text = _sentence(f"{handover.label}{self._how_often(handover)}: {self._spread(handover)}")
@@ -448,9 +451,9 @@ class _Writer:
         if not rows:
             return
         worst = max(rows, key=lambda row: row["downtime_s"])
-        most = (
-            _seconds(worst["downtime_s"]) if len(rows) == 1 else f"up to {_seconds(worst['downtime_s'])} each"
-        )
+        most = _seconds(worst["downtime_s"])
+        if len(rows) > 1 and worst["downtime_s"]:
+            most = f"up to {most} each"
         text = (
             f"No election time for {_count(len(rows), 'leader change')}{self._in_rows(rows)}, which no fault "
             f"is known to have begun; downtime {most}."

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from sim.engine.kernel import Steps
 from sim.engine.world import World
@@ -14,7 +16,7 @@ from sim.rng.distributions import Distribution, Exponential
 from sim.rng.sampling import Draws, Sampler
 from sim.rng.streams import Stream
 from sim.schema.selectors import SelectorContext, resolve_all
-from sim.trace.records import FaultEnded, FaultStarted
+from sim.trace.records import FaultContinued, FaultEnded, FaultStarted
 
 
 class Nemesis:
@@ -122,7 +124,19 @@ class Nemesis:
 
     def _follow(self, on: ActiveFault, steps: Steps) -> Steps:
         """Run a fault whose `begin` is a generator, and end the fault when it returns."""
-        yield from steps
+        resume: Callable[[], Any] = partial(next, steps)
+        with closing(steps):
+            while True:
+                # The analysis attributes the crashes, pauses and cuts that follow to this fault.
+                self._world.trace.add_event(FaultContinued(self._world.now, on.index, on.targets))
+                try:
+                    event = resume()
+                except StopIteration:
+                    break
+                try:
+                    resume = partial(steps.send, (yield event))
+                except Exception as error:  # the event has failed
+                    resume = partial(steps.throw, error)
         self._end(on)
 
     def _end(self, on: ActiveFault) -> None:
