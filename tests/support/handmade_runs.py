@@ -14,18 +14,25 @@ from sim.faults import FAULTS
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
     Crashed,
+    FaultEnded,
     FaultStarted,
     Followed,
+    Led,
+    LinksCut,
+    LinksHealed,
+    Paused,
     Record,
+    Resumed,
     RunEnded,
     RunStarted,
+    Served,
     Started,
 )
 
 BOUND = 5
 END = 100
 RECOVERY = 50
-"""The recovery bound. A fault is remembered as a cause for a fifth of it plus `BOUND`."""
+"""The recovery bound."""
 
 
 def run(records: list[Record], details: Sequence[Record] = (), **others: Any) -> Result:
@@ -47,9 +54,10 @@ def recorded(
     independent: bool = False,
     end: int = END,
     quorum: Quorum = "to_serve",
-    fenced: bool = False,
+    clients: Sequence[str] = (),
+    **start: Any,
 ) -> list[Record]:
-    """Return the records of a run in which all nodes start at 0 and `events` happen."""
+    """Return a run in which all nodes start at 0 and `events` happen. `start` are fields of `RunStarted`."""
     candidates = tuple(contenders or servers)
     first = RunStarted(
         0,
@@ -59,17 +67,22 @@ def recorded(
         end,
         candidates,
         tuple(servers),
-        (),
+        tuple(clients),
         tuple(resources),
         BOUND,
         independent,
         quorum=quorum,
-        fenced=fenced,
         recovery_bound_ns=RECOVERY,
         acquire_bound_ns=BOUND,
+        **start,
     )
-    nodes = dict.fromkeys([*servers, *candidates, *resources])
+    nodes = dict.fromkeys([*servers, *candidates, *resources, *clients])
     return [first, *(Started(0, node, 0) for node in nodes), *events, RunEnded(end, "duration")]
+
+
+def elected(at: int, node: str, term: int) -> list[Record]:
+    """Return the records of a leader that is ready as soon as it is elected."""
+    return [Led(at, node, term), Served(at, node, term)]
 
 
 def crash(at: int, node: str, term: int | None = None) -> list[Record]:
@@ -88,3 +101,27 @@ def fault(at: int, number: int, action: str, *targets: str) -> FaultStarted:
     if action in FAULTS:
         return FAULTS[action].start_record(at, number, targets)
     return FaultStarted(at, number, action, targets, "")
+
+
+# Faults together with their effects. `number` is the index in `faults:`.
+
+
+def crash_fault(at: int, node: str, term: int | None = None, number: int = 0) -> list[Record]:
+    """Return the records of a fault that crashes a node, which leads in `term` unless that is None."""
+    return [fault(at, number, "crash", node), *crash(at, node, term)]
+
+
+def pause_fault(at: int, until: int, node: str, number: int = 0) -> list[Record]:
+    """Return the records of a pause that ends."""
+    ended = FaultEnded(until, number, "pause", (node,))
+    return [fault(at, number, "pause", node), Paused(at, node), ended, Resumed(until, node)]
+
+
+def isolate_fault(at: int, node: str, others: str = "abc", number: int = 0) -> list[Record]:
+    """Return the records of a fault that cuts a node off from `others`."""
+    return [fault(at, number, "isolate", node), LinksCut(at, isolation(node, others))]
+
+
+def isolation_ends(at: int, node: str, others: str = "abc", number: int = 0) -> list[Record]:
+    """Return the records of the end of an `isolate_fault`."""
+    return [FaultEnded(at, number, "isolate", (node,)), LinksHealed(at, isolation(node, others))]

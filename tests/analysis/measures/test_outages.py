@@ -1,4 +1,4 @@
-"""Outages on hand-made runs: their kind, their cause, and the recovery bound."""
+"""Outages on hand-made runs: their weight, their cause, and the recovery bound."""
 
 from __future__ import annotations
 
@@ -8,9 +8,8 @@ from typing import Any
 import pytest
 
 from analysis.measures.metrics import Metrics
-from analysis.measures.outages import Transition
+from analysis.measures.outages import Outage
 from sim.trace.records import (
-    ClockChanged,
     FaultEnded,
     Followed,
     Led,
@@ -23,11 +22,12 @@ from sim.trace.records import (
     Stalled,
     Started,
 )
-from tests.support.handmade_runs import BOUND, END, RECOVERY, crash, fault, isolation, recorded, run
+from tests.support.handmade_runs import (BOUND, END, RECOVERY, crash, crash_fault, elected, fault, isolate_fault, isolation, isolation_ends, pause_fault, recorded, run)
 
 SERVICE: list[Record] = [Led(5, "a", 1), Served(8, "a", 1)]
 SUCCESSOR: list[Record] = [Led(45, "b", 2), Served(47, "b", 2)]
 STEPS_DOWN = Followed(40, "a", 1, "no majority")
+UNRELATED = fault(9, 9, "disk", "c")
 
 
 def measured(*events: Record, **cluster: Any) -> Metrics:
@@ -35,17 +35,19 @@ def measured(*events: Record, **cluster: Any) -> Metrics:
     return Metrics(run(recorded(*SERVICE, *events, **cluster)))
 
 
-def outages(*events: Record, **cluster: Any) -> list[Transition]:
+def outages(*events: Record, **cluster: Any) -> list[Outage]:
     """Return the outages of such a run."""
     return measured(*events, **cluster).facts.outages
 
 
-def test_a_failover_lasts_from_one_effective_leader_to_the_next() -> None:
-    """Its election is over when the next leader is elected."""
-    (outage,) = outages(fault(40, 0, "crash", "a"), *crash(40, "a", 1), *SUCCESSOR)
-
-    assert (outage.from_ns, outage.to_ns, outage.kind, outage.cause) == (40, 47, "failover", "crash")
-    assert (outage.election_ns, outage.recovery_ns, outage.downtime_ns) == (5, 7, 7)
+def test_an_outage_lasts_from_one_effective_leader_to_the_next() -> None:
+    """The election at 45 does not end it."""
+    assert outages(*crash_fault(40, "a", 1), *SUCCESSOR) == [
+        Outage(
+            from_ns=40, to_ns=47, recovered=True, unserved=1, downtime_ns=7,
+            fault=fault(40, 0, "crash", "a"), cause="crash", leader_change=True,
+        )
+    ]  # fmt: skip
 
 
 def test_the_start_of_a_run_is_not_an_outage() -> None:
@@ -56,26 +58,11 @@ def test_the_start_of_a_run_is_not_an_outage() -> None:
     assert (never["downtime"], never["availability"], never["not_recovered"]) == (END / 1e9, 0, 1)
 
 
-def test_the_same_leadership_resuming_is_no_failover() -> None:
-    """The same node in a new leadership is one, even under the same term."""
-    paused = measured(Paused(40, "a"), Resumed(50, "a"))
-    regained = measured(STEPS_DOWN, Led(44, "a", 1))
+def test_a_leader_that_resumes_had_an_outage_but_no_failover() -> None:
+    metrics = measured(*pause_fault(40, 50, "a"))
 
-    assert [outage.kind for outage in paused.facts.outages] == ["interruption"]
-    assert (paused["failover_time"], paused["longest_outage"], paused["leadership_lost"]) == (None, 10e-9, 0)
-    assert (regained["failover_time"], regained["leadership_lost"], regained["leader_changes"]) == (
-        4e-9,
-        1,
-        0,
-    )
-
-
-def test_election_and_failover_are_censored_separately() -> None:
-    """b is elected, but has not served when the run ends."""
-    metrics = measured(*crash(40, "a", 1), Led(99, "b", 2))
-
-    assert (metrics["election_time"], metrics["failover_time"]) == (59e-9, None)
-    assert (metrics.at_least("failover_time"), metrics["not_recovered"]) == (60e-9, 1)
+    assert [(outage.cause, outage.leader_change) for outage in metrics.facts.outages] == [("pause", False)]
+    assert (metrics["failover_time"], metrics["longest_outage"], metrics["leadership_lost"]) == (None, 10e-9, 0)
 
 
 def test_outages_are_never_merged() -> None:
@@ -88,7 +75,7 @@ def test_outages_are_never_merged() -> None:
 @pytest.mark.parametrize("extension", [0, 50, 5000])
 def test_an_extension_does_not_change_downtime_or_availability(extension: int) -> None:
     """They count from the first leader at 8 to the duration of 100."""
-    records = recorded(*SERVICE, *crash(54, "a", 1))
+    records = recorded(*SERVICE, *crash_fault(54, "a", 1))
     metrics = Metrics(run([*records[:-1], RunEnded(END + extension, "no leader")]))
 
     assert (metrics["downtime"], metrics["availability"]) == pytest.approx((46e-9, 0.5), rel=1e-9, abs=0)
@@ -97,79 +84,161 @@ def test_an_extension_does_not_change_downtime_or_availability(extension: int) -
 
 def test_a_run_that_was_stopped_has_not_failed_to_recover() -> None:
     """Its failover is censored all the same."""
-    metrics = Metrics(run([*recorded(*SERVICE, *crash(40, "a", 1))[:-1], RunEnded(45, "stop_when")]))
+    metrics = Metrics(run([*recorded(*SERVICE, *crash_fault(40, "a", 1))[:-1], RunEnded(45, "stop_when")]))
 
     assert (metrics["not_recovered"], metrics.at_least("failover_time")) == (0, 5e-9)
 
 
-def test_a_handover_is_begun_by_a_planned_fault_on_the_leader() -> None:
-    """Releasing the lock on being stopped is a handover too, and not idle time."""
-    released = Followed(40, "a", 1, "released")
+def test_an_outage_that_begins_during_the_extension_is_left_out() -> None:
+    records = recorded(*SERVICE, *crash(END + 1, "a", 1))[:-1]
 
-    assert outages(fault(38, 0, "transfer", "a"), STEPS_DOWN, *SUCCESSOR)[0].kind == "handover"
-    assert outages(fault(38, 0, "transfer", "b"), STEPS_DOWN, *SUCCESSOR)[0].kind == "failover"
-    assert (
-        outages(fault(40, 0, "transfer", "a"), released, Led(41, "b", 2), Served(42, "b", 2))[0].kind
-        == "handover"
-    )
+    assert Metrics(run([*records, RunEnded(END + 20, "no leader")])).facts.outages == []
 
 
-def test_a_released_lock_is_idle_unless_a_fault_delays_the_next_holder() -> None:
-    """A lock that is never acquired again is an outage in any case."""
-    released, waiter_dies = Followed(40, "a", 1, "released"), [fault(39, 0, "crash", "c"), *crash(39, "c")]
-    idle = measured(released, *SUCCESSOR)
+# Clients -----------------------------------------------------------------------------------------
 
-    assert (idle["outages"], idle["downtime"], idle["acquire_time"], idle["leadership_lost"]) == (
-        0,
-        0,
-        7e-9,
-        0,
-    )
-    assert outages(*waiter_dies, released, Led(41, "b", 2), Served(40 + BOUND, "b", 2)) == []
-    assert [outage.duration_ns for outage in outages(*waiter_dies, released, *SUCCESSOR)] == [7]
-    assert [outage.recovered for outage in outages(released)] == [False]
 
+def test_an_outage_is_weighted_by_the_share_of_the_clients_that_it_affects() -> None:
+    """One client of four is cut off from 20 to 60, and two more from 32 to 40: 40 / 4 + 8 * 2 / 4 = 14."""
+    metrics = measured(
+        *isolate_fault(20, "a", "k"), *isolate_fault(32, "a", "lm", number=1),
+        *isolation_ends(40, "a", "lm", number=1), *isolation_ends(60, "a", "k"), clients="klmn",
+    )  # fmt: skip
+    (outage,) = metrics.facts.outages
+
+    assert (outage.from_ns, outage.to_ns, outage.unserved, outage.downtime_ns) == (20, 60, 0.75, 14)
+    assert (outage.fault, outage.leader_change) == (fault(20, 0, "isolate", "a"), False)
+    assert (metrics["downtime"], metrics["longest_outage"]) == (14e-9, 40e-9)
+    assert metrics["availability"] == pytest.approx(1 - 14 / 92)
+
+
+@pytest.mark.parametrize(("quorum", "downtime"), [("to_serve", 28 + 12 * 3 / 4), ("to_elect", 28 / 4)])
+def test_clients_that_stay_with_the_old_leader_are_served_only_if_it_can_act_alone(
+    quorum: str, downtime: float
+) -> None:
+    """From 20 to 60, a and three clients of four are on one side of a partition. b is effective from 48."""
+    sides = tuple(link for node in "aklm" for link in isolation(node, "bcn"))
+    metrics = measured(LinksCut(20, sides), *elected(48, "b", 2), clients="klmn", quorum=quorum, end=60)
+
+    assert metrics["downtime"] == downtime / 1e9
+
+
+def test_a_run_has_recovered_if_some_client_is_served() -> None:
+    metrics = measured(*isolate_fault(20, "a", "k"), clients="kl")
+
+    assert (metrics["not_recovered"], metrics["downtime"]) == (0, 40e-9)
+    assert (metrics["longest_outage"], metrics.at_least("longest_outage")) == (None, 80e-9)
+
+
+def test_unreachable_clients_excuse_the_recovery_bound() -> None:
+    """No protocol replaces a leader that has its quorum."""
+    metrics = measured(*isolate_fault(20, "a", "k"), clients="k")
+
+    assert (metrics["not_recovered"], metrics["recovery_timeouts"]) == (1, 0)
+
+
+# Released locks ----------------------------------------------------------------------------------
+
+RELEASED = Followed(40, "a", 1, "released")
+
+
+def test_a_released_lock_is_available() -> None:
+    metrics = measured(RELEASED, *elected(47, "b", 2))
+
+    assert (metrics["outages"], metrics["downtime"], metrics["acquire_time"]) == (0, 0, 7e-9)
+    assert (metrics["leadership_lost"], metrics["leader_changes"]) == (0, 0)
+
+
+@pytest.mark.parametrize(
+    ("events", "expected"),
+    [
+        pytest.param([RELEASED, *elected(40 + RECOVERY, "b", 2)], [], id="at the recovery bound"),
+        pytest.param([RELEASED], [(40 + RECOVERY, END)], id="beyond the recovery bound"),
+        pytest.param([*crash(39, "c"), RELEASED, *elected(40 + BOUND, "b", 2)], [], id="at the acquire bound"),
+        pytest.param([*crash(39, "c"), RELEASED, *SUCCESSOR], [(40 + BOUND, 47)], id="beyond that bound"),
+        pytest.param([RELEASED, *crash(42, "b"), *crash(42, "c")], [(42, END)], id="without a majority"),
+    ],
+)
+def test_a_released_lock_is_available_only_for_a_while(
+    events: list[Record], expected: list[tuple[int, int]]
+) -> None:
+    """The shorter acquire bound applies while a contender is impaired."""
+    assert [(outage.from_ns, outage.to_ns) for outage in outages(*events)] == expected
+
+
+# Causes ------------------------------------------------------------------------------------------
 
 DISK, DISK_ENDS = fault(12, 0, "disk", "a"), FaultEnded(30, 0, "disk", ("a",))
-FOLLOWER, OTHER = fault(13, 1, "crash", "b"), fault(14, 2, "crash", "c")
+STALL = Stalled(90, "a", 1, 70, 90)
 
 
 @pytest.mark.parametrize(
     ("before", "cause"),
     [
-        ([], "none"),
-        ([DISK], "disk"),
-        ([DISK, DISK_ENDS], "disk"),
-        ([DISK, replace(DISK_ENDS, at_ns=13)], "unknown"),
-        ([FOLLOWER], "unknown"),
-        ([DISK, FOLLOWER], "disk"),
-        ([DISK, FOLLOWER, OTHER], "crash"),
-        ([fault(20, 0, "isolate", "b"), FaultEnded(39, 0, "isolate", ("b",))], "isolate"),
-        ([replace(fault(39, 0, "crash"), missed=True)], "none"),
-        ([fault(14, 0, "clock", "a"), ClockChanged(14, "a", 9, 0.0)], "unknown"),
-        ([fault(14, 0, "clock", "a"), ClockChanged(14, "a", 0, 5.0)], "clock"),
+        pytest.param([], "none", id="no fault"),
+        pytest.param([replace(fault(39, 0, "crash"), missed=True)], "none", id="a fault that missed"),
+        pytest.param([DISK], "disk", id="the only fault"),
+        pytest.param([DISK, replace(DISK_ENDS, at_ns=70 - RECOVERY)], "disk", id="ended recently"),
+        pytest.param([DISK, replace(DISK_ENDS, at_ns=69 - RECOVERY)], "unknown", id="ended long ago"),
+        pytest.param([UNRELATED, DISK], "unknown", id="two faults"),
+        pytest.param([fault(70 + BOUND, 0, "disk", "a")], "disk", id="during the write"),
+        pytest.param([fault(71 + BOUND, 0, "disk", "a")], "none", id="after the write was overdue"),
     ],
 )
-def test_the_cause_of_an_outage(before: list[Record], cause: str) -> None:
-    """A fault that ended recently counts. "none" needs a run that no fault has touched so far."""
-    assert outages(*before, STEPS_DOWN, *SUCCESSOR)[0].cause == cause
+def test_the_cause_of_a_stall(before: list[Record], cause: str) -> None:
+    """The trace shows only that a write from 70 was late, so a fault is named only if there is no other."""
+    (outage,) = outages(*before, STALL)
+
+    assert (outage.from_ns, outage.to_ns, outage.cause, outage.leader_change) == (70, 90, cause, False)
 
 
-def test_a_fault_is_not_the_cause_of_what_precedes_it_or_befalls_a_later_leader() -> None:
-    """b is elected well after the disk fault has ended, and steps down shortly before a crash."""
-    disk = [fault(20, 0, "disk", "b"), FaultEnded(33, 0, "disk", ("b",))]
-    successor = [Followed(34, "a", 1, "x"), Led(40, "b", 2), Served(41, "b", 2), Followed(44, "b", 2, "x")]
+def test_an_outage_is_caused_by_the_fault_that_began_it() -> None:
+    """The crash of b leaves a majority, and that of c does not."""
+    (outage,) = outages(*crash_fault(38, "b"), *crash_fault(40, "c", number=1), Started(60, "c", 1))
 
-    assert outages(*disk, *successor, fault(46, 1, "crash", "b"))[1].cause == "unknown"
+    assert (outage.from_ns, outage.to_ns, outage.fault) == (40, 60, fault(40, 1, "crash", "c"))
 
 
-def test_a_write_may_be_under_way_when_the_fault_strikes() -> None:
-    """The outage is then dated from a moment before its cause."""
-    disk = fault(22, 0, "disk", "a")
-    (outage,) = outages(disk, Stalled(40, "a", 1, 20))
+def test_a_fault_that_adds_to_an_outage_is_not_its_cause() -> None:
+    (outage,) = outages(UNRELATED, Stalled(30, "a", 1, 20, 30), *pause_fault(30, 40, "a"))
 
-    assert (outage.from_ns, outage.to_ns, outage.fault) == (20, 40, disk)
+    assert (outage.from_ns, outage.to_ns, outage.cause) == (20, 40, "unknown")
 
+
+def test_an_outage_during_a_leader_change_has_the_fault_of_that_change() -> None:
+    """The holder is cut off from the lock servers at 20, and serves its client until it steps down."""
+    events = [UNRELATED, *isolate_fault(20, "a"), STEPS_DOWN, *SUCCESSOR]
+    (outage,) = outages(*events, clients="k", quorum="to_elect")
+
+    assert (outage.from_ns, outage.to_ns, outage.cause, outage.leader_change) == (40, 47, "isolate", True)
+
+
+def test_an_outage_during_a_change_of_unknown_cause_has_no_cause_either() -> None:
+    """The only fault has been undone, so it gives the change no onset."""
+    (outage,) = outages(DISK, DISK_ENDS, STEPS_DOWN, *SUCCESSOR)
+
+    assert (outage.fault, outage.cause, outage.leader_change) == (None, "unknown", True)
+
+
+def test_an_outage_after_a_leader_change_is_not_part_of_it() -> None:
+    events = [UNRELATED, *crash_fault(40, "a", 1), *SUCCESSOR, Stalled(60, "b", 2, 48, 60)]
+
+    assert [(each.cause, each.leader_change) for each in outages(*events)] == [
+        ("crash", True),
+        ("unknown", False),
+    ]
+
+
+@pytest.mark.parametrize(("healed", "leader_change"), [(47 + BOUND, True), (48 + BOUND, False)])
+def test_an_outage_that_outlasts_its_leader_change_is_more_than_that(healed: int, leader_change: bool) -> None:
+    """b is effective from 47, but the client k reaches it only later."""
+    cut, heals = isolate_fault(30, "b", "k", number=1), isolation_ends(healed, "b", "k", number=1)
+    (outage,) = outages(*cut, *crash_fault(40, "a", 1), *SUCCESSOR, *heals, clients="kl")
+
+    assert (outage.to_ns, outage.cause, outage.leader_change) == (healed, "crash", leader_change)
+
+
+# The recovery bound ------------------------------------------------------------------------------
 
 DEAD = crash(20, "a", 1)
 SLOW = fault(10, 0, "degrade", "a", "b", "c")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from analysis.measures.split_brain import Leadership, SplitBrain, leaderships
 from sim.trace.records import (
     FaultEnded,
@@ -11,9 +13,10 @@ from sim.trace.records import (
     Paused,
     Record,
     Resumed,
+    Started,
     WriteJudged,
 )
-from tests.support.handmade_runs import END, crash, fault, isolation, recorded, run
+from tests.support.handmade_runs import END, crash, crash_fault, fault, isolate_fault, isolation, isolation_ends, pause_fault, recorded, run
 
 
 def test_leaderships_end_by_reason_crash_new_term_or_end() -> None:
@@ -76,6 +79,49 @@ def test_an_incident_has_its_cause_and_its_writes() -> None:
     ]  # fmt: skip
 
     assert incidents(*events) == [SplitBrain(20, 33, ("a", "b"), (1, 2), partition, "partition", 1, 1)]
+
+
+UNRELATED = fault(2, 9, "disk", "c")
+SUCCESSOR = Led(20, "b", 2)
+
+
+@pytest.mark.parametrize(
+    ("events", "cause"),
+    [
+        pytest.param([SUCCESSOR], "none", id="no fault"),
+        pytest.param([SUCCESSOR, fault(21, 0, "disk", "a")], "none", id="a later fault"),
+        pytest.param([fault(10, 0, "clock", "a"), SUCCESSOR], "clock", id="the only fault"),
+        pytest.param([fault(10, 0, "clock", "b"), Led(20, "b", 1)], "clock", id="the only fault, no change"),
+        pytest.param([UNRELATED, fault(10, 0, "clock", "a"), SUCCESSOR], "unknown", id="two faults"),
+        pytest.param([UNRELATED, *isolate_fault(10, "b"), SUCCESSOR], "isolate", id="an impaired rival"),
+        pytest.param(
+            [UNRELATED, *isolate_fault(10, "b"), *isolation_ends(15, "b"), SUCCESSOR],
+            "unknown",
+            id="a rival that is no longer impaired",
+        ),
+        pytest.param(
+            sorted([UNRELATED, *pause_fault(10, 30, "a"), SUCCESSOR], key=lambda record: record.at_ns),
+            "pause",
+            id="a leader that resumes",
+        ),
+        pytest.param(
+            [UNRELATED, *isolate_fault(10, "a"), *isolation_ends(18, "a"), SUCCESSOR],
+            "isolate",
+            id="the fault of the change",
+        ),
+        pytest.param(
+            [UNRELATED, *crash_fault(5, "a", 1), Started(6, "a", 1), Led(8, "c", 2),
+             Followed(9, "c", 2, "released"), Led(10, "a", 3), Led(20, "b", 3)],
+            "unknown",
+            id="an earlier change to another leader",
+        ),
+    ],
+)  # fmt: skip
+def test_the_cause_of_an_incident_is_named_only_if_it_is_known(events: list[Record], cause: str) -> None:
+    """a leads from 1 on, and b joins it at 20."""
+    (incident,) = incidents(Led(1, "a", 1), *events)
+
+    assert incident.cause == cause
 
 
 def test_changing_leaders_are_one_incident() -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from analysis.measures.timeline import overlaps_ns, timeline, total_ns
 from sim.trace.records import (
     Followed,
@@ -11,6 +13,7 @@ from sim.trace.records import (
     Paused,
     Record,
     Resumed,
+    RunEnded,
     Served,
     Stalled,
     Started,
@@ -74,15 +77,37 @@ def test_a_leader_without_a_majority_of_running_servers_does_not_serve() -> None
 
 def test_a_stall_counts_from_when_the_command_was_issued() -> None:
     """Two overlapping stalls are one outage."""
-    assert gaps(Stalled(30, "a", 1, 22)) == [(22, 30)]
-    assert gaps(Stalled(30, "a", 1, 22), Stalled(34, "a", 1, 28)) == [(22, 34)]
+    assert gaps(Stalled(30, "a", 1, 22, 30)) == [(22, 30)]
+    assert gaps(Stalled(30, "a", 1, 22, 30), Stalled(34, "a", 1, 28, 34)) == [(22, 34)]
 
 
 def test_a_stall_counts_against_its_leader_only() -> None:
     """a, cut off, hangs on a command while b serves."""
-    events = [LinksCut(20, isolation("a")), Led(25, "b", 2), Served(27, "b", 2), Stalled(END, "a", 1, 21)]
+    events = [LinksCut(20, isolation("a")), Led(25, "b", 2), Served(27, "b", 2)]
 
-    assert gaps(*events) == [(20, 27)]
+    assert gaps(*events, Stalled(END, "a", 1, 21, END)) == [(20, 27)]
+
+
+def test_a_stall_ends_when_its_client_gives_up() -> None:
+    """It is recorded only at 60, when a later write is confirmed."""
+    assert gaps(Stalled(60, "a", 1, 22, 30)) == [(22, 30)]
+
+
+@pytest.mark.parametrize(("reason", "served"), [("duration", 1), ("no leader", 0)])
+def test_the_end_of_the_run_does_not_end_a_stall_unless_a_leader_was_effective(
+    reason: str, served: int
+) -> None:
+    records = recorded(*SERVICE, Stalled(END, "a", 1, 90, END))[:-1]
+
+    assert timeline([*records, RunEnded(END, reason)]).moments[-1].served == served
+
+
+def test_a_fenced_store_shuts_out_the_old_leader_once_its_successor_is_effective() -> None:
+    """b is elected at 25, is ready at 27 and crashes at 40. a considers itself leader throughout."""
+    events = [*SERVICE, Led(25, "b", 2), Served(27, "b", 2), *crash(40, "b", 2)]
+
+    assert timeline(recorded(*events, resources="r")).gaps == [(0, 8)]
+    assert timeline(recorded(*events, resources="r", fenced=True)).gaps == [(0, 8), (40, END)]
 
 
 def test_what_is_over_within_an_instant_takes_no_time() -> None:

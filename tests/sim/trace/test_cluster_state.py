@@ -25,8 +25,9 @@ def world_after(
     *events: Record, servers: Sequence[str] = ("a", "b", "c"), independent: bool = False
 ) -> State:
     """Return the ground truth once `events` have happened to nodes that all run."""
-    world = State(servers, independent=independent)
-    for record in recorded(*events, servers=servers):
+    records = recorded(*events, servers=servers, independent=independent)
+    world = State(records[0])
+    for record in records:
         world.apply(record)
     return world
 

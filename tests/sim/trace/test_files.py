@@ -69,7 +69,7 @@ SAMPLE: list[Record] = [
     Saved(7, "n1", "HardState", {"current_term": 1, "voted_for": None}),
     Synced(8, "n1", 2), TimerFired(9, "n1", "election"),
     Noted(10, "n1", "vote_refused", {"candidate": "n2", "term": 2, "reason": "log is\nolder"}),
-    Stalled(11, "n1", 1, 2**53 + 1),
+    Stalled(11, "n1", 1, 2**53 + 1, 2**53 + 3),
     MembersChanged(11, "n1", ("n1", "n2"), ("n1",), ()),
     Paused(12, "n1"), Resumed(13, "n1"),
     LinksCut(14, (("n1", "n2"), ("n2", "n1"))), LinksHealed(15, ()),

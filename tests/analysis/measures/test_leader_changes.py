@@ -1,0 +1,306 @@
+"""The onset and the times of a leader change, on hand-made runs in which a leads from 5 on."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from analysis.measures.distribution import Observed
+from analysis.measures.leader_changes import LeaderChange, Onset
+from analysis.measures.metrics import Metrics
+from analysis.measures.succession import Leader
+from sim.trace.records import (ClockChanged, Crashed, FaultEnded, Followed, Led, LinksCut, Record, RunEnded, Served, Stalled, Started)
+from tests.support.handmade_runs import (END, RECOVERY, crash, crash_fault, elected, fault, isolate_fault, isolation, isolation_ends, pause_fault, recorded, run)
+
+SUCCESSOR: list[Record] = [Led(50, "b", 2), Served(53, "b", 2)]
+UNRELATED = fault(1, 9, "disk", "c")
+"""A second fault, with which no onset is assumed."""
+
+
+def measured(*events: Record, **cluster: Any) -> Metrics:
+    """Return the metrics of a run. The events are sorted by time, and otherwise keep their order."""
+    in_order = sorted([*elected(5, "a", 1), *events], key=lambda record: record.at_ns)
+    return Metrics(run(recorded(*in_order, **cluster)))
+
+
+def change(*events: Record, **cluster: Any) -> LeaderChange:
+    """Return the only change of a run."""
+    (only,) = measured(*events, **cluster).facts.leader_changes
+    return only
+
+
+def onset(*events: Record, lost: int = 40, **cluster: Any) -> tuple[int, str] | None:
+    """Return the time and the action of the onset if a steps down at `lost`, and b is elected after that."""
+    ending = [Followed(lost, "a", 1, "timeout"), *elected(lost + 10, "b", 2)]
+    found = change(*events, *ending, end=lost + 20, **cluster).onset
+    return None if found is None else (found.at_ns, found.fault.action)
+
+
+def times(metrics: Metrics) -> tuple[float | None, ...]:
+    """Return the election time, the failover time and the handover time."""
+    return metrics["election_time"], metrics["failover_time"], metrics["handover_time"]
+
+
+# The times ---------------------------------------------------------------------------------------
+
+
+def test_the_election_time_ends_with_the_election_and_the_failover_time_with_an_effective_leader() -> None:
+    found = change(*crash_fault(20, "a", 1), *SUCCESSOR)
+
+    assert (found.old, found.new) == (Leader("a", 1, 5), Leader("b", 2, 50))
+    assert (found.onset, found.cause) == (Onset(20, fault(20, 0, "crash", "a"), assumed=False), "crash")
+    assert (found.election, found.failover) == (Observed(30e-9), Observed(33e-9))
+    assert (found.blocked_ns, found.downtime_ns, found.recovered) == (0, 33, True)
+
+
+def test_a_holder_that_goes_on_serving_is_timed_from_its_fault() -> None:
+    """It is cut off from the lock servers at 20, and serves its client until 45."""
+    events = [*isolate_fault(20, "a"), Followed(45, "a", 1, "lease lost"), *SUCCESSOR]
+    metrics = measured(*events, clients="k", quorum="to_elect")
+
+    assert (times(metrics), metrics["downtime"]) == ((30e-9, 33e-9, None), 8e-9)
+
+
+def test_a_change_without_any_downtime_is_timed_too() -> None:
+    """The old leader keeps its fenced store, which b reaches only at 70."""
+    cut, heals = isolate_fault(10, "b", "r", number=1), isolation_ends(70, "b", "r", number=1)
+    found = change(*cut, *isolate_fault(20, "a"), *SUCCESSOR, *heals, resources="r", fenced=True)
+
+    assert (found.election, found.failover, found.downtime_ns) == (Observed(30e-9), Observed(50e-9), 0)
+
+
+def test_blocked_time_is_part_of_the_failover_time_only() -> None:
+    """There is no majority from 25 to 42."""
+    found = change(*crash_fault(20, "a", 1), *crash_fault(25, "c", number=1), Started(42, "c", 1), *SUCCESSOR)
+
+    assert (found.election, found.blocked_ns, found.failover) == (Observed(13e-9), 17, Observed(33e-9))
+
+
+def test_a_lack_of_majority_after_the_election_is_not_blocked_time() -> None:
+    down = [*crash_fault(51, "c", number=1), Started(60, "c", 1)]
+    found = change(*crash_fault(20, "a", 1), *SUCCESSOR, *down)
+
+    assert (found.election, found.blocked_ns, found.failover) == (Observed(30e-9), 0, Observed(40e-9))
+
+
+def test_a_change_that_is_still_due_is_censored_and_not_counted() -> None:
+    """An election is possible from 20 to 30."""
+    metrics = measured(*crash_fault(20, "a", 1), *crash_fault(30, "c", number=1))
+    (found,) = metrics.facts.leader_changes
+
+    assert (found.new, found.recovered, found.blocked_ns) == (None, False, 70)
+    assert (times(metrics), metrics["leader_changes"]) == ((None, None, None), 0)
+    assert (metrics.at_least("election_time"), metrics.at_least("failover_time")) == (10e-9, 80e-9)
+
+
+def test_election_and_failover_are_censored_separately() -> None:
+    """b is elected, but is not ready when the run ends."""
+    metrics = measured(*crash_fault(40, "a", 1), Led(99, "b", 2))
+
+    assert (metrics["election_time"], metrics["failover_time"]) == (59e-9, None)
+    assert (metrics.at_least("failover_time"), metrics["not_recovered"]) == (60e-9, 1)
+
+
+def test_a_failover_lasts_until_a_later_leader_if_the_next_one_is_never_effective() -> None:
+    """b crashes before it is ready, which begins a second change."""
+    first = [*crash_fault(20, "a", 1), Started(25, "a", 1), Led(30, "b", 2)]
+    changes = measured(*first, *crash_fault(35, "b", 2), *elected(60, "c", 3)).facts.leader_changes
+
+    assert [(each.election, each.failover) for each in changes] == [
+        (Observed(10e-9), Observed(40e-9)),
+        (Observed(25e-9), Observed(25e-9)),
+    ]
+
+
+def test_the_downtime_of_a_change_includes_a_stall_that_precedes_its_onset() -> None:
+    found = change(Stalled(20, "a", 1, 12, 20), *crash_fault(20, "a", 1), *SUCCESSOR)
+
+    assert (found.from_ns, found.downtime_ns, found.failover) == (12, 41, Observed(33e-9))
+
+
+@pytest.mark.parametrize(("faults", "cause"), [([], "none"), ([UNRELATED], "unknown")])
+def test_a_change_without_an_onset_is_counted_and_has_its_downtime(faults: list[Record], cause: str) -> None:
+    metrics = measured(*faults, Followed(45, "a", 1, "timeout"), *SUCCESSOR)
+    (found,) = metrics.facts.leader_changes
+
+    assert (found.onset, found.cause, found.blocked_ns, found.downtime_ns) == (None, cause, None, 8)
+    assert (metrics["leader_changes"], metrics["detail.untimed_changes"]) == (1, 1)
+    assert times(metrics) == (None, None, None)
+
+
+@pytest.mark.parametrize(("cut_at", "changes"), [(END, 1), (END + 1, 0)])
+def test_only_changes_that_begin_within_the_duration_count(cut_at: int, changes: int) -> None:
+    records = recorded(*elected(5, "a", 1), *isolate_fault(cut_at, "a"), *elected(120, "b", 2))[:-1]
+
+    assert Metrics(run([*records, RunEnded(130, "duration")]))["leader_changes"] == changes
+
+
+def test_a_run_reports_its_longest_failure_and_its_longest_handover_separately() -> None:
+    """The crashes take 4 and 9, and the handover 20."""
+    metrics = measured(
+        *crash_fault(10, "a", 1), Started(11, "a", 1), *elected(14, "b", 2),
+        *crash_fault(20, "b", 2), Started(21, "b", 1), *elected(29, "c", 3),
+        fault(40, 1, "transfer", "c"), Followed(41, "c", 3, "higher term"), Led(58, "a", 4), Served(60, "a", 4),
+    )  # fmt: skip
+
+    assert (times(metrics), metrics["leader_changes"]) == ((9e-9, 9e-9, 20e-9), 3)
+
+
+def test_a_graceful_stop_is_planned_only_if_it_is_the_leader_that_is_stopped() -> None:
+    """Stopping its peers makes it fail. They exit at 24, and b is back at 30."""
+    leader = [fault(20, 0, "stop", "a"), Followed(24, "a", 1, "released"), Crashed(24, "a", "stop", True)]
+    peers = [
+        fault(20, 0, "stop", "b", "c"), Crashed(24, "b", "stop", True), Crashed(24, "c", "stop", True),
+        Followed(28, "a", 1, "no majority"), Started(30, "b", 1),
+    ]  # fmt: skip
+
+    assert times(measured(*leader, *SUCCESSOR)) == (None, None, 33e-9)
+    assert times(measured(*peers, *SUCCESSOR)) == (20e-9, 29e-9, None)
+
+
+# Rule 1: a fault had impaired the leader ---------------------------------------------------------
+
+
+def test_the_onset_is_the_start_of_the_impairment_however_long_ago() -> None:
+    assert onset(UNRELATED, *isolate_fault(10, "a"), lost=10 + 3 * RECOVERY) == (10, "isolate")
+
+
+def test_a_second_fault_of_an_impaired_leader_does_not_move_the_onset() -> None:
+    assert onset(*isolate_fault(10, "a"), *pause_fault(20, 30, "a", number=1)) == (10, "isolate")
+
+
+def test_a_leader_that_had_recovered_is_timed_from_its_next_fault() -> None:
+    assert onset(*pause_fault(10, 30, "a"), *isolate_fault(31, "a", number=1)) == (31, "isolate")
+
+
+def test_the_onset_is_the_fault_that_takes_the_majority_away() -> None:
+    """The leader itself is not hit."""
+    assert onset(*crash_fault(10, "c"), *pause_fault(20, 45, "b", number=1)) == (20, "pause")
+
+
+def test_a_leader_that_is_elected_while_impaired_is_timed_from_its_election() -> None:
+    assert onset(*isolate_fault(2, "a")) == (5, "isolate")
+
+
+def test_an_impairment_before_the_leadership_does_not_count() -> None:
+    assert onset(UNRELATED, *pause_fault(1, 5, "a"), lost=6) is None
+
+
+@pytest.mark.parametrize(
+    ("resumed", "lost", "counts"),
+    [(20, 30, True), (20, 31, False), (90, 90 + RECOVERY, True), (90, 91 + RECOVERY, False)],
+)
+def test_an_impairment_that_has_ended_counts_for_as_long_as_it_lasted_up_to_the_recovery_bound(
+    resumed: int, lost: int, counts: bool
+) -> None:
+    assert onset(*pause_fault(10, resumed, "a"), lost=lost) == ((10, "pause") if counts else None)
+
+
+@pytest.mark.parametrize(
+    ("other", "counts"),
+    [
+        pytest.param(fault(35, 1, "disk", "c"), False, id="in between"),
+        pytest.param(fault(25, 1, "disk", "c"), True, id="during the impairment"),
+        pytest.param(fault(41, 1, "disk", "c"), True, id="after the loss"),
+        pytest.param(replace(fault(35, 1, "disk"), missed=True), True, id="missed"),
+    ],
+)
+def test_an_impairment_that_has_ended_no_longer_counts_when_another_fault_starts(
+    other: Record, counts: bool
+) -> None:
+    assert onset(*pause_fault(10, 30, "a"), other) == ((10, "pause") if counts else None)
+
+
+def test_a_full_disk_impairs_a_leader_when_it_dies_of_it() -> None:
+    disks = [fault(10, 0, "disk", "a"), fault(12, 1, "disk", "c")]
+    found = change(*disks, Crashed(30, "a", "disk full", True), *SUCCESSOR)
+
+    assert found.onset == Onset(30, disks[0])
+
+
+def test_an_exit_of_the_leader_is_not_an_onset() -> None:
+    """Not even if a fault starts at that instant."""
+    events = [UNRELATED, fault(30, 0, "disk", "b"), Crashed(30, "a", "exit", True)]
+
+    assert change(*events, *SUCCESSOR).onset is None
+
+
+def test_an_impairment_without_a_known_fault_gives_no_onset() -> None:
+    """The only fault is not assumed to be the cause either, since it did not cut these links."""
+    assert onset(fault(10, 0, "disk", "a"), LinksCut(20, isolation("a"))) is None
+
+
+# Rule 2: the leader was asked to leave, or one of its programs was restarted ---------------------
+
+TRANSFER = fault(10, 0, "transfer", "a")
+RESTART = replace(fault(10, 0, "crash", "a"), category="daemon", at_once=True)
+
+
+@pytest.mark.parametrize(
+    ("events", "lost", "expected"),
+    [
+        pytest.param([TRANSFER], 10 + RECOVERY, (10, "transfer"), id="at the recovery bound"),
+        pytest.param([TRANSFER], 11 + RECOVERY, None, id="beyond the recovery bound"),
+        pytest.param([RESTART], 40, (10, "crash"), id="a restarted program"),
+        pytest.param([TRANSFER, fault(20, 1, "transfer", "a")], 40, (20, "transfer"), id="the latest request"),
+        pytest.param([TRANSFER, fault(20, 1, "disk", "a")], 40, (10, "transfer"), id="a later fault"),
+        pytest.param([TRANSFER, *isolate_fault(20, "a", number=1)], 40, (20, "isolate"), id="rule 1 first"),
+        pytest.param([fault(10, 0, "transfer", "b")], 40, None, id="another node"),
+        pytest.param([fault(4, 0, "transfer", "a")], 40, None, id="before the leadership"),
+        pytest.param([fault(10, 0, "reset_connections", "a")], 40, None, id="no request"),
+    ],
+)
+def test_the_onset_is_a_recent_request_to_the_leader(
+    events: list[Record], lost: int, expected: tuple[int, str] | None
+) -> None:
+    assert onset(UNRELATED, *events, lost=lost) == expected
+
+
+def test_a_transfer_is_planned_and_a_restarted_program_is_not() -> None:
+    assert change(TRANSFER, *SUCCESSOR).planned
+    assert not change(RESTART, *SUCCESSOR).planned
+
+
+# Rule 3: only one fault can be the cause ---------------------------------------------------------
+
+DISK = fault(10, 0, "disk", "a")
+
+
+def disk_ends(at: int) -> FaultEnded:
+    """Return the end of `DISK`."""
+    return FaultEnded(at, 0, "disk", ("a",))
+
+
+def test_the_start_of_the_only_fault_is_an_assumed_onset() -> None:
+    found = change(DISK, *SUCCESSOR)
+
+    assert (found.onset, found.election) == (Onset(10, DISK, assumed=True), Observed(40e-9))
+
+
+@pytest.mark.parametrize(
+    ("events", "lost", "expected"),
+    [
+        pytest.param([DISK], 10 + RECOVERY, 10, id="at the recovery bound"),
+        pytest.param([DISK], 11 + RECOVERY, None, id="beyond the recovery bound"),
+        pytest.param([DISK, disk_ends(40)], 40, 10, id="undone at the loss"),
+        pytest.param([DISK, disk_ends(39)], 40, None, id="undone before the loss"),
+        pytest.param([DISK, disk_ends(20), replace(DISK, at_ns=30)], 40, 30, id="its latest start"),
+        pytest.param([fault(10, 0, "clock", "a"), ClockChanged(10, "a", 9, 0.0)], 40, 10, id="a clock step"),
+        pytest.param([replace(DISK, at_ns=4)], 40, None, id="before the leadership"),
+        pytest.param([replace(DISK, at_ns=41)], 40, None, id="after the loss"),
+        pytest.param([replace(DISK, missed=True)], 40, None, id="missed"),
+        pytest.param([replace(DISK, intermittent=True)], 40, None, id="intermittent"),
+        pytest.param([DISK, fault(55, 1, "disk", "c")], 40, None, id="a second fault"),
+    ],
+)
+def test_the_limits_of_an_assumed_onset(events: list[Record], lost: int, expected: int | None) -> None:
+    assert onset(*events, lost=lost) == (None if expected is None else (expected, events[0].action))
+
+
+def test_no_onset_is_assumed_if_the_scenario_has_other_faults() -> None:
+    """Even if they never strike, so that all seeds of a scenario are measured alike."""
+    assert onset(DISK, faults=("slow disk",)) == (10, "disk")
+    assert onset(DISK, faults=("slow disk", "crash")) is None
+    assert onset(DISK, background_faults=True) is None
