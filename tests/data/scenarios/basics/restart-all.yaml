@@ -9,11 +9,12 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 10s, crash: all, restart_after: 1s}
-# The same server may be elected again. That counts as a second leadership, but not as a leader change.
-preconditions: [detail.leaderships >= 2]
+preconditions: [leader_changes >= 1]
 expect:
   # All servers are down for 1 s, and their election timers restart afterwards.
   detail.gaps.no_majority: [1s, 1.1s]
-  election_time: [1s, 2.5s]
+  failover_time: [1s, 2.5s]
+  # That second is not election time, because nobody could be elected in it.
+  election_time: [150ms, 1.5s]
   # At most 1.5 s for each of the two elections (see initial-election), plus the time to the first commit.
   detail.gaps.with_majority: < 3.5s

@@ -8,7 +8,7 @@ protocol: {name: raft, nodes: 5, election_timeout: [150ms, 150ms], heartbeat_int
 network: {latency: {uniform: [1ms, 3ms]}}
 disk: {fsync: {uniform: [4ms, 9ms]}}
 stop_when: {event: leader_elected}
-preconditions: [detail.leaderships >= 1]
+preconditions: [detail.split_votes >= 1]
 expect:
   # Raft §9.3: without randomness, elections took longer than ten seconds.
   not_recovered: 1

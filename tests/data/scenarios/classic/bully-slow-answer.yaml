@@ -10,5 +10,6 @@ faults:
   - {at: 10s, degrade: {from: [n5], to: [n4], latency: 700ms}, for: 2s}
 preconditions: [split_brain_incidents >= 1]
 expect:
-  leader_changes: ">= 2"
+  # n4 is elected. n5 never steps down, so it needs no election to lead alone again.
+  leader_changes: ">= 1"
   split_brain_incidents: ">= 1"

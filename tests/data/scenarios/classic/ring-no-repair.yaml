@@ -8,7 +8,7 @@ network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 10s, crash: leader}
-preconditions: [leader_changes >= 1]
+preconditions: [outages >= 1]
 expect:
   not_recovered: 1
   availability: < 60%

@@ -9,10 +9,12 @@ disk: {fsync: {uniform: [200us, 800us]}}
 workload: {name: database-primary, clients: 1, rate: 20/s, arrival: steady}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 10025ms, partition: [[n1, clients], [n2, n3]], for: 9975ms}
+  - {at: 10025ms, partition: [[n1, clients], [n2, n3]]}
 preconditions: [leader_changes >= 1]
 expect:
   # There is a write every 50 ms, so 200 before the partition. It falls between two writes, and each is acknowledged
-  # long before the next. Later writes time out after 1 s, 179 of them before the run ends.
+  # long before the next. Later writes time out after 1 s, 179 of them within the duration.
   detail.operations.ok: [">= 199", "<= 200"]
   detail.operations.info: ">= 170"
+  # The client never reaches the successor.
+  not_recovered: 1

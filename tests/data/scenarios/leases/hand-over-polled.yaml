@@ -6,7 +6,7 @@ duration: 30s
 protocol: {name: lock-server, nodes: 5, ttl: 5s, poll_interval: 500ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: distributed-lock, hold: [0s, 400ms]}
-preconditions: [leader_changes >= 20]
+preconditions: [detail.leaderships > 20]
 expect:
   detail.anomalies.two_in_critical_section: 0
   detail.anomalies.missed_notifications: 0

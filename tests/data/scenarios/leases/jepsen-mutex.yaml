@@ -8,7 +8,7 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: distributed-lock, hold: [0s, 2s]}
 faults:
   - {every: 10s, until: 50s, pause: leader, for: 5s}
-preconditions: [leader_changes >= 10]
+preconditions: [detail.leaderships > 10]
 expect:
   detail.violations: 0
   stale_writes: "> 0"

@@ -14,4 +14,5 @@ faults:
 preconditions: [detail.leaderships >= 2]
 expect:
   stale_leader_time: 0s
-  leader_changes: 0
+  # Another client could lead only after the session had expired: 10 s after the last ping, which is at most 3.4 s old.
+  longest_outage: < 6.6s
