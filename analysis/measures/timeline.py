@@ -183,7 +183,8 @@ class _Scan:
             self._succession.stepped_down(record.at_ns, record.node, getattr(record, "reason", ""))
         elif kind is FaultStarted and not record.missed:
             self._faults.append(record)
-        if kind not in DISTURBANCES:
+        # A leader that crashes steps down first, and that is when its clients lose it.
+        if kind not in DISTURBANCES and kind is not Followed:
             return self._cluster.apply(record)
         self._apply_with_cause(record)
         return True

@@ -22,7 +22,21 @@ from sim.trace.records import (
     Stalled,
     Started,
 )
-from tests.support.handmade_runs import (BOUND, END, RECOVERY, crash, crash_fault, elected, fault, isolate_fault, isolation, isolation_ends, pause_fault, recorded, run)
+from tests.support.handmade_runs import (
+    BOUND,
+    END,
+    RECOVERY,
+    crash,
+    crash_fault,
+    elected,
+    fault,
+    isolate_fault,
+    isolation,
+    isolation_ends,
+    pause_fault,
+    recorded,
+    run,
+)
 
 SERVICE: list[Record] = [Led(5, "a", 1), Served(8, "a", 1)]
 SUCCESSOR: list[Record] = [Led(45, "b", 2), Served(47, "b", 2)]
@@ -62,7 +76,11 @@ def test_a_leader_that_resumes_had_an_outage_but_no_failover() -> None:
     metrics = measured(*pause_fault(40, 50, "a"))
 
     assert [(outage.cause, outage.leader_change) for outage in metrics.facts.outages] == [("pause", False)]
-    assert (metrics["failover_time"], metrics["longest_outage"], metrics["leadership_lost"]) == (None, 10e-9, 0)
+    assert (metrics["failover_time"], metrics["longest_outage"], metrics["leadership_lost"]) == (
+        None,
+        10e-9,
+        0,
+    )
 
 
 def test_outages_are_never_merged() -> None:
@@ -154,7 +172,9 @@ def test_a_released_lock_is_available() -> None:
     [
         pytest.param([RELEASED, *elected(40 + RECOVERY, "b", 2)], [], id="at the recovery bound"),
         pytest.param([RELEASED], [(40 + RECOVERY, END)], id="beyond the recovery bound"),
-        pytest.param([*crash(39, "c"), RELEASED, *elected(40 + BOUND, "b", 2)], [], id="at the acquire bound"),
+        pytest.param(
+            [*crash(39, "c"), RELEASED, *elected(40 + BOUND, "b", 2)], [], id="at the acquire bound"
+        ),
         pytest.param([*crash(39, "c"), RELEASED, *SUCCESSOR], [(40 + BOUND, 47)], id="beyond that bound"),
         pytest.param([RELEASED, *crash(42, "b"), *crash(42, "c")], [(42, END)], id="without a majority"),
     ],
@@ -199,6 +219,14 @@ def test_an_outage_is_caused_by_the_fault_that_began_it() -> None:
     assert (outage.from_ns, outage.to_ns, outage.fault) == (40, 60, fault(40, 1, "crash", "c"))
 
 
+def test_the_crash_of_a_replaced_leader_is_the_cause_of_the_outage_of_its_clients() -> None:
+    """The client k reaches only a, which goes on serving it beside b. The crash begins no leader change."""
+    split = [*isolate_fault(20, "a"), *isolate_fault(20, "k", "bc", number=1), *elected(30, "b", 2)]
+    (outage,) = outages(*split, *crash_fault(60, "a", 1, number=2), clients="kl", quorum="to_elect")
+
+    assert (outage.from_ns, outage.unserved, outage.fault) == (60, 0.5, fault(60, 2, "crash", "a"))
+
+
 def test_a_fault_that_adds_to_an_outage_is_not_its_cause() -> None:
     (outage,) = outages(UNRELATED, Stalled(30, "a", 1, 20, 30), *pause_fault(30, 40, "a"))
 
@@ -230,7 +258,9 @@ def test_an_outage_after_a_leader_change_is_not_part_of_it() -> None:
 
 
 @pytest.mark.parametrize(("healed", "leader_change"), [(47 + BOUND, True), (48 + BOUND, False)])
-def test_an_outage_that_outlasts_its_leader_change_is_more_than_that(healed: int, leader_change: bool) -> None:
+def test_an_outage_that_outlasts_its_leader_change_is_more_than_that(
+    healed: int, leader_change: bool
+) -> None:
     """b is effective from 47, but the client k reaches it only later."""
     cut, heals = isolate_fault(30, "b", "k", number=1), isolation_ends(healed, "b", "k", number=1)
     (outage,) = outages(*cut, *crash_fault(40, "a", 1), *SUCCESSOR, *heals, clients="kl")
