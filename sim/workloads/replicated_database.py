@@ -92,9 +92,10 @@ class DatabaseClient(OpenLoopClient):
     def wait_for(self, primary: NodeId) -> None:
         """Let the writes that found no primary count as waiting for one that has just been promoted."""
         world = self._world
-        is_looking = any(command.waiting or command.attempts > 1 for command in self._open.values())
-        if is_looking and self._reaches(self._host.id, primary):
-            world.leader_events.store_requested(primary, 0, patience_ns=self._parameters.deadline)
+        looking = [command for command in self._open.values() if command.waiting or command.attempts > 1]
+        if looking and self._reaches(self._host.id, primary):
+            gives_up_ns = max(command.invoked_at for command in looking) + self._parameters.deadline
+            world.leader_events.store_requested(primary, 0, patience_ns=gives_up_ns - world.now)
 
     def submit(self, command: tuple[Any, ...]) -> int:
         """Begin a write. Every primary counts as waiting for it, wherever the client sends it.

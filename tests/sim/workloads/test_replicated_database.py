@@ -32,7 +32,9 @@ def test_clients_that_stay_with_the_old_primary_lose_all_its_writes() -> None:
     assert result.metrics["split_brain_time"] == pytest.approx(5)
     assert result.verdict.status == "fail"
     assert "lost writes" in result.summary.headline
-    assert "the old primary served for 10." in str(result.summary)
+    assert result.metrics["election_time"] == 5
+    assert 10 < result.metrics["failover_time"] < 10.2  # the clients move at their first write after 20 s
+    assert result.metrics["downtime"] < 0.2
     assert "(RPO)" in result.summary.headline
     assert any("Clients stay with a primary" in note for note in result.summary.notes)
 
@@ -46,7 +48,7 @@ def test_a_health_check_moves_the_clients_at_the_promotion() -> None:
 def test_clients_stop_writing_after_three_unanswered_health_checks() -> None:
     result = leadersim.run(scenario({"at": "5s", "pause": "s1", "for": "8s"}, health_check="1s"))
     first = result.outages.iloc[0]
-    assert first.kind == "interruption"
+    assert first.cause == "pause"
     assert 8 <= first.from_s <= 9.2
 
 
@@ -95,10 +97,31 @@ def test_a_position_includes_only_what_precedes_the_point_of_its_promotion() -> 
     assert not Position((Branch(1, 0, "n1", 7),), 500).includes(Position((first,), 1))  # restarted empty
 
 
-def test_a_client_that_is_cut_off_alone_causes_no_outage() -> None:
+def test_a_client_that_is_cut_off_alone_does_not_stall_the_primary() -> None:
+    """The other client is served throughout, however long the gaps between its writes are."""
     alone = {"at": "1s", "partition": [["c1"], ["n1", "n2", "s1"]], "for": "12s"}
     outages = leadersim.run(scenario(alone, rate="0.5/s", arrival="poisson")).outages
-    assert outages[outages.from_s < 13].empty
+    early = outages[outages.from_s < 13]
+    assert early[["from_s", "to_s", "unserved", "downtime_s"]].values.tolist() == [[1, 13, 0.5, 6]]
+
+
+def with_late_discovery(deadline: str) -> leadersim.Result:
+    """Return a run with a write every 12 s, whose client learns of the promotion at 15 s only at 18 s."""
+    faults = [{"at": "10s", "power_off": "n1"}, {"at": "11s", "pause": "s1", "for": "7s"}]
+    return leadersim.run(scenario(*faults, rate="5/min", clients=1, health_check="100ms", deadline=deadline))
+
+
+def test_a_failover_lasts_while_an_earlier_write_waits_for_the_new_primary() -> None:
+    """The write is confirmed after at most one more health check and one retry."""
+    assert 8 < with_late_discovery("10s").metrics["failover_time"] < 8.2
+
+
+@pytest.mark.parametrize(("deadline", "failover_s"), [("2s", 5), ("3500ms", 5), ("5s", 7)])
+def test_a_write_waits_for_the_new_primary_only_until_its_own_deadline(
+    deadline: str, failover_s: int
+) -> None:
+    """It was issued at 12 s. A wait of less than the client timeout of 1 s is no stall."""
+    assert with_late_discovery(deadline).metrics["failover_time"] == failover_s
 
 
 def test_a_failover_does_not_last_until_a_rare_write() -> None:
@@ -115,4 +138,4 @@ def test_the_first_primary_does_not_wait_for_a_rare_write() -> None:
 def test_a_request_that_happens_to_meet_the_failover_is_not_the_headline(seed: int) -> None:
     """With about five requests in a run, each that fails is a fifth of them."""
     rare = scenario({"at": "12s", "power_off": "n1"}, rate="12/min", arrival="poisson", clients=1)
-    assert leadersim.run(rare, seed=seed).summary.headline.startswith("Failover")
+    assert leadersim.run(rare, seed=seed).summary.headline.startswith("Election time")
