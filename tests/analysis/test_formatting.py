@@ -53,7 +53,7 @@ def test_three_digits_never_uses_an_exponent(value: float, expected: str) -> Non
 @pytest.mark.parametrize(
     ("name", "value", "expected"),
     [
-        ("detail.election.elected.longest", 0.2134, "213ms"),
+        ("election_time", 0.2134, "213ms"),
         ("availability", 0.9953, "99.53%"),
         ("operations", 12_345, "12,345"),
         ("messages_per_second", 812.4, "812/s"),

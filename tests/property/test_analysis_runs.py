@@ -13,8 +13,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from analysis.measures.election_phases import elections
-from analysis.measures.outages import transitions
+from analysis.measures.distribution import Observed
+from analysis.measures.facts import Facts
 from analysis.measures.split_brain import leaderships
 from analysis.measures.timeline import timeline
 from sim.trace.records import (
@@ -33,6 +33,7 @@ from sim.trace.records import (
     Stalled,
     Started,
 )
+from tests.support.handmade_runs import crash_fault, fault, run
 
 SERVERS = ("a", "b", "c")
 NODES = (*SERVERS, "x")  # x is no server. Where it contends, the leaders are clients that hold a lease.
@@ -47,7 +48,9 @@ def events(node: st.SearchStrategy[str]) -> st.SearchStrategy[Callable[[int], li
     return st.one_of(
         st.builds(lambda n: lambda at: [Started(at, n, 1)], node),
         st.builds(lambda n: lambda at: [Crashed(at, n, "crash", True)], node),
+        st.builds(lambda n: lambda at: crash_fault(at, n), node),
         st.builds(lambda n: lambda at: [Paused(at, n)], node),
+        st.builds(lambda n: lambda at: [fault(at, 1, "pause", n), Paused(at, n)], node),
         st.builds(lambda n: lambda at: [Resumed(at, n)], node),
         st.builds(lambda cut: lambda at: [LinksCut(at, cut)], links),
         st.builds(lambda cut: lambda at: [LinksHealed(at, cut)], links),
@@ -57,7 +60,7 @@ def events(node: st.SearchStrategy[str]) -> st.SearchStrategy[Callable[[int], li
         st.builds(lambda n, e: lambda at: [Served(at, n, e)], node, term),
         st.builds(lambda n: lambda at: [Followed(at, n, 0, "x")], node),
         st.builds(
-            lambda n, e, ago: lambda at: [Stalled(at, n, e, max(0, at - 2 * ago))],
+            lambda n, e, ago: lambda at: [Stalled(at, n, e, max(0, at - 2 * ago), at)],
             node,
             term,
             st.integers(1, 4),
@@ -83,9 +86,10 @@ class Truth:
 
     def __init__(self, records: list[Record], moment: int) -> None:
         self.has_log = records[0].contenders == SERVERS
+        self.nodes = set(records[0].contenders)
         self.past = [record for record in records if record.at_ns <= moment]
         self.stalled = {
-            (r.node, r.term) for r in records if type(r) is Stalled and r.since_ns <= moment < r.at_ns
+            (r.node, r.term) for r in records if type(r) is Stalled and r.since_ns <= moment < r.until_ns
         }
 
     def latest(self, name: str, *kinds: type) -> Record | None:
@@ -124,7 +128,8 @@ class Truth:
         served = any(type(r) is Served and (r.node, r.term) == (name, own) for r in self.past)
         newest = all(other <= (own or 0) for _, other in self.beliefs())
         able = self.quorate(name) and newest if self.has_log else self.runs(name)
-        return served and (name, own) not in self.stalled and able
+        is_alone = all(self.cut(name, other) or self.cut(other, name) for other in self.nodes - {name})
+        return served and (name, own) not in self.stalled and able and not is_alone
 
     def system(self) -> bool:
         """Return whether somebody serves."""
@@ -183,15 +188,14 @@ def test_timeline_is_the_predicate_asked_at_every_moment(records: list[Record]) 
 @settings(max_examples=100, deadline=None)
 @given(records=runs())
 def test_outages_are_the_gaps_after_the_first_leader(records: list[Record]) -> None:
-    """Their recovery time is two units for each moment at which a leader could have been elected."""
-    line = timeline(records)
-    found = [each for each in transitions(records, line, ()) if each.duration_ns]
-    first_ns = line.changes[1].at_ns if len(line.changes) > 1 else records[-1].at_ns
+    """Without clients, each counts in full. One that begins as the run ends has no duration."""
+    facts = Facts(run(records))
+    found = [each for each in facts.outages if each.duration_ns]
+    first_ns = records[-1].at_ns if facts.first_leader_ns is None else facts.first_leader_ns
     gaps = [gap for gap in intervals(records, lambda truth: not truth.system()) if gap[0] >= first_ns]
-    truths = [Truth(records, moment) for moment in moments(records) if moment > first_ns]
 
     assert [(each.from_ns, each.to_ns) for each in found] == gaps
-    assert sum(each.recovery_ns for each in found) == 2 * sum(t.quorum() and not t.system() for t in truths)
+    assert [each.downtime_ns for each in found] == [to - since for since, to in gaps]
 
 
 @pytest.mark.slow
@@ -222,20 +226,21 @@ def test_there_is_a_stale_leader_whenever_two_nodes_lead(records: list[Record]) 
 @pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(records=runs())
-def test_durations_of_elections_are_in_order_and_add_up(records: list[Record]) -> None:
-    """No length is negative or longer than the run; the phases that are known make up belief and service."""
-    line = timeline(records)
-    found = elections(records, line, list(transitions(records, line, ())))
+def test_the_times_of_a_leader_change_are_in_order_and_add_up(records: list[Record]) -> None:
+    """The election time is two units for each moment at which a leader could have been elected."""
+    changes = Facts(run(records)).leader_changes
 
-    assert (found[0].cause, found[0].fault_at_ns) == ("start", 0)
-    for row in found:
-        phases = [row.detection_ns, row.candidacy_ns, row.votes_ns]
-        lengths = [row.elected_ns, row.announced_ns, row.served_ns, *phases, row.first_service_ns]
-        assert all(0 <= length <= row.end_ns for length in lengths if length is not None)
-        assert row.end_ns == records[-1].at_ns - row.fault_at_ns
-        if row.votes_ns is not None:
-            assert sum(phase or 0 for phase in phases) == row.elected_ns
-        if row.served_ns is not None:
-            assert (row.elected_ns or 0) + (row.first_service_ns or 0) == row.served_ns
-    # Only the last one may still be under way.
-    assert all(row.served_ns is not None for row in found[:-1])
+    assert all(change.new is not None for change in changes[:-1])  # only the last may still be due
+    for change in changes:
+        assert 0 <= change.downtime_ns <= change.to_ns - change.from_ns
+        if change.onset is None:
+            continue
+        onset_ns, elected_ns = change.onset.at_ns, change.new.since_ns if change.new else records[-1].at_ns
+        possible = [Truth(records, moment).quorum() for moment in range(onset_ns + 1, elected_ns, 2)]
+        assert change.old.since_ns <= onset_ns <= elected_ns <= change.to_ns
+        assert change.election == Observed(2 * possible.count(True) / 1e9, censored=change.new is None)
+        assert change.blocked_ns == 2 * possible.count(False)
+        if change.new is not None:
+            phases = [phase for phase in change.phases[:4] if phase is not None]
+            assert min(phases) >= 0
+            assert sum(phases) == 2 * possible.count(True)

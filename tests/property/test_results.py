@@ -208,7 +208,7 @@ def test_1_outputs_of_one_run_agree(number: int, save: Save) -> None:
     for text in (screen.text, screens.visible(result._repr_html_())):
         if metrics["split_brain_incidents"] == 1:
             assert shows(text, metrics["split_brain_time"])
-        if metrics["failover_time"] and len(result.failovers) == 1:
+        if metrics["failover_time"] and len(result.leader_changes) == 1:
             assert shows(text, metrics["failover_time"])
 
 

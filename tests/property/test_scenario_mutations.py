@@ -35,7 +35,7 @@ faults:
   - {when: {event: saving, node: n2}, crash: that node}
   - {at: 5s, disk: {of: n1, stall: true}, for: 1s}
 preconditions: [leader_changes >= 2]
-expect: {same_term: 0, detail.election.elected.longest: < 1s, leader_changes: 1..3}
+expect: {same_term: 0, election_time: < 1s, leader_changes: 1..3}
 """
 LINES = VALID.splitlines(keepends=True)
 

@@ -11,8 +11,32 @@ from analysis.measures.distribution import Observed
 from analysis.measures.leader_changes import LeaderChange, Onset
 from analysis.measures.metrics import Metrics
 from analysis.measures.succession import Leader
-from sim.trace.records import (ClockChanged, Crashed, FaultEnded, Followed, Led, LinksCut, Record, RunEnded, Served, Stalled, Started)
-from tests.support.handmade_runs import (END, RECOVERY, crash, crash_fault, elected, fault, isolate_fault, isolation, isolation_ends, pause_fault, recorded, run)
+from sim.trace.records import (
+    ClockChanged,
+    Crashed,
+    FaultEnded,
+    Followed,
+    Led,
+    LinksCut,
+    Record,
+    RunEnded,
+    Served,
+    Stalled,
+    Started,
+)
+from tests.support.handmade_runs import (
+    END,
+    RECOVERY,
+    crash_fault,
+    elected,
+    fault,
+    isolate_fault,
+    isolation,
+    isolation_ends,
+    pause_fault,
+    recorded,
+    run,
+)
 
 SUCCESSOR: list[Record] = [Led(50, "b", 2), Served(53, "b", 2)]
 UNRELATED = fault(1, 9, "disk", "c")
@@ -142,7 +166,8 @@ def test_a_run_reports_its_longest_failure_and_its_longest_handover_separately()
     metrics = measured(
         *crash_fault(10, "a", 1), Started(11, "a", 1), *elected(14, "b", 2),
         *crash_fault(20, "b", 2), Started(21, "b", 1), *elected(29, "c", 3),
-        fault(40, 1, "transfer", "c"), Followed(41, "c", 3, "higher term"), Led(58, "a", 4), Served(60, "a", 4),
+        fault(40, 1, "transfer", "c"), Followed(41, "c", 3, "higher term"),
+        Led(58, "a", 4), Served(60, "a", 4),
     )  # fmt: skip
 
     assert (times(metrics), metrics["leader_changes"]) == ((9e-9, 9e-9, 20e-9), 3)
@@ -244,7 +269,9 @@ RESTART = replace(fault(10, 0, "crash", "a"), category="daemon", at_once=True)
         pytest.param([TRANSFER], 10 + RECOVERY, (10, "transfer"), id="at the recovery bound"),
         pytest.param([TRANSFER], 11 + RECOVERY, None, id="beyond the recovery bound"),
         pytest.param([RESTART], 40, (10, "crash"), id="a restarted program"),
-        pytest.param([TRANSFER, fault(20, 1, "transfer", "a")], 40, (20, "transfer"), id="the latest request"),
+        pytest.param(
+            [TRANSFER, fault(20, 1, "transfer", "a")], 40, (20, "transfer"), id="the latest request"
+        ),
         pytest.param([TRANSFER, fault(20, 1, "disk", "a")], 40, (10, "transfer"), id="a later fault"),
         pytest.param([TRANSFER, *isolate_fault(20, "a", number=1)], 40, (20, "isolate"), id="rule 1 first"),
         pytest.param([fault(10, 0, "transfer", "b")], 40, None, id="another node"),

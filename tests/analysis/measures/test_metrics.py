@@ -9,7 +9,6 @@ from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
     Answered,
     Campaigned,
-    FaultEnded,
     Followed,
     LeaderKnown,
     Led,
@@ -20,28 +19,27 @@ from sim.trace.records import (
     Violated,
     WriteJudged,
 )
-from tests.support.handmade_runs import BOUND, crash, fault, isolation, recorded, run
+from tests.support.handmade_runs import BOUND, crash, crash_fault, fault, isolation, recorded, run
 
 EVENTS: list[Record] = [
     Campaigned(4, "a", 1), Led(6, "a", 1), LeaderKnown(8, "b", "a", 1), Served(10, "a", 1),
     Answered(12, "k", "a", 1),
     # Cut off, a believes on until 70; b wins term 3 after c failed in term 2.
-    LinksCut(40, isolation("a")), Campaigned(44, "c", 2), Campaigned(50, "b", 3), Led(53, "b", 3),
+    fault(40, 0, "isolate", "a"), LinksCut(40, isolation("a")),
+    Campaigned(44, "c", 2), Campaigned(50, "b", 3), Led(53, "b", 3),
     LeaderKnown(54, "c", "b", 3), Served(57, "b", 3), Answered(60, "k", "b", 3),
     WriteJudged(61, "r", "a", 1, True, 3), WriteJudged(62, "r", "a", 1, False, 3),
     Followed(70, "a", 1, "higher term"),
     Violated(71, "log_matching", ("a", "b"), "entry 3", ""),
     Violated(72, "log_matching", ("a", "c"), "entry 3", "lying fsync"),
     Violated(73, "convergence", ("a",), "no leader", ""),
-    # The only quorum that is left is b and c; without b there is none.
+    # The only quorum that is left is b and c; without b there is none. No fault is known to crash it.
     *crash(90, "b", 3),
 ]  # fmt: skip
 
 SECONDS = {
-    "startup_time": 10, "downtime": 27,
+    "startup_time": 10, "election_time": 13, "failover_time": 17, "downtime": 27,
     "split_brain_time": 0,
-    "detail.election.detection": 4, "detail.election.candidacy": 3, "detail.election.votes": 2.5,
-    "detail.election.first_service": 4,
     "stale_leader_time": 17, "detail.stale_leaders.longest": 17,
     "detail.gaps.effective.longest": 17, "detail.gaps.effective.total": 37,
     "detail.gaps.claimed.longest": 10, "detail.gaps.claimed.total": 16,
@@ -55,8 +53,8 @@ NUMBERS = {
     "outages": 2, "leadership_lost": 2, "recovery_timeouts": 0,
 
     "messages_per_second": 5e8,
-    "detail.elections": 3, "not_recovered": 1, "detail.split_votes": 1,
-    "leader_changes": 1, "detail.unforced_changes": 1, "detail.leaderships": 2, "detail.highest_term": 3,
+    "not_recovered": 1, "detail.split_votes": 1,
+    "leader_changes": 1, "detail.untimed_changes": 1, "detail.leaderships": 2, "detail.highest_term": 3,
     "detail.stale_leaders": 1, "detail.writes.accepted": 7, "detail.writes.refused": 1,
     "detail.gaps.effective": 3, "detail.gaps.claimed": 2, "detail.gaps.client": 1,
     "detail.operations": 5, "detail.operations.ok": 3, "detail.operations.fail": 1,
@@ -98,19 +96,7 @@ def test_counts_shares_and_rates(name: str) -> None:
 @pytest.mark.parametrize("name", sorted(SECONDS))
 def test_lengths_in_seconds(name: str) -> None:
     """Each in seconds, as the catalogue documents it."""
-    assert measured()[name] == pytest.approx(SECONDS[name] / 1e9)
-
-
-@pytest.mark.parametrize(
-    ("end", "shortest", "longest"),
-    [("elected", 6, 13), ("announced", 8, 14), ("served", 10, 17), ("answered", 12, 20)],
-)
-def test_election_times_by_their_end(end: str, shortest: int, longest: int) -> None:
-    """From 0 to the event of term 1, and from 40 to that of term 3; the one from 90 on lasted 10 at least."""
-    found = measured()
-
-    assert found[f"detail.election.{end}.shortest"] == shortest / 1e9
-    assert found.at_least(f"detail.election.{end}.longest") == longest / 1e9
+    assert measured()[name] == pytest.approx(SECONDS[name] / 1e9, abs=0)
 
 
 def test_all_names_of_the_catalogue_and_the_violated_properties_are_there() -> None:
@@ -132,30 +118,22 @@ def test_a_metric_has_the_type_of_its_unit() -> None:
 
 
 def test_a_run_in_which_nothing_happened() -> None:
-    """One unfinished election, one outage; nothing else to measure is None, counts are 0."""
+    """All of it is downtime. What cannot be measured is None, and counts are 0."""
     found = dict(Metrics(run(recorded())))
     nothing = {name for name, value in found.items() if value is None}
 
     assert nothing == {
-        *(name for name in METRICS if name.startswith(("detail.election.", "detail.latency."))),
+        *(name for name in METRICS if name.startswith("detail.latency.")),
         "detail.gaps.client.longest",
         "detail.gaps.client.total",
         "detail.bytes",  # nobody asked the messages for their sizes
         *(name for name in METRICS if name.startswith("detail.anomalies")),  # no workload
-        *("failover_time", "election_time", "recovery_time", "handover_time", "startup_time"),
+        *("failover_time", "election_time", "handover_time", "startup_time"),
         *("acquire_time", "longest_outage", "detail.operations.unexplained"),
         *("stale_writes", "lost_writes", "lost_write_period", "failed_writes"),
     }
     assert (found["downtime"], found["availability"]) == (1e-7, 0)
-    assert (
-        found["detail.elections"],
-        found["not_recovered"],
-        found["detail.highest_term"],
-    ) == (
-        1,
-        1,
-        0,
-    )
+    assert (found["leader_changes"], found["not_recovered"], found["detail.highest_term"]) == (0, 1, 0)
     assert (found["detail.gaps.effective"], found["detail.gaps.with_majority"]) == (1, 1e-7)
     assert (found["detail.stale_leaders.longest"], found["stale_leader_time"]) == (0, 0)
 
@@ -165,21 +143,6 @@ def test_a_run_of_no_length_has_no_shares_and_rates() -> None:
     found = Metrics(run(recorded(end=0)))
 
     assert (found["availability"], found["messages_per_second"]) == (None, None)
-
-
-def test_an_unforced_change_is_one_without_a_fault_on_the_incumbent() -> None:
-    """b takes over from the crashed a, c from the sound b; c leads on under a new term: no change."""
-    events = [
-        Led(6, "a", 1), Served(7, "a", 1), fault(15, 0, "crash", "a"), *crash(15, "a", 1),
-        Started(16, "a", 1), FaultEnded(16, 0, "crash", ("a",)),
-        Led(20, "b", 2), Served(21, "b", 2),
-        Led(35, "c", 3), Served(36, "c", 3), Followed(36, "b", 2, "x"),
-        Followed(40, "c", 3, "x"), Led(45, "c", 4), Served(46, "c", 4),
-    ]  # fmt: skip
-    found = Metrics(run(recorded(*events)))
-
-    assert (found["leader_changes"], found["detail.unforced_changes"]) == (2, 1)
-    assert found["detail.elections"] == 4
 
 
 def test_an_outage_of_clients_needs_operations() -> None:
@@ -196,35 +159,34 @@ def test_unknown_names_are_refused() -> None:
 
     assert found["detail.violations.fencing"] == 0
     with pytest.raises(KeyError):
-        found["detail.election.elected.p42"]
+        found["detail.latency.p42"]
 
 
 def test_metrics_are_computed_only_when_asked_for() -> None:
     """What an unfinished tally cannot give does not matter to who does not ask for it."""
     found = Metrics(run(recorded(*EVENTS), tally=None))
 
-    assert found["detail.elections"] == 3
+    assert found["leader_changes"] == 1
     with pytest.raises(AttributeError):
         found["detail.operations"]
 
 
 def test_at_least_bounds_what_is_censored() -> None:
-    """Nobody ever led for 100 units; what is measured, or no election time, has no bound."""
+    """Nobody ever led for 100 units; what is measured, or cannot be, has no bound."""
     found = Metrics(run(recorded()))
 
-    assert found.at_least("detail.election.elected.longest") == 1e-7
+    assert found.at_least("startup_time") == 1e-7
     assert found.at_least("detail.latency.p99") is None
     assert measured().at_least("startup_time") is None
 
 
 def test_a_time_that_the_end_of_the_run_cut_off_has_a_lower_limit() -> None:
     """A longer one that was over raises the bound, but may not be the longest."""
-    short, long = crash(98, "a", 1), crash(40, "a", 1)
+    short, long = crash_fault(98, "a", 1), crash_fault(40, "a", 1)
     served = [Led(6, "a", 1), Served(7, "a", 1)]
-    back = [Started(70, "a", 1), Led(72, "a", 2), Served(73, "a", 2), *crash(90, "a", 2)]
-    names = ("failover_time", "election_time", "recovery_time")
+    back = [Started(70, "a", 1), Led(72, "a", 2), Served(73, "a", 2), *crash_fault(90, "a", 2)]
+    names = ("failover_time", "election_time", "longest_outage")
     isolated, known = (Metrics(run(recorded(*served, *events))) for events in (short, [*long, *back]))
 
     assert [(isolated[name], isolated.at_least(name)) for name in names] == [(None, 2e-9)] * 3
     assert [known.at_least(name) for name in names] == [33e-9, 32e-9, 33e-9]
-    assert Metrics(run(recorded())).at_least("startup_time") == 1e-7

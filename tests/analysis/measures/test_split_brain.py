@@ -16,7 +16,18 @@ from sim.trace.records import (
     Started,
     WriteJudged,
 )
-from tests.support.handmade_runs import END, crash, crash_fault, fault, isolate_fault, isolation, isolation_ends, pause_fault, recorded, run
+from tests.support.handmade_runs import (
+    END,
+    crash,
+    crash_fault,
+    fault,
+    isolate_fault,
+    isolation,
+    isolation_ends,
+    pause_fault,
+    recorded,
+    run,
+)
 
 
 def test_leaderships_end_by_reason_crash_new_term_or_end() -> None:

@@ -9,7 +9,17 @@ import pytest
 from analysis.measures.succession import Impairment, Leader, Release, Replacement
 from analysis.measures.timeline import Timeline, timeline
 from sim.trace.records import Crashed, Followed, Paused, Record, Resumed, Started
-from tests.support.handmade_runs import (END, crash, crash_fault, elected, fault, isolate_fault, isolation_ends, pause_fault, recorded)
+from tests.support.handmade_runs import (
+    END,
+    crash,
+    crash_fault,
+    elected,
+    fault,
+    isolate_fault,
+    isolation_ends,
+    pause_fault,
+    recorded,
+)
 
 A, B = Leader("a", 1, 5), Leader("b", 2, 30)
 B_IS_ELECTED = elected(30, "b", 2)
@@ -114,7 +124,9 @@ def test_a_replaced_holder_has_nothing_to_release() -> None:
         pytest.param(isolate_fault(20, "a", "k"), [], id="not effective but not impaired"),
     ],
 )
-def test_a_replacement_may_still_be_due_when_the_run_ends(events: list[Record], due: list[Replacement]) -> None:
+def test_a_replacement_may_still_be_due_when_the_run_ends(
+    events: list[Record], due: list[Replacement]
+) -> None:
     assert replacements(*events, clients="k") == due
 
 

@@ -117,7 +117,7 @@ def test_what_is_over_within_an_instant_takes_no_time() -> None:
 
 
 def test_a_leader_that_is_no_server_needs_a_resource_and_nobody_else() -> None:
-    """x holds a lease: cut off from every server it serves on, but not when it reaches no resource."""
+    """x holds a lease, and is cut off from every server. Without a resource, that leaves it all alone."""
     events = [
         Led(5, "x", 1),
         Served(8, "x", 1),
@@ -130,7 +130,7 @@ def test_a_leader_that_is_no_server_needs_a_resource_and_nobody_else() -> None:
     def missing(*resources: str) -> list[tuple[int, int]]:
         return timeline(recorded(*events, contenders=("x",), resources=resources)).gaps
 
-    assert missing() == [(0, 8)]
+    assert missing() == [(0, 8), (20, END)]
     assert missing("r") == [(0, 8), (30, 40), (50, END)]
 
 

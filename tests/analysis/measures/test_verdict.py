@@ -9,8 +9,8 @@ import pytest
 from analysis.measures.verdict import Outcome, Verdict, judge
 from leadersim._loading import from_dict
 from sim.trace.expectation import Condition
-from sim.trace.records import Followed, Led, Record, Served, Violated
-from tests.support.handmade_runs import crash, fault, recorded, run
+from sim.trace.records import Followed, Led, Record, Served, Started, Violated
+from tests.support.handmade_runs import crash, crash_fault, elected, fault, recorded, run
 
 SERVICE: list[Record] = [Led(6, "a", 1), Served(10, "a", 1)]
 
@@ -36,11 +36,11 @@ def violated(name: str, outside: str = "") -> Violated:
 
 def test_all_that_was_asked_for_holds() -> None:
     """Pass, with what was measured."""
-    found = verdict(preconditions="detail.leaderships >= 1", expect="detail.elections == 1")
+    found = verdict(preconditions="detail.leaderships >= 1", expect="detail.highest_term == 1")
 
     assert found == Verdict(
         "pass",
-        (Outcome(line("detail.elections == 1"), 1, True),),
+        (Outcome(line("detail.highest_term == 1"), 1, True),),
         (Outcome(line("detail.leaderships >= 1"), 1, True),),
         (),
         (),
@@ -49,27 +49,27 @@ def test_all_that_was_asked_for_holds() -> None:
 
 def test_an_expectation_that_does_not_hold_fails() -> None:
     """And says what was expected and measured."""
-    found = verdict(expect="detail.elections == 2")
+    found = verdict(expect="detail.highest_term == 2")
 
-    assert (found.status, found.reasons) == ("fail", ("detail.elections is 1, expected == 2",))
-    assert found.expectations == (Outcome(line("detail.elections == 2"), 1, False),)
+    assert (found.status, found.reasons) == ("fail", ("detail.highest_term is 1, expected == 2",))
+    assert found.expectations == (Outcome(line("detail.highest_term == 2"), 1, False),)
 
 
 def test_what_was_never_reached_is_inconclusive() -> None:
     """Unless the run failed already."""
-    missed = verdict(preconditions="leader_changes >= 1", expect="detail.elections == 1")
+    missed = verdict(preconditions="leader_changes >= 1", expect="detail.highest_term == 1")
 
     assert (missed.status, missed.reasons) == (
         "inconclusive",
         ("precondition not met: leader_changes is 0, expected >= 1",),
     )
-    assert verdict(preconditions="leader_changes >= 1", expect="detail.elections == 2").status == "fail"
+    assert verdict(preconditions="leader_changes >= 1", expect="detail.highest_term == 2").status == "fail"
     assert verdict(preconditions="detail.latency.p50 < 1").status == "inconclusive"
 
 
 def test_an_expectation_that_compared_nothing_is_inconclusive() -> None:
     """No client, no latency."""
-    found = verdict(expect="detail.latency.p99 < 1,detail.elections == 1")
+    found = verdict(expect="detail.latency.p99 < 1,detail.highest_term == 1")
 
     assert found.status == "inconclusive"
     assert found.reasons == ("detail.latency.p99 is not measured, expected < 1",)
@@ -157,9 +157,9 @@ def test_a_demanded_flaw_that_did_not_show_fails() -> None:
         ("== 2e-7", None), ("!= 2e-7", None),
     ],
 )  # fmt: skip
-def test_a_censored_election_time_is_compared_with_what_it_must_exceed(text: str, ok: bool | None) -> None:
+def test_a_censored_time_is_compared_with_what_it_must_exceed(text: str, ok: bool | None) -> None:
     """Nobody led for the 1e-7 s of the run; if that does not decide the comparison, nothing does."""
-    condition = line(f"detail.election.elected.longest {text}")
+    condition = line(f"startup_time {text}")
     found = judge(run(recorded()), [], [condition, line("not_recovered == 1")])
 
     assert found.expectations[0] == Outcome(condition, None, ok, 1e-7)
@@ -168,9 +168,9 @@ def test_a_censored_election_time_is_compared_with_what_it_must_exceed(text: str
 
 def test_the_reason_of_a_censored_expectation() -> None:
     """Says how long was waited in vain."""
-    found = judge(run(recorded()), [], [line("detail.election.elected.longest < 5e-8")])
+    found = judge(run(recorded()), [], [line("startup_time < 5e-8")])
 
-    assert "detail.election.elected.longest is > 100ns (not recovered), expected < 5e-8" in found.reasons
+    assert "startup_time is > 100ns (not recovered), expected < 5e-8" in found.reasons
 
 
 @pytest.mark.parametrize(
@@ -183,6 +183,7 @@ def test_the_reason_of_a_censored_expectation() -> None:
         ([*crash(20, "a", 1), *crash(20, "b")], "not_recovered == 1", "pass"),
         ([*crash(20, "a", 1), *crash(20, "b"), violated("monotone_term")], "", "fail"),
         ([replace(fault(20, 0, "crash"), missed=True)], "", "inconclusive"),
+        ([replace(fault(20, 0, "crash"), missed=True, random=True)], "", "pass"),
         ([replace(fault(20, 0, "crash"), missed=True), fault(30, 0, "crash", "b")], "", "pass"),
     ],
 )
@@ -191,6 +192,25 @@ def test_a_run_without_recovery_or_with_a_missed_fault_does_not_pass(
 ) -> None:
     """It fails if a leader was possible, and is inconclusive otherwise, unless the scenario expects it."""
     assert verdict(*events, expect=expect).status == status
+
+
+def test_a_percentile_of_a_run_is_the_largest_of_any_fault() -> None:
+    """The first fault is followed by elections of 2, 3 and 9, and the second by one of 5."""
+    events = list(SERVICE)
+    for term, (number, duration) in enumerate([(0, 2), (0, 3), (0, 9), (1, 5)], start=1):
+        at = 20 * term
+        events += [*crash_fault(at, "a", term, number), Started(at, "a", term)]
+        events += elected(at + duration, "a", term + 1)
+    condition = replace(line("election_time < 6e-9"), percentile="p50")
+
+    assert judge(run(recorded(*events)), [], [condition]).expectations == (Outcome(condition, 5e-9, True),)
+
+
+def test_an_expectation_on_a_change_that_was_not_timed_says_so() -> None:
+    found = verdict(Followed(20, "a", 1, "x"), *elected(30, "b", 2), expect="election_time < 1")
+
+    assert found.status == "inconclusive"
+    assert found.reasons[0].endswith("the leader changed, but no fault is known to have begun that")
 
 
 def test_a_condition_on_no_metric_is_refused() -> None:

@@ -40,19 +40,19 @@ def test_report_has_verdict_evidence_and_the_way_back(result: Result) -> None:
 
     assert report([result]) == page  # no time of day, no numbers that change
     assert result.summary.verdict_line in page
-    assert "detail.election.elected.longest" in page
+    assert "detail.gaps.effective.longest" in page
     assert result.replay.startswith("leadersim run leader-crash --seed 1 --set ")
     assert result.replay in page
     assert result.digest in page
 
 
 def test_report_is_whole_in_itself() -> None:
-    """No address of anything outside, and a policy that would forbid it; the plot of messages is inline."""
+    """No address of anything outside, and a policy that would forbid it; both plots are inline."""
     page = report([split_brain()])
 
     assert "default-src 'none'" in page
     assert not re.search(r"""(src|href)=["'](?!data:|#)""", page)
-    assert page.count('src="data:image/svg+xml;base64,') == 1
+    assert page.count('src="data:image/svg+xml;base64,') == 2  # the phases and the messages
 
 
 def test_full_trace_gives_the_messages_of_every_election(result: Result) -> None:
@@ -141,7 +141,7 @@ def test_an_outage_that_did_not_end_has_no_duration_in_the_lanes() -> None:
     """The leaders crash at 10 s and at 25 s of 30 s."""
     (data,) = viewer_data(report(three_elections()))
 
-    assert [outage[2:] for outage in data["outages"]] == [["failover", "0.28 s"], ["not recovered", ""]]
+    assert [outage[2:] for outage in data["outages"]] == [["outage", "0.28 s"], ["not recovered", ""]]
 
 
 def test_metrics_are_shown_in_their_units() -> None:

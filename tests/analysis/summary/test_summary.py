@@ -21,19 +21,17 @@ from sim.trace.records import (
     AnomalyTotal,
     BoundMeasured,
     Followed,
-    Led,
     Paused,
     ProcessRaised,
     Record,
     Resumed,
     RunEnded,
-    Served,
     Started,
     Violated,
     WriteJudged,
 )
 from tests.support.cli_fakes import S, all_started, begun, result
-from tests.support.handmade_runs import crash, fault
+from tests.support.handmade_runs import crash, crash_fault, elected, fault
 
 
 def ten_seconds(*happened: Record, seed: int = 0, **start: Any) -> Result:
@@ -42,11 +40,6 @@ def ten_seconds(*happened: Record, seed: int = 0, **start: Any) -> Result:
     stores = [Started(0, store, 0) for store in first.resources]
     records = [first, *all_started(), *stores, *elected(S, "n1", 1), *happened]
     return result([*records, RunEnded(10 * S, "duration")], seed=seed)
-
-
-def elected(at_ns: int, node: str, term: int) -> list[Record]:
-    """Return the records of a leader that serves at once."""
-    return [Led(at_ns, node, term), Served(at_ns, node, term)]
 
 
 def failover(duration_ns: int | None, at_ns: int = 4 * S, number: int = 0) -> list[Record]:
@@ -85,10 +78,10 @@ def test_one_run_names_the_cause_the_duration_and_the_period() -> None:
     run = ten_seconds(*failover(900 * MS), faults=("crash of the leader",))
 
     assert run.summary.lines == [
-        "Failover after crash of the leader: 0.90 s without a leader.",
+        "Election time after crash of the leader: 0.90 s. Failover time: 0.90 s.",
         "Downtime 0.90 s in 9.0 s (availability 90%).",
     ]
-    assert [event.effect for event in events(run.metrics.facts)] == ["no leader for 0.90 s, then n2"]
+    assert [event.effect for event in events(run.metrics.facts)] == ["n2 elected after 0.90 s"]
 
 
 def test_an_unrecovered_outage_is_never_a_duration() -> None:
@@ -154,10 +147,33 @@ def test_each_fault_has_its_own_row() -> None:
         lambda seed: failover((1 + 4 * (seed % 2)) * S, number=seed % 2), 4, faults=("x", "y")
     )
 
-    assert [row[:4] for row in summary.table[1:3]] == [
-        ["failover after x", "2", "1.0 s", "1.0 s"],
-        ["failover after y", "2", "5.0 s", "5.0 s"],
+    assert [row[:4] for row in summary.table[1:5]] == [
+        ["election time after x", "2", "1.0 s", "1.0 s"],
+        ["failover time after x", "2", "1.0 s", "1.0 s"],
+        ["election time after y", "2", "5.0 s", "5.0 s"],
+        ["failover time after y", "2", "5.0 s", "5.0 s"],
     ]
+    assert summary.percentile("failover_time", "p50") == Observed(5)
+
+
+def test_percentiles_are_over_changes_and_not_over_runs() -> None:
+    """Each run has two failovers of 1 s and one of 2 s, after the same fault."""
+    happened: list[Record] = []
+    for term, duration_ns in enumerate([S, S, 2 * S], start=1):
+        at_ns = 2 * term * S
+        happened += [*crash_fault(at_ns, "n1", term), Started(at_ns, "n1", term)]
+        happened += elected(at_ns + duration_ns, "n1", term + 1)
+    summary = summary_of(lambda seed: happened, 3)
+
+    assert summary.percentile("failover_time", "p50") == Observed(1)
+
+
+@pytest.mark.parametrize(("hit_in", "status"), [({1}, "pass"), (set(), "inconclusive")])
+def test_a_random_fault_must_hit_in_some_run_of_a_sweep(hit_in: set[int], status: str) -> None:
+    def happened(seed: int) -> list[Record]:
+        return [replace(fault(4 * S, 0, "disk", "n2"), random=True, missed=seed not in hit_in)]
+
+    assert summary_of(happened, 3).status == status
 
 
 @pytest.mark.parametrize(

@@ -93,6 +93,7 @@ def test_availability_of_several_runs() -> None:
     """A run that never had a leader counts as unavailable, and varied settings are not pooled."""
     runs = table(
         protocol="a", period_s=100.0, availability=[0.9, 0.0, 0.99, 0.95], downtime=[10.0, 100.0, 1.0, 5.0],
+        split_brain_time=[0.0, 0.0, 6.0, 0.0], lost_writes=[2, 3, 0, None],
         **{"vary.x": ["1", "1", "2", "2"]},
     )  # fmt: skip
     found = tables.availability(runs)
@@ -100,3 +101,5 @@ def test_availability_of_several_runs() -> None:
     assert found["availability"].tolist() == pytest.approx([0.45, 0.97])
     assert found["nines"][1] == pytest.approx(-math.log10(0.03))
     assert found[["runs", "period_s", "downtime_s"]].values.tolist() == [[2, 100, 55], [2, 100, 3]]
+    assert found[["split_brain_runs", "split_brain_s"]].values.tolist() == [[0, 0], [1, 3]]
+    assert found["lost_writes_runs"].tolist() == [2, 0]

@@ -8,7 +8,7 @@ import sys
 import pandas as pd
 import pytest
 
-from analysis.examples import split_brain
+from analysis.examples import split_brain, three_elections
 from analysis.result import Result
 from protocols.api import SECOND
 from sim.trace.client_stats import OperationTally
@@ -27,14 +27,14 @@ from tests.support.handmade_runs import BOUND, crash, recorded, run
 from tests.support.paths import ROOT
 
 COLUMNS = {
-    "elections": {
-        "fault_at_s": "float64", "cause": "string", "old_leader": "string", "old_term": "Int64",
-        "new_leader": "string", "new_term": "Int64", "serving_leader": "string", "serving_term": "Int64",
-        "elected_s": "float64", "announced_s": "float64", "served_s": "float64", "answered_s": "float64",
-        "end_s": "float64", "not_recovered": "bool", "until_outage_s": "float64",
-        "detection_s": "float64", "candidacy_s": "float64",
-        "failed_rounds_s": "float64", "last_round_s": "float64",
-        "votes_s": "float64", "first_service_s": "float64", "split_rounds": "Int64",
+    "leader_changes": {
+        "onset_s": "float64", "assumed": "bool", "fault": "Int64", "cause": "string", "planned": "bool",
+        "old_leader": "string", "old_term": "Int64", "new_leader": "string", "new_term": "Int64",
+        "elected_at_s": "float64", "election_s": "float64", "blocked_s": "float64", "failover_s": "float64",
+        "downtime_s": "float64", "recovered": "bool",
+        "election_at_least_s": "float64", "failover_at_least_s": "float64",
+        "detection_s": "float64", "failed_rounds_s": "float64", "candidacy_s": "float64",
+        "votes_s": "float64", "announced_s": "float64", "answered_s": "float64",
     },
     "leaderships": {
         "node": "string", "term": "Int64", "from_s": "float64", "to_s": "float64", "duration_s": "float64",
@@ -45,10 +45,9 @@ COLUMNS = {
         "fault": "Int64", "cause": "string", "stale_writes": "Int64", "rejected_writes": "Int64",
     },
     "outages": {
-        "from_s": "float64", "to_s": "float64", "duration_s": "float64", "kind": "string",
-        "recovered": "bool", "fault": "Int64", "cause": "string", "old_leader": "string",
-        "new_leader": "string", "until_outage_s": "float64", "election_s": "float64",
-        "recovery_s": "float64", "downtime_s": "float64",
+        "from_s": "float64", "to_s": "float64", "duration_s": "float64", "unserved": "float64",
+        "downtime_s": "float64", "recovered": "bool", "fault": "Int64", "cause": "string",
+        "leader_change": "bool",
     },
     "operations": {
         "invoked_at_s": "float64", "completed_at_s": "float64", "latency_s": "float64", "client": "string",
@@ -71,7 +70,7 @@ def busy() -> Result:
     events: list[Record] = [
         Campaigned(4 * SECOND, "a", 1), Led(6 * SECOND, "a", 1), Served(10 * SECOND, "a", 1),
         Led(20 * SECOND, "b", 2), Served(21 * SECOND, "b", 2), *crash(25 * SECOND, "a", 1),
-        Stalled(29 * SECOND, "b", 2, 28 * SECOND),
+        Stalled(29 * SECOND, "b", 2, 28 * SECOND, 29 * SECOND),
     ]  # fmt: skip
     operations = [
         Operation(3 * SECOND, -1, "k", 2, ("get", "x"), "info", None, 4, "", 0),
@@ -94,19 +93,32 @@ def test_columns_and_types_are_the_same_with_and_without_rows(name: str) -> None
     assert {column: str(dtype) for column, dtype in table.dtypes.items()} == COLUMNS[name]
     assert {column: str(dtype) for column, dtype in bare.dtypes.items()} == COLUMNS[name]
     assert len(table) > 0
-    assert len(bare) == {"elections": 1, "events": 1}.get(name, 0)
+    assert len(bare) == {"events": 1}.get(name, 0)
 
 
-def test_elections_in_seconds_with_missing_values() -> None:
-    """a is overtaken by b at 20, without a candidacy; nobody was told, no client asked."""
-    table = busy().elections
+def test_a_leader_change_without_an_onset_has_missing_values() -> None:
+    """a is overtaken by b at 20 s without any fault, and b is ready a second later."""
+    assert busy().leader_changes.iloc[0].dropna().to_dict() == {
+        "assumed": False, "cause": "none", "planned": False, "old_leader": "a", "old_term": 1,
+        "new_leader": "b", "new_term": 2, "elected_at_s": 20, "downtime_s": 1, "recovered": True,
+    }  # fmt: skip
 
-    assert table["fault_at_s"].tolist() == [0, 20]
-    assert table["elected_s"].tolist() == [6, 0]
-    assert table["served_s"].tolist() == [10, 1]
-    assert table["answered_s"].isna().tolist() == [True, True]
-    assert table["detection_s"].fillna(-1).tolist() == [4, -1]
-    assert table["new_leader"].tolist() == ["a", "b"]
+
+def test_leader_changes_in_seconds() -> None:
+    """The first is complete. The second is censored, and no majority is left for it."""
+    complete, censored = (row.dropna().to_dict() for _, row in three_elections().leader_changes.iterrows())
+    both = {"assumed": False, "cause": "crash", "planned": False}
+
+    assert complete == both | {
+        "onset_s": 10, "fault": 0, "old_leader": "n1", "old_term": 1, "new_leader": "n2", "new_term": 2,
+        "elected_at_s": 10.25, "election_s": 0.25, "blocked_s": 0, "failover_s": 0.28, "downtime_s": 0.28,
+        "recovered": True, "detection_s": 0.2, "failed_rounds_s": 0, "candidacy_s": 0, "votes_s": 0.05,
+        "announced_s": 0.26, "answered_s": 0.3,
+    }  # fmt: skip
+    assert censored == both | {
+        "onset_s": 25, "fault": 1, "old_leader": "n2", "old_term": 2, "blocked_s": 5, "downtime_s": 5,
+        "recovered": False, "election_at_least_s": 0, "failover_at_least_s": 5,
+    }  # fmt: skip
 
 
 def test_intervals_in_seconds() -> None:

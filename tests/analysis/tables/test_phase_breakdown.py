@@ -8,8 +8,8 @@ import pytest
 from analysis import tables
 from analysis.examples import nothing_happened, three_elections
 from analysis.tables.phase_breakdown import PHASES, writes_under_way
-from sim.trace.records import Answered, Campaigned, Led, Message, Record, Saved, Served, Synced
-from tests.support.handmade_runs import crash, recorded, run
+from sim.trace.records import Answered, Campaigned, Led, Message, Record, Saved, Served, Started, Synced
+from tests.support.handmade_runs import crash, crash_fault, recorded, run
 
 S = 10**9
 
@@ -17,8 +17,8 @@ S = 10**9
 def failover(*events: Record, details: list[Record]) -> pd.Series:
     """Return the row of phases of b's election after a, leader of term 1, has crashed at 10 s."""
     first = [Campaigned(1 * S, "a", 1), Led(2 * S, "a", 1), Served(3 * S, "a", 1)]
-    records = recorded(*first, *crash(10 * S, "a", 1), *events, end=60 * S)
-    return tables.failover_phases(run(records, details)).iloc[1]
+    records = recorded(*first, *crash_fault(10 * S, "a", 1), *events, end=60 * S)
+    return tables.failover_phases(run(records, details)).iloc[0]
 
 
 ELECTED: list[Record] = [
@@ -34,6 +34,13 @@ def test_every_second_is_in_one_phase() -> None:
     assert [row[f"{phase}_s"] for phase in PHASES if phase != "disk"] == [0, 2, 4, 1, 3, 4, 5]
     assert pd.isna(row["disk_s"])
     assert row["total_s"] == 19
+
+
+def test_blocked_time_is_a_phase_of_its_own() -> None:
+    """There is no majority from 10.5 to 11.5, which would otherwise be detection."""
+    row = failover(*crash(10 * S + S // 2, "c"), Started(11 * S + S // 2, "c", 1), *ELECTED, details=[])
+
+    assert (row["blocked_s"], row["detection_s"], row["total_s"]) == (1, 1, 19)
 
 
 def test_disks_on_the_path_are_split_off() -> None:
@@ -65,7 +72,7 @@ def test_failover_that_is_not_over_is_open() -> None:
     rows = tables.failover_phases(three_elections())
     means = tables.phases(rows)
 
-    assert rows["not_recovered"].tolist() == [False, False, True]
+    assert rows["not_recovered"].tolist() == [False, True]
     assert means["not_recovered"].unique().tolist() == [1]
     assert means.set_index("phase")["mean_s"]["detection"] == pytest.approx(0.2)
 

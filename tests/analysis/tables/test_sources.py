@@ -17,7 +17,7 @@ from leadersim import read, run
 from leadersim._sweeps import sweep
 from sim.errors import TraceError, UserError
 
-TABLES = ("elections", "split_brain", "leaderships", "outages")
+TABLES = ("leader_changes", "split_brain", "leaderships", "outages")
 SHORT = ("duration=4s", "workload.rate=10/s", "faults.0.at=1s", "faults.1.at=3s", "faults.1.for=500ms")
 
 
@@ -99,12 +99,12 @@ def test_trace_alone_does_not_say_what_was_expected(folder: Path, tmp_path: Path
 
 def test_table_passes_through(results: list[Result]) -> None:
     """What was selected by hand can be analysed like the whole."""
-    first = tables.failovers(results).head(1)
+    first = tables.leader_changes(results).head(1)
 
-    assert tables.durations(first)["value_s"].tolist() == first["duration_s"].tolist()
+    assert tables.durations(first)["value_s"].tolist() == first["failover_s"].tolist()
 
 
-@pytest.mark.parametrize("name", ["outages", "failovers", "elections", "split_brain", "durations", "phases"])
+@pytest.mark.parametrize("name", ["outages", "leader_changes", "split_brain", "durations", "phases"])
 def test_another_table_is_refused(name: str) -> None:
     """`Sweep.runs` is easily passed for the sweep itself."""
     with pytest.raises(UserError, match=r"expected the table of .*, or the result itself"):
@@ -114,19 +114,19 @@ def test_another_table_is_refused(name: str) -> None:
 def test_availability_and_distributions_are_those_of_the_summary() -> None:
     """The leader serves from 0.18 s, and is missing for 0.28 s and the last 5 s of 30 s."""
     (row,) = tables.availability(three_elections()).to_dict("records")
-    outages = tables.distributions(three_elections()).dropna(subset="fault")
+    failovers = tables.distributions(three_elections()).query("metric == 'failover_time'")
 
     assert (row["period_s"], row["downtime_s"]) == pytest.approx((29.82, 5.28))
     assert row["availability"] == pytest.approx(1 - 5.28 / 29.82)
-    assert outages[["max", "max.at_least"]].fillna(-1).values.tolist() == [[0.28, -1], [-1, 5]]
+    assert failovers[["max", "max.at_least"]].fillna(-1).values.tolist() == [[0.28, -1], [-1, 5]]
 
 
-@pytest.mark.parametrize("metric", ["failover_time", "election_time"])
-def test_a_failover_that_did_not_end_has_no_duration(metric: str) -> None:
-    """The second one began 5 s before the end of the run."""
+@pytest.mark.parametrize(("metric", "at_least_s"), [("failover_time", 5), ("election_time", 0)])
+def test_a_failover_that_did_not_end_has_no_duration(metric: str, at_least_s: float) -> None:
+    """The second one began 5 s before the end of the run, and no election was possible in that time."""
     last = tables.durations(three_elections(), metric).iloc[-1]
 
-    assert (pd.isna(last["value_s"]), last["at_least_s"]) == (True, 5)
+    assert (pd.isna(last["value_s"]), last["at_least_s"]) == (True, at_least_s)
 
 
 def test_what_was_not_recorded_is_refused_with_the_remedy(swept: Path) -> None:
@@ -136,7 +136,7 @@ def test_what_was_not_recorded_is_refused_with_the_remedy(swept: Path) -> None:
     with pytest.raises(UserError, match="operations are kept at trace level summary or full, not digest"):
         tables.operations(run("leader-crash", overrides=SHORT))
     with pytest.raises(UserError, match="expected a Result, a Sweep, a path or a list of them, found int"):
-        tables.elections(3)  # type: ignore[arg-type]
+        tables.leader_changes(3)  # type: ignore[arg-type]
 
 
 def test_damage_is_named_with_its_file(folder: Path, swept: Path, tmp_path: Path) -> None:
@@ -172,7 +172,7 @@ def test_damage_of_a_sweep_is_named_with_its_file(tmp_path: Path) -> None:
     """A part that is no Parquet, a newer sweep, a table that is not there."""
     out = tmp_path / "out"
     sweep("leader-crash", seeds=range(1), overrides=SHORT, out=out, jobs=1)
-    (part,) = (out / "elections").glob("*.parquet")
+    (part,) = (out / "leader_changes").glob("*.parquet")
 
     part.write_bytes(b"PAR1")
     assert _problem(out).startswith(f"{part}: damaged: ")
@@ -194,7 +194,7 @@ def test_damage_of_a_sweep_is_named_with_its_file(tmp_path: Path) -> None:
 
 def _problem(path: Path) -> str:
     with pytest.raises(TraceError) as raised:
-        tables.elections(path)
+        tables.leader_changes(path)
     return str(raised.value)
 
 
@@ -212,7 +212,7 @@ def test_nothing_gives_an_empty_table_with_the_right_columns(name: str, results:
 def test_equal_runs_do_not_differ(results: list[Result]) -> None:
     """`differences` takes a table of runs, with missing values in the columns that it does not compare."""
     table = pd.concat([tables.runs(results), tables.runs(results).assign(protocol="other")])
-    found = tables.differences(table, metrics=["availability", "detail.election.served.longest"])
+    found = tables.differences(table, metrics=["availability", "failover_time"])
 
     assert found["difference"].tolist() == [0, 0]
     assert found["lower_fraction"].tolist() == [0.5, 0.5]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import Any
 
 import pytest
@@ -52,7 +53,7 @@ def test_a_run_goes_on_until_a_leader_works() -> None:
     crash = {"at": "4900ms", "crash": "leader", "restart_after": "300ms"}
     later = {"when": {"event": "restarted"}, "delay": "100ms", "pause": "all", "for": "9s"}
     reason, at_s, result = ended(crash, later)
-    (loss,) = result.metrics.facts.failovers
+    (loss,) = result.metrics.facts.outages
 
     assert (reason, at_s in (6.0, 7.0, 8.0)) == ("duration", True)
     assert loss.recovered
@@ -67,6 +68,53 @@ def test_a_run_waits_for_ten_of_the_longest_timers() -> None:
     assert (reason, at_s) == ("no leader", 5.0 + RECOVERY_TIMERS * 2)
     assert result.metrics["failover_time"] is None
     assert result.metrics.at_least("failover_time") == 21.0
+
+
+WITH_STORE = {"name": "external-store"}
+
+
+def test_a_run_goes_on_while_its_effective_leader_is_impaired() -> None:
+    """The holder still writes to its store at 5 s. Its lease of 15 s was last renewed after 2 s."""
+    cut = {"at": "4s", "partition": [["leader"], ["servers"]]}
+    reason, at_s, result = ended(cut, protocol={"name": "kubernetes"}, workload=WITH_STORE)
+    (elected_at_s,) = result.leader_changes["elected_at_s"]
+
+    assert (reason, at_s) == ("duration", math.ceil(elected_at_s))
+    assert (elected_at_s > 17, result.metrics["availability"]) == (True, 1)
+
+
+def test_a_leader_that_stays_impaired_and_effective_is_not_the_lack_of_a_leader() -> None:
+    """Every node leads its own side of the partition, and reaches the store."""
+    apart = {"at": "4s", "partition": [["n1"], ["n2"], ["n3"]]}
+    reason, at_s, result = ended(apart, protocol={"name": "bully", "nodes": 3}, workload=WITH_STORE)
+
+    assert (reason, at_s) == ("duration", 5 + result.records[0].recovery_bound_ns / SECOND)
+
+
+AT_RANDOM = {"rate": "100/s", "until": "100ms"}
+
+
+@pytest.mark.parametrize(
+    ("fault", "ending"),
+    [
+        pytest.param({"at": "50ms", "isolate": "all", "for": "8200ms"}, ("no leader", 8), id="not random"),
+        pytest.param({**AT_RANDOM, "isolate": "all", "for": "8200ms"}, ("duration", 9), id="ends"),
+        pytest.param({**AT_RANDOM, "isolate": "all", "for": "1min"}, ("no leader", 14), id="ends too late"),
+        pytest.param({**AT_RANDOM, "crash": "all"}, ("no leader", 8), id="never ends"),
+    ],
+)
+def test_the_extension_starts_when_the_random_faults_have_ended(
+    fault: dict[str, Any], ending: tuple[str, float]
+) -> None:
+    """It lasts 3 s. A fault is waited for until twice the duration, and the next check is a second later."""
+    assert ended(fault, protocol={"name": "raft", "nodes": 3})[:2] == ending
+
+
+def test_a_random_fault_that_has_ended_is_not_waited_for() -> None:
+    """It is last seen in progress at 6 s, so the extension of 3 s starts with the check at 7 s."""
+    faults = [{**AT_RANDOM, "isolate": "n3", "for": "6500ms"}, {"at": "4s", "crash": ["n1", "n2"]}]
+
+    assert ended(*faults, protocol={"name": "raft", "nodes": 3})[:2] == ("no leader", 10)
 
 
 def test_what_is_told_to_stop_stops_there() -> None:

@@ -2,7 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+import pytest
+
 from protocols.api import MS, Entry
+from sim.cluster.leader_events import LeaderEvents
 from sim.trace.records import Answered, Campaigned, LeaderKnown, Served, Stalled
 from tests.support.invariant_replay import ListLog
 from tests.support.world import S, World
@@ -73,7 +80,7 @@ def test_a_command_that_commits_late_is_a_stall() -> None:
     play.at(301, "n1", "committed", 2, 1)
     play.at(351, "n1", "committed", 3, 1)
 
-    stalls = [Stalled(301 * MS, "n1", 1, 200 * MS), Stalled(351 * MS, "n1", 1, 250 * MS)]
+    stalls = [Stalled(301 * MS, "n1", 1, 200 * MS, 301 * MS), Stalled(351 * MS, "n1", 1, 250 * MS, 351 * MS)]
     assert [Served(100 * MS, "n1", 1), *stalls] == play.trace_events()
 
 
@@ -85,12 +92,12 @@ def test_a_commit_of_several_commands_is_one_stall() -> None:
         play.at(ms, "n1", "append", ms // 10 - 1)
     play.at(500, "n1", "committed", 3, 1)
 
-    assert [Served(500 * MS, "n1", 1), Stalled(500 * MS, "n1", 1, 10 * MS)] == play.trace_events()
+    assert [Served(500 * MS, "n1", 1), Stalled(500 * MS, "n1", 1, 10 * MS, 500 * MS)] == play.trace_events()
 
 
 def test_what_waits_at_the_end_of_the_run_is_a_stall_if_it_waited_long_enough() -> None:
     """The run ends at 1 s."""
-    for issued_ms, expected in ((899, [Stalled(S, "n1", 1, 899 * MS)]), (900, []), (950, [])):
+    for issued_ms, expected in ((899, [Stalled(S, "n1", 1, 899 * MS, S)]), (900, []), (950, [])):
         play = Play()
         play.at(0, "n1", "lead", 1)
         play.at(issued_ms, "n1", "append", 0)
@@ -108,7 +115,7 @@ def test_what_an_old_leader_never_committed_is_a_stall() -> None:
     play.at(610, "n2", "append", 1)
     play.at(800, "n2", "committed", 2, 2)
 
-    stalls = [Stalled(20 * MS, "n1", 1, 10 * MS), Stalled(800 * MS, "n2", 2, 610 * MS)]
+    stalls = [Stalled(20 * MS, "n1", 1, 10 * MS, 20 * MS), Stalled(800 * MS, "n2", 2, 610 * MS, 800 * MS)]
     assert [stalls[0], Served(800 * MS, "n2", 2), stalls[1]] == play.trace_events()
 
 
@@ -133,7 +140,7 @@ def test_a_leader_of_a_higher_term_takes_the_place_of_one_that_does_not_know_yet
     play.at(50, "n2", "committed", 1, 2)
     play.at(900, "n1", "follow", "higher term")
 
-    assert [Served(50 * MS, "n2", 2), Stalled(900 * MS, "n1", 1, 10 * MS)] == play.trace_events()
+    assert [Served(50 * MS, "n2", 2), Stalled(900 * MS, "n1", 1, 10 * MS, 900 * MS)] == play.trace_events()
 
 
 def test_a_leader_of_a_lower_term_takes_nobodys_place() -> None:
@@ -144,7 +151,7 @@ def test_a_leader_of_a_lower_term_takes_nobodys_place() -> None:
     play.at(20, "n1", "lead", 1)
     play.at(300, "n2", "committed", 1, 2)
 
-    assert play.trace_events() == [Served(300 * MS, "n2", 2), Stalled(300 * MS, "n2", 2, 10 * MS)]
+    assert play.trace_events() == [Served(300 * MS, "n2", 2), Stalled(300 * MS, "n2", 2, 10 * MS, 300 * MS)]
 
 
 def test_a_replaced_leader_that_never_steps_down_stalls_until_the_end() -> None:
@@ -154,19 +161,15 @@ def test_a_replaced_leader_that_never_steps_down_stalls_until_the_end() -> None:
     play.at(10, "n1", "append", 0)
     play.at(20, "n2", "lead", 2)
 
-    assert play.trace_events() == [Stalled(S, "n1", 1, 10 * MS)]
+    assert play.trace_events() == [Stalled(S, "n1", 1, 10 * MS, S)]
 
 
 def test_a_lease_holder_serves_in_a_term_that_came_before() -> None:
     """A lock service that lost its table counts from 1 again: each node serves once in each term."""
     play = Play()
     play.world.on_start = lambda probe: None
-    watch = play.world.cluster.leader_events
     for ms, node, term in ((1, "n1", 2), (2, "n2", 1), (3, "n3", 1)):
         play.at(ms, node, "lead", term)
-        for later in (10, 20):
-            write = ("r", node, term, True, False)
-            play.world.at((ms + later) * MS, lambda write=write: watch.effect(*write))  # type: ignore[misc]
 
     served = [Served(1 * MS, "n1", 2), Served(2 * MS, "n2", 1), Served(3 * MS, "n3", 1)]
     assert served == play.trace_events()
@@ -181,3 +184,69 @@ def test_the_first_success_of_any_client_from_an_term_is_an_answer() -> None:
         play.world.at(ms * MS, lambda answer=answer: watch.answered(*answer))  # type: ignore[misc]
 
     assert [Answered(MS, "c1", "n1", 1), Answered(3 * MS, "c2", "n3", 3)] == play.trace_events()
+
+
+# Requests to a store -----------------------------------------------------------------------------
+
+
+def stalls_ms(*steps: tuple[Any, ...]) -> list[tuple[int, int]]:
+    """Return the stalls of n1, which leads from 0 to the end at 1 s and has a store.
+
+    Each step is a time in milliseconds, a method of `LeaderEvents`, and its arguments after the node.
+    """
+    world = World(3)
+    group = replace(world.cluster.group, resources=("r1",))
+    watch = LeaderEvents(world.cluster.trace, world.cluster.nodes, BOUND, group, None)
+    for ms, method, *values in ((0, "led", 1), *steps):
+        world.at(ms * MS, partial(getattr(watch, method), "n1", *values))
+    world.run(S)
+    watch.finish()
+    return [(stall.since_ns // MS, stall.until_ns // MS) for stall in world.trace_events(Stalled)]
+
+
+def request(ms: int, number: int, patience_ms: int | None = None) -> tuple[Any, ...]:
+    """Return the step of a request whose sender gives up after `patience_ms`."""
+    return ms, "store_requested", number, 0, None if patience_ms is None else patience_ms * MS
+
+
+def confirm(ms: int, number: int) -> tuple[Any, ...]:
+    """Return the step of a confirmation."""
+    return ms, "store_confirmed", number
+
+
+STEP_DOWN = (700, "followed", "lease lost")
+
+
+@pytest.mark.parametrize(
+    ("steps", "stalls"),
+    [
+        pytest.param([request(10, 1), confirm(110, 1)], [], id="confirmed in time"),
+        pytest.param([request(10, 1), confirm(111, 1)], [(10, 111)], id="confirmed late"),
+        pytest.param([request(10, 1), request(600, 2), confirm(610, 2)], [(10, 610)], id="never given up"),
+        pytest.param([request(10, 1, 200), request(600, 2), confirm(610, 2)], [(10, 210)], id="given up"),
+        pytest.param([request(10, 1, 100), request(600, 2), confirm(610, 2)], [], id="given up early"),
+        pytest.param(
+            [request(10, 1, 200), request(150, 2, 200), request(600, 3), confirm(610, 3)],
+            [(10, 350)],
+            id="the last of two gives up",
+        ),
+        pytest.param(
+            [request(10, 1, 200), request(200, 2, 200), confirm(250, 2)], [(10, 250)], id="overlapping waits"
+        ),
+        pytest.param(
+            [request(10, 1, 200), request(600, 2), confirm(750, 2)], [(10, 210), (600, 750)], id="two stalls"
+        ),
+        pytest.param(
+            [(10, "store_requested_once", 1), request(600, 2), confirm(610, 2)], [(10, 110)], id="not retried"
+        ),
+        pytest.param([request(10, 1, 200), STEP_DOWN], [(10, 210)], id="given up before stepping down"),
+        pytest.param([request(550, 1, 200), STEP_DOWN], [(550, 700)], id="waiting when stepping down"),
+        pytest.param([request(650, 1, 200), STEP_DOWN], [], id="not overdue when stepping down"),
+        pytest.param([request(10, 1, 200)], [(10, 1000)], id="nothing confirmed until the end"),
+    ],
+)
+def test_a_stall_lasts_while_somebody_waits_for_the_store(
+    steps: list[tuple[Any, ...]], stalls: list[tuple[int, int]]
+) -> None:
+    """The client timeout is 100 ms."""
+    assert stalls_ms(*steps) == stalls

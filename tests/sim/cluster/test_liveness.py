@@ -125,6 +125,28 @@ def test_cluster_without_clients_or_leader_has_not_converged() -> None:
     assert converged("8s", kill) == ["convergence"]
 
 
+@pytest.mark.parametrize(
+    ("event", "values", "violated"),
+    [
+        pytest.param("store_write", (False, True), ["convergence"], id="a rejected write"),
+        pytest.param("store_write", (True, True), [], id="an accepted write"),
+        pytest.param("answered_leader", (), [], id="a read"),
+    ],
+)
+def test_a_leader_that_its_store_has_never_served_has_not_converged(
+    event: str, values: tuple[bool, ...], violated: list[str]
+) -> None:
+    """Being elected is not enough. The store is out of reach, except for one request before the healing."""
+    liveness = {"heal_at": "3s", "within": "5s"}
+    cluster = world(protocol={"name": "lock-server"}, workload={"name": "external-store"}, liveness=liveness)
+    (store,) = cluster.group.resources
+    cluster.network.cut("no store", [(node, store) for node in cluster.contenders], "drop")
+    leader = at(cluster, 2000).leader() or ""
+    cluster.trace.emit(event, store, leader, cluster.leading_term(leader), *values)
+
+    assert [record.property for record in of(at(cluster, 9900), Violated)] == violated
+
+
 def test_two_leaders_long_after_the_heal_are_a_violation() -> None:
     """Nobody voted for the second one, nobody deposes it, and it serves nobody."""
 

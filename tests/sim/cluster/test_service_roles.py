@@ -122,29 +122,14 @@ def test_what_servers_tell_of_their_own_election_is_no_trace_event() -> None:
     assert found(cluster, LeaderKnown) == [LeaderKnown(2 * MS, "n2", "n1", 4)]
 
 
-def test_belief_is_service_in_a_world_without_resources() -> None:
-    """Once for each term."""
-    cluster = play(world(), (1, "n1", "lead", 1), (2, "n1", "lead", 1), (3, "n2", "lead", 2))
+@pytest.mark.parametrize("resources", [(), ("r1",)])
+def test_a_leader_without_a_log_is_ready_when_it_is_elected(resources: tuple[str, ...]) -> None:
+    """Once for each term, and without waiting for a write to a store."""
+    cluster = play(
+        world(resources=resources), (1, "n1", "lead", 1), (2, "n1", "lead", 1), (3, "n2", "lead", 2)
+    )
 
     assert found(cluster, Served) == [Served(MS, "n1", 1), Served(3 * MS, "n2", 2)]
-
-
-def test_the_first_accepted_effect_is_service_where_there_are_resources() -> None:
-    """Of a leader that still believes so; what is rejected, or comes from a deposed one, is none."""
-    cluster = world(resources=("r1",))
-
-    def effect(ms: int, node: str, term: int, accepted: bool) -> None:
-        cluster.kernel.call_at(
-            ms * MS, lambda _: cluster.leader_events.effect("r1", node, term, accepted, True)
-        )
-
-    effect(2, "n1", 1, False)
-    effect(3, "n1", 1, True)
-    effect(4, "n1", 1, True)
-    effect(5, "n2", 2, True)
-    play(cluster, (1, "n1", "lead", 1))
-
-    assert found(cluster, Served) == [Served(3 * MS, "n1", 1)]
 
 
 def test_terms_without_order_are_counted() -> None:

@@ -38,8 +38,8 @@ from tests.sim.scenario.test_loading import SMALL, problems, wrong
         ("expect: {leader_changes: 3..1}", "expect.leader_changes: found 3 above 1"),
         ("expect: {leader_changes: [1, 2, 3]}", "expect.leader_changes: found a list of 3, expected a range"),
         (
-            "expect: {election.elected: < 1s}",
-            "choose from detail.election.elected.longest, detail.election.elected.shortest",
+            "expect: {latency: < 1s}",
+            "choose from detail.latency.longest, detail.latency.p50, detail.latency.p99",
         ),
         ("expect: {violations.Safety: 0}", "expect.violations.Safety: unknown metric"),
         ("expect: [leader_changes]", "x.yaml:6:9: expect: found a list of 1, expected a mapping"),

@@ -88,8 +88,8 @@ preconditions: [leader_changes >= 2, "detail.gaps.effective.longest > 1s"]
 expect:
   same_term: 0
   leader_changes: 1..3
-  detail.elections: [1, 30]
-  detail.election.elected.longest: < 1s
+  detail.leaderships: [1, 30]
+  election_time: < 1s
   failed_writes: "<= 5%"
   messages_per_second: < 1000/s
   detail.violations.election_safety: 0
