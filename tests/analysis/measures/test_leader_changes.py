@@ -196,6 +196,13 @@ def test_a_second_fault_of_an_impaired_leader_does_not_move_the_onset() -> None:
     assert onset(*isolate_fault(10, "a"), *pause_fault(20, 30, "a", number=1)) == (10, "isolate")
 
 
+def test_a_stop_of_the_daemon_is_an_impairment_and_not_a_request() -> None:
+    """The daemon was down from 10 to 12, which rule 1 no longer counts at 40."""
+    stop = replace(fault(10, 0, "stop", "a"), category="daemon")
+
+    assert onset(stop, FaultEnded(12, 0, "stop", ("a",))) is None
+
+
 def test_a_leader_that_had_recovered_is_timed_from_its_next_fault() -> None:
     assert onset(*pause_fault(10, 30, "a"), *isolate_fault(31, "a", number=1)) == (31, "isolate")
 
@@ -239,10 +246,11 @@ def test_an_impairment_that_has_ended_no_longer_counts_when_another_fault_starts
 
 
 def test_a_full_disk_impairs_a_leader_when_it_dies_of_it() -> None:
-    disks = [fault(10, 0, "disk", "a"), fault(12, 1, "disk", "c")]
-    found = change(*disks, Crashed(30, "a", "disk full", True), *SUCCESSOR)
+    """The cause is the latest fault of its own disk."""
+    full = fault(10, 1, "disk", "a")
+    faults = [fault(8, 0, "disk", "a"), full, fault(12, 2, "disk", "c"), fault(14, 3, "clock", "a")]
 
-    assert found.onset == Onset(30, disks[0])
+    assert change(*faults, Crashed(30, "a", "disk full", True), *SUCCESSOR).onset == Onset(30, full)
 
 
 def test_an_exit_of_the_leader_is_not_an_onset() -> None:
@@ -275,6 +283,8 @@ RESTART = replace(fault(10, 0, "crash", "a"), category="daemon", at_once=True)
         pytest.param([TRANSFER, fault(20, 1, "disk", "a")], 40, (10, "transfer"), id="a later fault"),
         pytest.param([TRANSFER, *isolate_fault(20, "a", number=1)], 40, (20, "isolate"), id="rule 1 first"),
         pytest.param([fault(10, 0, "transfer", "b")], 40, None, id="another node"),
+        pytest.param([TRANSFER], 10, (10, "transfer"), id="at the instant of the loss"),
+        pytest.param([fault(5, 0, "transfer", "a")], 40, (5, "transfer"), id="at the election"),
         pytest.param([fault(4, 0, "transfer", "a")], 40, None, id="before the leadership"),
         pytest.param([fault(10, 0, "reset_connections", "a")], 40, None, id="no request"),
     ],

@@ -107,10 +107,11 @@ def test_a_run_that_was_stopped_has_not_failed_to_recover() -> None:
     assert (metrics["not_recovered"], metrics.at_least("failover_time")) == (0, 5e-9)
 
 
-def test_an_outage_that_begins_during_the_extension_is_left_out() -> None:
-    records = recorded(*SERVICE, *crash(END + 1, "a", 1))[:-1]
+@pytest.mark.parametrize(("at", "count"), [(END, 1), (END + 1, 0)])
+def test_an_outage_that_begins_during_the_extension_is_left_out(at: int, count: int) -> None:
+    records = recorded(*SERVICE, *crash(at, "a", 1))[:-1]
 
-    assert Metrics(run([*records, RunEnded(END + 20, "no leader")])).facts.outages == []
+    assert Metrics(run([*records, RunEnded(END + 20, "no leader")]))["outages"] == count
 
 
 # Clients -----------------------------------------------------------------------------------------
@@ -171,11 +172,14 @@ def test_a_released_lock_is_available() -> None:
     ("events", "expected"),
     [
         pytest.param([RELEASED, *elected(40 + RECOVERY, "b", 2)], [], id="at the recovery bound"),
+        pytest.param([RELEASED, *elected(42, "b", 2), Paused(43, "b")], [(43, END)], id="acquired again"),
         pytest.param([RELEASED], [(40 + RECOVERY, END)], id="beyond the recovery bound"),
         pytest.param(
             [*crash(39, "c"), RELEASED, *elected(40 + BOUND, "b", 2)], [], id="at the acquire bound"
         ),
-        pytest.param([*crash(39, "c"), RELEASED, *SUCCESSOR], [(40 + BOUND, 47)], id="beyond that bound"),
+        pytest.param(
+            [*crash(39, "c"), RELEASED, *elected(47, "b", 2)], [(40 + BOUND, 47)], id="beyond that bound"
+        ),
         pytest.param([RELEASED, *crash(42, "b"), *crash(42, "c")], [(42, END)], id="without a majority"),
     ],
 )
@@ -201,6 +205,7 @@ STALL = Stalled(90, "a", 1, 70, 90)
         pytest.param([DISK, replace(DISK_ENDS, at_ns=70 - RECOVERY)], "disk", id="ended recently"),
         pytest.param([DISK, replace(DISK_ENDS, at_ns=69 - RECOVERY)], "unknown", id="ended long ago"),
         pytest.param([UNRELATED, DISK], "unknown", id="two faults"),
+        pytest.param([UNRELATED, *crash_fault(71, "c")], "unknown", id="a harmless fault at that time"),
         pytest.param([fault(70 + BOUND, 0, "disk", "a")], "disk", id="during the write"),
         pytest.param([fault(71 + BOUND, 0, "disk", "a")], "none", id="after the write was overdue"),
     ],
@@ -246,6 +251,16 @@ def test_an_outage_during_a_change_of_unknown_cause_has_no_cause_either() -> Non
     (outage,) = outages(DISK, DISK_ENDS, STEPS_DOWN, *SUCCESSOR)
 
     assert (outage.fault, outage.cause, outage.leader_change) == (None, "unknown", True)
+
+
+def test_an_outage_before_a_leader_change_is_not_part_of_it() -> None:
+    """The crash comes only one unit after the pause has ended."""
+    found = outages(*pause_fault(37, 39, "a"), *crash_fault(40, "a", 1, number=1), *SUCCESSOR)
+
+    assert [(each.cause, each.leader_change, each.downtime_ns) for each in found] == [
+        ("pause", False, 2),
+        ("crash", True, 7),
+    ]
 
 
 def test_an_outage_after_a_leader_change_is_not_part_of_it() -> None:

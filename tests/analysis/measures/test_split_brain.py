@@ -135,6 +135,16 @@ def test_the_cause_of_an_incident_is_named_only_if_it_is_known(events: list[Reco
     assert incident.cause == cause
 
 
+def test_an_incident_has_the_fault_of_the_last_change_between_its_leaders() -> None:
+    """b replaces a twice, and is replaced itself after the incident. Another change is due at the end."""
+    first = [*crash_fault(5, "a", 1), Started(6, "a", 1), Led(7, "b", 2), Followed(8, "b", 2, "x")]
+    second = [Led(9, "a", 3), fault(10, 1, "transfer", "a"), Led(20, "b", 4), Followed(25, "a", 3, "x")]
+    later = [*crash_fault(30, "b", 4), Led(35, "a", 5), *crash_fault(40, "a", 5)]
+    (incident,) = incidents(Led(1, "a", 1), *first, *second, *later)
+
+    assert (incident.from_ns, incident.cause) == (20, "transfer")
+
+
 def test_changing_leaders_are_one_incident() -> None:
     """There are two leaders from 2 to 9, though not the same ones."""
     (incident,) = incidents(

@@ -109,6 +109,13 @@ def test_a_holder_that_releases_its_lock_because_it_is_stopped_is_replaced() -> 
     assert (line.replacements, line.releases) == ([Replacement(A, B, 20)], [])
 
 
+def test_a_replaced_leader_that_steps_down_is_no_second_loss() -> None:
+    """b is lost at 50, and not at 40."""
+    events = [*B_IS_ELECTED, Followed(40, "a", 1, "higher term"), *elected(50, "c", 3)]
+
+    assert replacements(*events, quorum="to_serve")[1] == Replacement(B, Leader("c", 3, 50), 50)
+
+
 def test_a_replaced_holder_has_nothing_to_release() -> None:
     assert replayed(*B_IS_ELECTED, Followed(40, "a", 1, "released")).releases == []
 

@@ -90,7 +90,10 @@ def test_a_stall_counts_against_its_leader_only() -> None:
 
 def test_a_stall_ends_when_its_client_gives_up() -> None:
     """It is recorded only at 60, when a later write is confirmed."""
-    assert gaps(Stalled(60, "a", 1, 22, 30)) == [(22, 30)]
+    stall = Stalled(60, "a", 1, 22, 30)
+    stopped = [*recorded(*SERVICE, stall)[:-1], RunEnded(70, "stop_when")]
+
+    assert gaps(stall) == timeline(stopped).gaps[1:] == [(22, 30)]
 
 
 @pytest.mark.parametrize(("reason", "served"), [("duration", 1), ("no leader", 0)])

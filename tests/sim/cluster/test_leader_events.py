@@ -239,6 +239,8 @@ STEP_DOWN = (700, "followed", "lease lost")
         pytest.param(
             [(10, "store_requested_once", 1), request(600, 2), confirm(610, 2)], [(10, 110)], id="not retried"
         ),
+        pytest.param([request(10, 1), request(20, 2), confirm(30, 1)], [(20, 1000)], id="a later one waits"),
+        pytest.param([request(10, 1), confirm(20, 1), confirm(500, 1)], [], id="confirmed twice"),
         pytest.param([request(10, 1, 200), STEP_DOWN], [(10, 210)], id="given up before stepping down"),
         pytest.param([request(550, 1, 200), STEP_DOWN], [(550, 700)], id="waiting when stepping down"),
         pytest.param([request(650, 1, 200), STEP_DOWN], [], id="not overdue when stepping down"),

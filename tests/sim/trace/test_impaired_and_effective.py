@@ -69,6 +69,7 @@ def test_a_primary_is_impaired_if_enough_monitors_miss_it() -> None:
     def is_impaired(*events: Record, needed: int) -> bool:
         return state_after(*events, contenders="xy", monitors_needed=needed).is_impaired("x")
 
+    assert is_impaired(Paused(2, "x"), needed=2)
     assert not is_impaired(*PEERS_DOWN, needed=2)
     assert not is_impaired(cut("x", "a"), needed=2)
     assert is_impaired(cut("x", "ab"), needed=2)

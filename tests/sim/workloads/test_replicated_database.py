@@ -124,6 +124,14 @@ def test_a_write_waits_for_the_new_primary_only_until_its_own_deadline(
     assert with_late_discovery(deadline).metrics["failover_time"] == failover_s
 
 
+def test_a_write_that_is_being_retried_waits_for_the_new_primary() -> None:
+    """The write of 12 s is retried until 17 s, and no answer of n2 arrives in that time."""
+    slow = {"at": "11s", "degrade": {"from": "n2", "to": "c1", "latency": "8s"}, "for": "10s"}
+    faults = [{"at": "10s", "power_off": "n1"}, slow]
+    result = leadersim.run(scenario(*faults, rate="5/min", clients=1, deadline="5s"))
+    assert result.metrics["failover_time"] == 7
+
+
 def test_a_failover_does_not_last_until_a_rare_write() -> None:
     metrics = leadersim.run(scenario({"at": "10.5s", "power_off": "n1"}, rate="6/min", clients=1)).metrics
     assert metrics["failover_time"] == pytest.approx(4.5)  # the writes are at 10 s and 20 s
