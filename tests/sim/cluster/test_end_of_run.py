@@ -112,9 +112,10 @@ def test_the_extension_starts_when_the_random_faults_have_ended(
 
 def test_a_random_fault_that_has_ended_is_not_waited_for() -> None:
     """It is last seen in progress at 6 s, so the extension of 3 s starts with the check at 7 s."""
-    faults = [{**AT_RANDOM, "isolate": "n3", "for": "6500ms"}, {"at": "4s", "crash": ["n1", "n2"]}]
+    isolation = {**AT_RANDOM, "isolate": "n3", "for": "6500ms"}
+    no_majority = {"at": "4s", "crash": ["n1", "n2"]}
 
-    assert ended(*faults, protocol={"name": "raft", "nodes": 3})[:2] == ("no leader", 10)
+    assert ended(isolation, no_majority, protocol={"name": "raft", "nodes": 3})[:2] == ("no leader", 10)
 
 
 def test_what_is_told_to_stop_stops_there() -> None:

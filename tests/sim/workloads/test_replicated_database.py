@@ -33,8 +33,8 @@ def test_clients_that_stay_with_the_old_primary_lose_all_its_writes() -> None:
     assert result.verdict.status == "fail"
     assert "lost writes" in result.summary.headline
     assert result.metrics["election_time"] == 5
-    assert 10 < result.metrics["failover_time"] < 10.2  # the clients move at their first write after 20 s
-    assert result.metrics["downtime"] < 0.2
+    assert result.metrics["failover_time"] == pytest.approx(10.1, abs=0.1)  # the first write after 20 s
+    assert result.metrics["downtime"] == pytest.approx(0.1, abs=0.1)
     assert "(RPO)" in result.summary.headline
     assert any("Clients stay with a primary" in note for note in result.summary.notes)
 
@@ -113,7 +113,7 @@ def with_late_discovery(deadline: str) -> leadersim.Result:
 
 def test_a_failover_lasts_while_an_earlier_write_waits_for_the_new_primary() -> None:
     """The write is confirmed after at most one more health check and one retry."""
-    assert 8 < with_late_discovery("10s").metrics["failover_time"] < 8.2
+    assert with_late_discovery("10s").metrics["failover_time"] == pytest.approx(8.1, abs=0.1)
 
 
 @pytest.mark.parametrize(("deadline", "failover_s"), [("2s", 5), ("3500ms", 5), ("5s", 7)])
@@ -127,8 +127,9 @@ def test_a_write_waits_for_the_new_primary_only_until_its_own_deadline(
 def test_a_write_that_is_being_retried_waits_for_the_new_primary() -> None:
     """The write of 12 s is retried until 17 s, and no answer of n2 arrives in that time."""
     slow = {"at": "11s", "degrade": {"from": "n2", "to": "c1", "latency": "8s"}, "for": "10s"}
-    faults = [{"at": "10s", "power_off": "n1"}, slow]
-    result = leadersim.run(scenario(*faults, rate="5/min", clients=1, deadline="5s"))
+    result = leadersim.run(
+        scenario({"at": "10s", "power_off": "n1"}, slow, rate="5/min", clients=1, deadline="5s")
+    )
     assert result.metrics["failover_time"] == 7
 
 
