@@ -187,7 +187,8 @@ class _Scan:
             self._acting = record.at_ns, record
         elif kind is FaultContinued:
             self._acting = record.at_ns, self._continued(record)
-        if kind not in DISTURBANCES:
+        # A leader that crashes steps down first, and that is when its clients lose it.
+        if kind not in DISTURBANCES and not (kind is Followed and record.reason == "crashed"):
             return self._cluster.apply(record)
         self._apply_with_cause(record)
         return True

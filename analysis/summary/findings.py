@@ -421,18 +421,20 @@ class _Writer:
         return self._in(row.by_seed)
 
     def leader_changes(self) -> Iterator[Finding]:
-        """Yield the times after the fault with the slowest election, and those of the slowest handover."""
+        """Yield the times after the fault with the slowest failover, and those of the slowest handover."""
         rows = self._summary.by_fault
-        election = _slowest(row for row in rows if row.metric == "election_time")
-        if election is not None:
-            failover = next(r for r in rows if r.metric == "failover_time" and r.fault == election.fault)
+        # The election counts too, because a run may have been stopped before the new leader was effective.
+        slowest = _slowest(row for row in rows if row.metric in ("election_time", "failover_time"))
+        if slowest is not None:
+            times = {row.metric: row for row in rows if row.fault == slowest.fault}
+            election, failover = times["election_time"], times["failover_time"]
             text = _sentence(f"{election.label}{self._how_often(election)}: {self._spread(election)}")
             if _longest_completed(failover):
                 text += f" Failover time: {self._spread(failover)}."
             text += self._blocked(election)
             if others := sum(row.metric == "election_time" for row in rows) - 1:
                 text += f" {_count(others, 'other fault')} also caused a failover."
-            yield Finding("outage", text, _highest(_longest_completed(election)))
+            yield Finding("outage", text, _highest(_longest_completed(slowest)))
         handover = _slowest(row for row in rows if row.metric == "handover_time")
         if handover is not None:
             text = _sentence(f"{handover.label}{self._how_often(handover)}: {self._spread(handover)}")
