@@ -125,7 +125,7 @@ def test_an_outage_is_weighted_by_the_share_of_the_clients_that_it_affects() -> 
     )  # fmt: skip
     (outage,) = metrics.facts.outages
 
-    assert (outage.from_ns, outage.to_ns, outage.unserved, outage.downtime_ns) == (20, 60, 0.75, 14)
+    assert (outage.from_ns, outage.to_ns, outage.unserved, outage.downtime_ns) == (20, 60, 14 / 40, 14)
     assert (outage.fault, outage.leader_change) == (fault(20, 0, "isolate", "a"), False)
     assert (metrics["downtime"], metrics["longest_outage"]) == (14e-9, 40e-9)
     assert metrics["availability"] == pytest.approx(1 - 14 / 92)
