@@ -182,6 +182,19 @@ def trial(system: System, name: str, size: int, seed: int) -> Metrics | None:
 # Measurements -----------------------------------------------------------------------------------------
 
 
+def observed(metrics: Metrics, name: str) -> Observed | None:
+    """Return the value of a metric or its lower bound, or None if the run had nothing to measure."""
+    bound, value = metrics.at_least(name), metrics[name]
+    if bound is not None:
+        return Observed(bound, censored=True)
+    return None if value is None else Observed(value)
+
+
+def time_of_change(metrics: Metrics) -> Observed | None:
+    """Return the `failover_time` of a run with one fault, or its `handover_time` if that was planned."""
+    return observed(metrics, "failover_time") or observed(metrics, "handover_time")
+
+
 def failover(system: System, name: str, like: tuple[Observed, ...] = ()) -> Distribution | None:
     """Return the failover times after a probe without a size. It has too few runs if no leader is stable.
 
@@ -189,13 +202,15 @@ def failover(system: System, name: str, like: tuple[Observed, ...] = ()) -> Dist
     """
     times = Distribution(name, "seconds")
     for seed in range(FAILOVER_RUNS + FAILOVER_RUNS // 10):
-        if times.runs < FAILOVER_RUNS and (metrics := trial(system, name, 0, seed)) is not None:
-            # The fault ends the first leadership, so the first change is its own, and has an onset.
-            observed = metrics.facts.leader_changes[0].failover
-            assert observed is not None
-            times.add(seed, observed)
-            if times.runs == len(like) and like == tuple(chain(*times.by_seed.values())):
-                return None
+        metrics = trial(system, name, 0, seed)
+        time = None if metrics is None else time_of_change(metrics)
+        if time is None:
+            continue
+        times.add(seed, time)
+        if times.runs == len(like) and like == tuple(chain(*times.by_seed.values())):
+            return None
+        if times.runs == FAILOVER_RUNS:
+            break
     return times
 
 

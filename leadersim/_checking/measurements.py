@@ -98,7 +98,7 @@ class Measurements:
                 battery.failover,
                 system,
                 name,
-                tuple(outage for (outage,) in by_seed.values())[:ALIKE_RUNS],
+                tuple(time for (time,) in by_seed.values())[:ALIKE_RUNS],
             )
         suspects = sorted(by_seed, key=by_seed.__getitem__, reverse=kind == "always")[:SUSPECTS]
         return battery.limit, system, name, kind, tuple(suspects), reach_ns
@@ -124,10 +124,10 @@ class Measurements:
         return self.failover(system).runs == battery.FAILOVER_RUNS
 
     def failover(self, system: System, name: str = "") -> Distribution:
-        """Return the outages after a probe, by default after the death of the leader."""
+        """Return the failover times after a probe, by default after the death of the leader."""
         probe = PROBES[name] if name else battery.probes(system)[0]
-        outages = self._get(self._question(system, probe.name, None)) or self.failover(system)
-        return Distribution(probe.label.format(system.coordinator), outages.unit, outages.by_seed)
+        times = self._get(self._question(system, probe.name, None)) or self.failover(system)
+        return Distribution(probe.label.format(system.coordinator), times.unit, times.by_seed)
 
     def limit(self, system: System, name: str, kind: Kind, reach_ns: int = 0) -> Limit:
         """Return a limit. The search is extended to `reach_ns` if it ends below that without a result."""
@@ -142,9 +142,9 @@ class Measurements:
         if not self.is_stable(system):
             return None
         if kind is None:
-            outages = self.failover(system, probe)
-            observed = outages.percentile(name.partition(".")[2])
-            return observed and Figure(*observed, outages.format(observed))
+            times = self.failover(system, probe)
+            observed = times.percentile(name.partition(".")[2])
+            return observed and Figure(*observed, times.format(observed))
         size, _, seed = self.limit(system, probe, kind, reach_ns)
         return Figure(size / SECOND, seed is None, "at least " * (seed is None) + size_text(probe, size))
 

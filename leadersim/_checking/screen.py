@@ -108,8 +108,8 @@ def _failovers(found: Assessment) -> Block:
     rows = [[f"Failover time ({FAILOVER_RUNS} runs)", *STATISTICS]]
     for probe in battery.probes(found.system):
         if not probe.noun:
-            outages = found.measured.failover(found.system, probe.name)
-            rows.append([outages.label, *(outages.format(outages.percentile(name)) for name in STATISTICS)])
+            times = found.measured.failover(found.system, probe.name)
+            rows.append([times.label, *(times.format(times.percentile(name)) for name in STATISTICS)])
     return Block("table", rows)
 
 

@@ -40,17 +40,27 @@ FAULTS: dict[str, tuple[str, dict[str, Any]]] = {
 }
 """The label and the entry of `faults:` of the faults that all systems have. `$x` is the size."""
 MEASURES = {"outage": "seconds", "lost_writes": "count", "lost_write_period": "seconds"}
+_UNITS = MEASURES | {"failover": "seconds"}
+_TIMED = {"failover": "machine_dead", "graceful_stop": "graceful_stop"}
+"""The groups of figures that are percentiles of a failover time, and the fault of each."""
 _FAILOVERS = ("machine_dead", "replication_lag", "shared_machine_dead", "graceful_stop")
 _IDLE = ("machine_dead", "shared_machine_dead")
 """These lose nothing only because the simulated replicas keep up, so they have no figure for lost writes."""
 
 
 class Outcome(NamedTuple):
-    """What one run showed. `is_settled`: the fault met the first primary in office."""
+    """What one run showed.
+
+    Attributes:
+        is_settled: Whether the fault met the first primary in office.
+        failover: The metric `failover_time` or `handover_time`, or 0 if the run has neither.
+        outage: The metric `longest_outage`.
+    """
 
     is_settled: bool
     is_demoted: bool
     is_replaced: bool
+    failover: Observed
     outage: Observed
     lost_writes: Observed
     lost_write_period: Observed
@@ -125,7 +135,7 @@ def scenario(system: Database, case: Case, number: int) -> dict[str, Any]:
 def trial(system: Database, case: Case, number: int) -> Outcome:
     """Simulate one run of a fault."""
     metrics = Metrics(simulate(from_dict(scenario(system, case, number)), system.seed(number), "off"))
-    facts, bound = metrics.facts, metrics.at_least("longest_outage")
+    facts = metrics.facts
     struck = next(iter(facts.of(FaultStarted)), None)
     return Outcome(
         bool(
@@ -136,7 +146,8 @@ def trial(system: Database, case: Case, number: int) -> Outcome:
         ),
         bool(metrics["leadership_lost"] or metrics["leader_changes"]),
         any(change.new and change.new.node != change.old.node for change in facts.leader_changes),
-        Observed(bound or metrics["longest_outage"] or 0.0, bound is not None),
+        battery.time_of_change(metrics) or Observed(0.0),
+        battery.observed(metrics, "longest_outage") or Observed(0.0),
         Observed(metrics["lost_writes"] or 0),
         Observed(metrics["lost_write_period"] or 0.0),
     )
@@ -167,12 +178,12 @@ class Row:
         return ["outage"] if self.case.name in _IDLE else [*MEASURES]
 
     def distribution(self, measure: str) -> Distribution:
-        """Return one of `MEASURES` by the number of the run."""
+        """Return a field of the outcomes by the number of the run."""
         by_run = {number: [getattr(outcome, measure)] for number, outcome in enumerate(self.outcomes)}
-        return Distribution(self.label, MEASURES[measure], by_run)
+        return Distribution(self.label, _UNITS[measure], by_run)
 
     def figure(self, measure: str, statistic: str = "max") -> Figure:
-        """Return a percentile of one of `MEASURES`."""
+        """Return a percentile of a field of the outcomes."""
         values = self.distribution(measure)
         observed = values.percentile(statistic)
         assert observed is not None
@@ -196,7 +207,8 @@ class Row:
     def scenarios(self, prefix: str = "") -> Iterator[dict[str, Any]]:
         """Yield the run behind each figure. One that gives several is named after the first."""
         figures: dict[int, list[tuple[str, str]]] = {}
-        for measure in self.measures:
+        measures = [*self.measures, "failover"] if self.case.name in _TIMED.values() else self.measures
+        for measure in measures:
             for statistic in ("max", *statistics(len(self.outcomes))[:-1]):
                 value = self.figure(measure, statistic).value
                 numbers = [
@@ -236,7 +248,7 @@ def figure_names(system: Database) -> list[str]:
 def sources(grid: Sequence[Case], name: str, reach_ns: int = 0) -> list[Case]:
     """Return the faults that a figure comes from. `reach_ns` adds the size that a requirement names."""
     group, _, fault = name.partition(".")
-    fault = {"failover": "machine_dead", "graceful_stop": group}.get(group, fault)
+    fault = _TIMED.get(group, fault)
     cases = [case for case in grid if fault in (case.name, "any")]
     return sorted({*cases, Case(fault, reach_ns)}) if group == "survives" and reach_ns else cases
 
@@ -247,8 +259,8 @@ def figure(measured: Measurements, system: Database, name: str, cases: Sequence[
     if group in MEASURES:
         figures = (Row(measured, system, case).figure(group) for case in cases)
         return max(figures, key=lambda each: (each.censored, each.value))
-    if group != "survives":
-        return Row(measured, system, cases[0]).figure("outage", statistic)
+    if group in _TIMED:
+        return Row(measured, system, cases[0]).figure("failover", statistic)
     size_ns = 0
     for case in cases:
         if Row(measured, system, case).demoted:

@@ -47,6 +47,31 @@ def found(configuration: System, probe: str, kind: battery.Kind) -> float:
     return battery.limit(configuration, probe, kind).size / (1 if probe == "clock_drift" else SECOND)
 
 
+@pytest.mark.parametrize(
+    ("name", "probe", "metric"),
+    [
+        ("kubernetes", "machine_dead", "failover_time"),
+        ("kubernetes", "graceful_stop", "failover_time"),  # it does not release its Lease
+        ("etcd", "process_killed", "failover_time"),
+        ("etcd", "graceful_stop", "handover_time"),
+        ("zookeeper", "graceful_stop", "handover_time"),
+        ("zookeeper", "server_dead", "failover_time"),
+    ],
+)
+def test_a_failover_figure_is_the_metric_of_its_replay(
+    monkeypatch: pytest.MonkeyPatch, name: str, probe: str, metric: str
+) -> None:
+    """The battery ends its runs early, and the replay does not."""
+    monkeypatch.setattr(battery, "FAILOVER_RUNS", 2)
+    times = battery.failover(DEFAULTS[name], probe)
+    replay = battery.scenario(DEFAULTS[name], battery.PROBES[probe])
+
+    assert times is not None
+    assert times.by_seed == {
+        seed: [(leadersim.run(replay, seed=seed).metrics[metric], False)] for seed in (0, 1)
+    }
+
+
 @pytest.mark.parametrize("thresholds", [[7, 3, 9], [1, 5], [20, 30], [10]])
 def test_the_ratchet_finds_the_least_threshold_and_its_seed(thresholds: list[int]) -> None:
     least = min(thresholds)

@@ -77,7 +77,7 @@ def test_each_row_replays_and_no_output_has_a_secret(run: Run) -> None:
 
     for name, row in election["failovers"].items():
         replayed = leadersim.run(f"out/{name.replace('_', '-')}.yaml")
-        assert replayed.metrics["longest_outage"] == row["max"]["value"]
+        assert (replayed.metrics["failover_time"] or replayed.metrics["handover_time"]) == row["max"]["value"]
     for name, limits in election["limits"].items():
         for kind, suffix in (("survives", ""), ("always", "-survived"), ("stale", "-stale-leader")):
             if limits.get(kind, {}).get("seed") is not None:

@@ -57,7 +57,7 @@ def assert_replays(path: Path) -> None:
     figures = re.findall(r"(\w+) \w+ = ([\d.]+)", leadersim.load(path).description)
     assert figures
     for measure, text in figures:
-        value = metrics[measure.replace("outage", "longest_outage")]
+        value = metrics[{"outage": "longest_outage", "failover": "failover_time"}.get(measure, measure)]
         assert value == pytest.approx(float(text), abs=0.051), path
 
 
@@ -95,6 +95,17 @@ def test_the_screen_fits_and_the_saved_runs_replay_without_secrets(sentinel: Run
     for name in ("machine-dead", "min-replicas-partition-60s"):
         assert_replays(Path(f"out/{name}.yaml"))
     assert leadersim.load("out/year.yaml").workload
+
+
+@pytest.mark.slow
+def test_the_failover_figures_are_the_failover_time_of_their_replays(sentinel: Run) -> None:
+    """A master that is stopped hands nothing over, and serves until it exits, so its outage is shorter."""
+    (election,) = json.loads(sentinel("--json", "--out", "out")[1])["elections"]
+    dead, stopped = (leadersim.run(f"out/{name}.yaml").metrics for name in ("machine-dead", "graceful-stop"))
+
+    assert election["figures"]["failover.max"]["value"] == dead["failover_time"]
+    assert election["figures"]["graceful_stop.max"]["value"] == stopped["failover_time"]
+    assert worst(election, "graceful_stop", "outage") == stopped["longest_outage"] != stopped["failover_time"]
 
 
 @pytest.mark.slow
@@ -148,7 +159,7 @@ def test_a_requirement_that_depends_on_a_dcs_that_is_not_simulated_is_inconclusi
 
     def trial(system: Patroni, *_: object) -> grid.Outcome:
         lost = Observed(0 if system.is_synchronous else 10)
-        return grid.Outcome(True, False, False, Observed(30), lost, lost)
+        return grid.Outcome(True, False, False, Observed(30), Observed(30), lost, lost)
 
     monkeypatch.setattr(grid, "trial", trial)
     Path("patroni.yml").write_text(PATRONI.replace("etcd3", store))
