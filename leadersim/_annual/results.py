@@ -115,8 +115,8 @@ class Year:
 
     `print` shows them as the command does. The figures are yearly totals of the metrics `outages`, `downtime`
     (seconds), `split_brain_incidents`, `split_brain_time` (seconds), `not_recovered` and `recovery_timeouts`,
-    of the `failovers`, of the incidents with `violations` of invariants, and of each anomaly that the
-    workload measures, such as `stale_writes`. An anomaly that is not measured has no figure.
+    of `leader_changes` (as `failovers`), of the incidents with `violations` of invariants, and of each
+    anomaly that the workload measures, such as `stale_writes`. An anomaly that is not measured has no figure.
 
     Attributes:
         scenario: The scenario whose faults were simulated.

@@ -212,7 +212,9 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
         metrics = Metrics(run)
         timeline = metrics.facts.timeline
         is_split = bool(timeline.split_brain) and timeline.split_brain[-1][1] == timeline.to_ns
-        if not (is_split or metrics["not_recovered"]):
+        # `not_recovered` says that no client is served. An outage may also go on for only some of them.
+        is_down = timeline.moments[-1].served < 1
+        if not (is_split or is_down):
             break
     # One of several faults may well find its target gone already.
     missed = bool(metrics["detail.missed_faults"]) and len(values["faults"]) == 1 + len(incidents.warm_up)
@@ -235,7 +237,7 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
     censored = []
     if is_split:
         censored.append("split_brain_time")
-    if row["not_recovered"]:
+    if is_down:
         censored.append("downtime")
     if censored:  # the anomalies that have begun may go on too
         censored += [name for name in incidents.anomalies if row[name]]
@@ -254,6 +256,8 @@ def figures_of(metrics: Metrics, since_ns: int) -> Row:
     facts = metrics.facts
     since_ns -= facts.start.client_timeout_ns
     outages = [outage for outage in facts.outages if outage.from_ns >= since_ns]
+    changes = [change for change in facts.leader_changes if change.new and change.from_ns >= since_ns]
+    ended = [outage for outage in outages if outage.recovered]
     splits = [split for split in facts.split_brain if split.from_ns >= since_ns]
     anomalies: Row = {
         total.metric: sum(
@@ -276,9 +280,8 @@ def figures_of(metrics: Metrics, since_ns: int) -> Row:
         "not_recovered": metrics["not_recovered"],
         "recovery_timeouts": metrics["recovery_timeouts"],
         "outages": len(outages),
-        "failovers": sum(change.from_ns >= since_ns for change in facts.leader_changes),
-        "downtime": sum(facts.timeline.downtime_ns(o.from_ns, o.to_ns) for o in outages if o.recovered)
-        / SECOND,
+        "failovers": len(changes),
+        "downtime": sum(facts.timeline.downtime_ns(each.from_ns, each.to_ns) for each in ended) / SECOND,
     }
 
 

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 import math
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
 import leadersim
 from leadersim._annual import Year
+from leadersim._annual.strata import Incidents, measure
 from leadersim.errors import UserError
 from protocols import registry
 from tests.leadersim.fuzzing.test_fuzzing import MUTANT
@@ -55,6 +57,32 @@ def test_stalled_store_is_downtime_without_a_failover() -> None:
     assert stalled.figures["failovers"].mean == 0
     assert stalled.figures["downtime"].mean == pytest.approx(15, rel=0.1)
     assert stalled.summary.headline.startswith("Downtime 15 s a year")
+
+
+QUIET_RAFT = {"name": "raft", "nodes": 3, "election_timeout": ["2s", "4s"], "heartbeat_interval": "1s"}
+CLIENTS = {"name": "database-primary", "clients": 5, "rate": "1/s"}
+CUT_OFF = {"partition": [["c1", "c2", "c3", "c4"], ["others"]]}
+
+
+@pytest.mark.slow
+def test_an_outage_of_some_clients_counts_by_their_share() -> None:
+    """Four of five clients for 30 s make 24 s, as in `run`, and that happens every other year."""
+    partial = year(QUIET_RAFT, {"rate": "0.5/year", **CUT_OFF, "for": "30s"}, workload=CLIENTS)
+    row = partial.rows[0]
+
+    assert row["downtime"] == leadersim.run(partial.incident(row["seed"])).metrics["downtime"] == 24
+    assert partial.figures["downtime"].mean == pytest.approx(12, rel=0.01)
+
+
+def test_an_outage_that_does_not_end_for_some_clients_has_no_downtime() -> None:
+    """The other client is served, so the run counts as recovered."""
+    fault = {"rate": "0.5/year", "pause": "a follower", "for": "1ms"}
+    written = {"duration": "1h", "protocol": QUIET_RAFT, "workload": CLIENTS, "faults": [fault]}
+    incidents = Incidents.of(leadersim.load(written))
+    for_ever = {"at": "50s", **CUT_OFF}
+    (row,) = measure(replace(incidents, warm_up=(for_ever,)), 1)["runs"]
+
+    assert (row["not_recovered"], row["downtime"]) == (0, None)
 
 
 def test_idle_lock_is_no_outage() -> None:
