@@ -112,16 +112,20 @@ def cell(
 
 def _outage(runs: Sequence[leadersim.Result], fault: dict[str, str]) -> str:
     """Describe the longest time without an effective leader."""
-    losses = [loss for run in runs for loss in run.outages.to_dict("records")]
-    if not all(loss["recovered"] for loss in losses):
+    outages = [(outage, run) for run in runs for outage in run.metrics.facts.outages]
+    if not all(outage.recovered for outage, _ in outages):
         return "no leader until the run ends"
-    longest = max(losses, key=lambda loss: loss["duration_s"])
+    longest, run = max(outages, key=lambda each: each[0].duration_ns)
     away_s = float((fault.get("for") or fault["restart_after"]).removesuffix("s"))
-    changes = [change for run in runs for change in run.leader_changes.to_dict("records")]
-    is_replaced = any(change["new_leader"] != change["old_leader"] for change in changes)
-    if not is_replaced and abs(longest["duration_s"] - away_s) < 0.5:
+    # A successor that is elected after the outage has not ended it.
+    is_replaced = any(
+        change.new.node != change.old.node and longest.from_ns <= change.new.since_ns <= longest.to_ns
+        for change in run.metrics.facts.leader_changes
+        if change.new
+    )
+    if not is_replaced and abs(longest.duration_ns / 1e9 - away_s) < 0.5:
         return "until the old leader is back"
-    return format_duration(round(longest["duration_s"] * 1e9))
+    return format_duration(longest.duration_ns)
 
 
 def _damage(runs: Sequence[leadersim.Result]) -> str:
