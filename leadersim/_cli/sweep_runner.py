@@ -154,4 +154,4 @@ def _print_follow_up(summaries: Sequence[Summary], sweep: Sweep, purpose: Purpos
         if sweep.out is not None:
             say("finished runs are saved; add --resume to the same command to continue")
     if sweep.out is not None:
-        say(f"rows: {sweep.out}/runs/ outages/ split_brain/ elections/ ... (Parquet)")
+        say(f"rows: {sweep.out}/runs/ outages/ split_brain/ leader_changes/ ... (Parquet)")

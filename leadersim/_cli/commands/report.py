@@ -39,7 +39,7 @@ PLOT_FORMATS = (".png", ".svg", ".pdf")
 )  # fmt: skip
 @click.option(
     "--kind", metavar="NAME",
-    help=f"The plot: {', '.join(KINDS)}. For .csv, the table: runs, elections, outages ...",
+    help=f"The plot: {', '.join(KINDS)}. For .csv, the table: runs, leader_changes, outages ...",
 )  # fmt: skip
 @click.option("--by", metavar="COLUMN", help="Draw a curve or bar per value of this column.")
 @click.option("--metric", metavar="NAME", help="The metric of a heatmap, or the duration for cdf and tail.")
