@@ -19,7 +19,7 @@ from tests.support.paths import ROOT
 RUNS, PARTS = 10_000, 20
 SIZES = {
     "runs": 10_000,
-    "elections": 400_000,
+    "leader_changes": 400_000,
     "split_brain": 90_000,
     "leaderships": 280_000,
     "outages": 220_000,
@@ -28,11 +28,11 @@ WHOLE = """
 import resource, sys, time
 begun = time.process_time()
 from analysis import tables as frames
-names = ("runs", "elections", "split_brain", "outages", "leaderships")
+names = ("runs", "leader_changes", "split_brain", "outages", "leaderships")
 tables = [getattr(frames, name)(sys.argv[1]) for name in names]
-runs, elections, _, outages = tables[:4]
-frames.durations(outages)
-frames.phases(frames.failover_phases(elections))
+runs, changes = tables[:2]
+frames.durations(changes)
+frames.phases(frames.failover_phases(changes))
 frames.availability(runs), frames.differences(runs)
 used = resource.getrusage(resource.RUSAGE_SELF)
 print(sum(map(len, tables)), time.process_time() - begun, used.ru_maxrss / 1e6)
@@ -46,8 +46,6 @@ def values(name: str, kind: pa.DataType, seeds: Any, part: int, rng: Any) -> Any
         return {"scenario": ["s"] * rows, "protocol": ["raft" if part % 2 else "zab"] * rows, "seed": seeds}[
             name
         ]
-    if name == "kind":
-        return rng.choice(["failover", "handover"], rows)
     if pa.types.is_list(kind):
         return [["n1", "n2"] if name == "nodes" else [1, 2]] * rows
     if pa.types.is_string(kind):
@@ -57,7 +55,7 @@ def values(name: str, kind: pa.DataType, seeds: Any, part: int, rng: Any) -> Any
     if pa.types.is_integer(kind):
         return rng.integers(0, 9, rows)
     lengths = rng.random(rows) if name in ("availability", "failed_writes") else rng.exponential(0.3, rows)
-    return np.where(rng.random(rows) < 0.05, np.nan, lengths) if name == "served_s" else lengths
+    return np.where(rng.random(rows) < 0.05, np.nan, lengths) if name == "failover_s" else lengths
 
 
 def write(folder: Path) -> None:

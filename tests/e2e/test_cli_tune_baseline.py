@@ -39,8 +39,8 @@ def leadersim(folder: Path, *arguments: str) -> CompletedProcess[str]:
 
 def tune(folder: Path, *more: str) -> CompletedProcess[str]:
     """Try four election timeouts, with the leader to change only after the crash."""
-    unforced = "expect.detail.unforced_changes=0"
-    return leadersim(folder, "tune", "toy.yaml", "--vary", TIMEOUTS, "--set", unforced, *more)
+    no_other = "expect.detail.untimed_changes=0"
+    return leadersim(folder, "tune", "toy.yaml", "--vary", TIMEOUTS, "--set", no_other, *more)
 
 
 @pytest.mark.slow

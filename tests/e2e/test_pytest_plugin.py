@@ -30,7 +30,7 @@ faults:
 expect:
   same_term: 0
 """
-SLOW = GOOD + "  detail.election.elected.longest: < 1ms\n"
+SLOW = GOOD + "  election_time: < 1ms\n"
 UNREACHED = GOOD + "preconditions: [leader_changes >= 9]\n"
 WRONG = GOOD.replace("nodes: 3", "nods: 3")
 
@@ -80,7 +80,7 @@ def test_failure_shows_evidence_lanes_and_replay(folder: Path) -> None:
     lines = done.stdout.splitlines()
 
     assert done.returncode == 1
-    assert re.search(r"detail.election.elected.longest is \d+ms, expected < 1ms", done.stdout)
+    assert re.search(r"election_time is \d+ms, expected < 1ms", done.stdout)
     assert [line for line in lines if line.startswith("n1 ")] != []
     assert "replay: leadersim run slow.yaml --seed 7" in lines
     assert "Traceback" not in done.stdout
@@ -231,8 +231,8 @@ def test_junit_has_the_metrics(folder: Path) -> None:
     found = {each.get("name"): each.get("value") for each in cases["seed2"].iter("property")}
 
     assert (done.returncode, sorted(map(str, cases))) == (0, ["seed0", "seed1", "seed2", "seed3"])
-    assert (found["verdict"], found["seed"], found["detail.elections"]) == ("pass", "2", "2")
-    assert float(str(found["detail.election.elected.longest"])) > 0
+    assert (found["verdict"], found["seed"], found["leader_changes"]) == ("pass", "2", "1")
+    assert float(str(found["election_time"])) > 0
 
 
 def test_simulate_runs_scenarios_in_python_tests(folder: Path) -> None:

@@ -30,7 +30,7 @@ faults:
 expect:
   same_term: 0
 """
-TABLES = ("runs", "elections", "incidents", "outages")
+TABLES = ("runs", "leader_changes", "split_brain", "outages")
 # However fast the machine is, workers run all but the first few seeds, in many small parts.
 SMALL_PARTS = """\
 import leadersim._sweeps
@@ -257,7 +257,7 @@ def test_directory_of_another_sweep_is_not_resumed(toy: Path, tmp_path: Path) ->
 
 def test_exit_code_is_the_worst_verdict(toy: Path) -> None:
     """0 pass, 1 fail, 3 inconclusive; a replay command for what did not pass."""
-    late = leadersim("run", toy, "--seeds", "2", "--set", "expect={detail.election.elected.longest: < 1ms}")
+    late = leadersim("run", toy, "--seeds", "2", "--set", "expect={election_time: < 1ms}")
     unreached = leadersim("run", toy, "--seeds", "2", "--set", "preconditions=[leader_changes >= 9]")
 
     assert leadersim("run", toy, "--seeds", "2").returncode == 0

@@ -114,7 +114,7 @@ def _cases(folder: Path) -> list[tuple[int, Case]]:
         ]
 
     def part(file: Path, random: Random) -> Iterator[list[str]]:
-        name = random.choice(("runs", "failovers"))
+        name = random.choice(("runs", "leader_changes"))
         target = next((folder / "sweep" / name).iterdir())
         whole = target.read_bytes()
         shutil.copy(file, target)

@@ -61,7 +61,7 @@ def _kill(process: int) -> None:
 
 
 def _rows(folder: Path) -> list[pd.DataFrame]:
-    return [leadersim.runs(folder), leadersim.elections(folder), leadersim.failovers(folder)]
+    return [leadersim.runs(folder), leadersim.leader_changes(folder), leadersim.outages(folder)]
 
 
 @pytest.mark.soak

@@ -34,9 +34,9 @@ def page(name: str, file: str) -> dict[str, Any]:
 
 
 def failovers(scenario: dict[str, Any], **changes: Any) -> list[Any]:
-    """Return the first loss of each run."""
+    """Return the first leader change of each run."""
     runs = (leadersim.run(scenario, seed=seed, **changes) for seed in range(RUNS))
-    return [run.failovers.iloc[0] for run in runs]
+    return [run.leader_changes.iloc[0] for run in runs]
 
 
 def same(measured: Sequence[float], calculated: Times, besides: float = 0.0) -> bool:
@@ -158,7 +158,7 @@ def test_same_crash(protocol: str) -> None:
         "faults": [{"at": "20s..30s", "crash": "leader"}],
     }  # fmt: skip
     found = failovers(scenario)
-    assert same([each["duration_s"] for each in found], calculated[protocol], besides=0.02)
+    assert same([each["failover_s"] for each in found], calculated[protocol], besides=0.02)
 
 
 def test_overlapping_leaders_are_reported_without_writes() -> None:

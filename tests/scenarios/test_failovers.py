@@ -1,4 +1,4 @@
-"""Failovers are counted as a person would count them, in six runs of each scenario.
+"""Failovers are counted as a person would count them, in four runs of each scenario.
 
 Each expected range has its argument: what the protocol waits for, and for how long.
 """
@@ -9,6 +9,7 @@ from collections.abc import Callable
 from functools import cache
 from typing import Any
 
+import numpy as np
 import pytest
 
 import leadersim
@@ -46,15 +47,15 @@ SCENARIOS: dict[str, Callable[[int], dict[str, Any]]] = {
 
 @cache
 def results(name: str) -> list[Result]:
-    """Return six runs of a scenario: one of these, or a shipped one."""
+    """Return four runs of a scenario: one of these, or a shipped one."""
     made = SCENARIOS.get(name)
     return [leadersim.run(scenario_file(name) if made is None else made(seed), seed=seed) for seed in SEEDS]
 
 
-def lengths_s(name: str, kind: str) -> list[list[float]]:
-    """Return the durations of the failovers or the handovers of each run."""
-    found = [result.metrics.facts.failovers for result in results(name)]
-    return [[loss.duration_ns / 1e9 for loss in run if loss.kind == kind] for run in found]
+def lengths_s(name: str, planned: bool, column: str = "failover_s") -> list[list[float]]:
+    """Return a column of the planned or the unplanned leader changes of each run."""
+    found = [result.leader_changes for result in results(name)]
+    return [run[column][run["planned"] == planned].tolist() for run in found]
 
 
 FAILOVERS = [
@@ -69,8 +70,8 @@ FAILOVERS = [
     ("even-split", 1, (5.1, 5.5), 6.0),
     # Others wait for 15 s since they last saw a renewal. They look every 2 to 4.4 s, as the holder renews.
     ("kubernetes, holder dies", 1, (13.0, 18.0), 20.0),
-    # The same, but the holder goes on for 10 s after its last renewal, which is up to 2 s old.
-    ("kubernetes, holder partitioned", 1, (2.9, 8.0), 10.0),
+    # The same: to the others, a holder that cannot renew is no different from a dead one.
+    ("kubernetes, holder partitioned", 1, (13.0, 18.0), 20.0),
     # As if it had died: a frozen holder does not work. It wakes up after 20 s, when there is another one.
     ("kubernetes, holder frozen", 1, (13.0, 18.0), 20.0),
 ]
@@ -80,23 +81,44 @@ FAILOVERS = [
 def test_a_fault_costs_what_the_protocol_waits_for(
     name: str, count: int, median: tuple[float, float], worst: float
 ) -> None:
-    """And each fault on the leader is one loss."""
-    found = lengths_s(name, "failover")
+    """And each fault on the leader is one change."""
+    found = lengths_s(name, planned=False)
 
     assert [len(run) for run in found] == [count] * len(SEEDS)
     assert median[0] <= quantile(found, 0.5).value <= median[1]
     assert max(length for run in found for length in run) <= worst
 
 
+def test_a_partitioned_holder_serves_for_most_of_the_failover() -> None:
+    """Its next renewal is due within 2 s, and it works until that has failed for 10 s."""
+    failovers, downtimes = (
+        np.array(lengths_s("kubernetes, holder partitioned", False, column))
+        for column in ("failover_s", "downtime_s")
+    )
+
+    assert failovers - downtimes == pytest.approx(11, abs=1.01)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "count"), [("graceful-stop", 4), ("leadership-transfer", 5)])
 def test_a_planned_hand_over_costs_a_few_messages(name: str, count: int) -> None:
     """The next leader asks for votes at once, and commits: two round trips of 2 to 10 ms."""
-    found = lengths_s(name, "handover")
+    found = lengths_s(name, planned=True)
 
     assert [len(run) for run in found] == [count] * len(SEEDS)
     assert 0.002 <= quantile(found, 0.5).value <= 0.02
-    assert not any(lengths_s(name, "failover"))
+    assert not any(lengths_s(name, planned=False))
+
+
+def test_only_observers_learn_of_the_next_leader() -> None:
+    """They see the deletion when the next leader does, and then read the key: a few trips of at most 1 ms."""
+    observed, unobserved = (
+        leadersim.run(scenario_file("etcd-observe"), overrides={"protocol.observe": observe}).leader_changes
+        for observe in (True, False)
+    )
+
+    assert observed["announced_s"].item() == pytest.approx(observed["election_s"].item(), abs=0.02)
+    assert np.isnan(unobserved["announced_s"].item())
 
 
 def test_a_frozen_holder_is_a_second_leader_only_when_it_wakes_up() -> None:

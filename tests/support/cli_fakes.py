@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from leadersim import Result
+from sim.faults import FAULTS
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Condition
 from sim.trace.records import (
@@ -78,6 +79,14 @@ def leader_crash() -> list[Record]:
     ]
 
 
+def injected_crash() -> list[Record]:
+    """Return the same ten seconds with the fault that caused the crash, so that the change is timed."""
+    records = leader_crash()
+    position = next(index for index, record in enumerate(records) if record.at_ns == 5 * S)
+    records.insert(position, FAULTS["crash"].start_record(5 * S, 0, ("n1",)))
+    return records
+
+
 BAD = Violated(8 * S, "election_safety", ("n1", "n2"), "both led in term 2", "")
 
 
@@ -125,7 +134,7 @@ TWO_CHANGES = Condition("leader_changes", ">=", 2, ">= 2")
 
 def passing(scenario: Any, seed: int) -> Result:
     """Return a run that passes."""
-    return result(seed=seed, expect=(NO_VIOLATION,), scenario=scenario)
+    return result(injected_crash(), seed=seed, expect=(NO_VIOLATION,), scenario=scenario)
 
 
 def failing(scenario: Any, seed: int) -> Result:
@@ -135,7 +144,7 @@ def failing(scenario: Any, seed: int) -> Result:
 
 def inconclusive(scenario: Any, seed: int) -> Result:
     """Return a run that had one change of leader where two were to be reached."""
-    return result(seed=seed, preconditions=(TWO_CHANGES,), scenario=scenario)
+    return result(injected_crash(), seed=seed, preconditions=(TWO_CHANGES,), scenario=scenario)
 
 
 Execute = Callable[[Any, int], Result]

@@ -44,7 +44,7 @@ def test_openshift_outage() -> None:
     survived, lost = results(name, 10), results(name, 25, longer)
 
     # The fault may have ended by the time that the holder gives up, and is still the cause.
-    assert {cause for result in lost for cause in result.failovers["cause"]} == {"crash"}
+    assert {cause for result in lost for cause in result.leader_changes["cause"]} == {"crash"}
     assert "no fault" not in command("run", case(name), "--seeds", 25, "--set", longer).text
     assert {(each.metrics["leadership_lost"], each.metrics["downtime"]) for each in survived} == {(0, 0)}
     assert sum(map(bool, values("leadership_lost", lost))) > 25 / 2

@@ -59,7 +59,7 @@ def test_perfetto_trace_may_be_a_window(folder: Path, tmp_path: Path, capsys: Ca
         (["-o", "x.png", "--by", "seed"], "lanes takes no options, not --by"),
         (["-o", "x.png", "--kind", "cdf", "--by", "nodes"], "the table has no column 'nodes'; choose from"),
         (["-o", "x.png", "--kind", "latency"], "messages are kept at trace level full, not summary"),
-        (["-o", "x.csv", "--kind", "lanes"], "--kind lanes: expected one of elections, "),
+        (["-o", "x.csv", "--kind", "lanes"], "--kind lanes: expected one of leader_changes, "),
         (["-o", "x.html", "--by", "seed"], "--by has no effect on a .html file"),
         (["-o", "x.json", "--from", "5"], "Invalid value for '--from': found '5'"),
         (["-o", "x.json", "--from", "2s", "--to", "1s"], "--to comes before --from"),

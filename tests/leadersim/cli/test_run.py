@@ -51,7 +51,7 @@ def test_json_metrics_are_seconds_shares_or_null(monkeypatch: pytest.MonkeyPatch
 
     status(words("run toy --json"))
     found = json.loads(capsys.readouterr().out)
-    assert found["metrics"]["detail.election.elected.longest"] == 2.0
+    assert found["metrics"]["election_time"] == 2.0
     assert found["metrics"]["failed_writes"] is None
     # A leader worked during [2 s, 5 s) and [7 s, 10 s) of [2 s, 10 s).
     assert found["metrics"]["availability"] == pytest.approx(0.75)

@@ -7,15 +7,15 @@ import pytest
 from leadersim import Result
 from leadersim._cli.output.console import Look
 from leadersim._cli.output.run_summary import expected, report, sections
-from sim.faults import FAULTS
 from sim.trace.expectation import Condition
-from sim.trace.records import Record, Violated
+from sim.trace.records import Violated
 from tests.support.cli_fakes import (
     BAD,
     NO_VIOLATION,
     TWO_CHANGES,
     FakeScenario,
     S,
+    injected_crash,
     leader_crash,
     result,
     violated,
@@ -31,27 +31,21 @@ def shown(of: Result, look: Look | None = None, verbose: bool = True) -> list[st
 
 def test_answer_comes_first_and_lanes_only_on_a_terminal() -> None:
     """n1 crashed at 5 s and n2 led from 7 s; what is piped has no picture."""
-    lines = shown(result(expect=(NO_VIOLATION,)), verbose=False)
+    lines = shown(result(injected_crash(), expect=(NO_VIOLATION,)), verbose=False)
 
     assert lines == [
-        "Failover without a fault: 2.0 s without a leader.",
+        "Election time after process crash: 2.0 s. Failover time: 2.0 s.",
         "Downtime 2.0 s in 8.0 s (availability 75%).",
         "",
-        "   5.0 s  n1 ended  no leader for 2.0 s, then n2",
+        "   5.0 s  n1 was killed  n2 elected after 2.0 s",
         "",
         "PASSED  raft, seed 7",
         "No workload: only leadership was measured, not service, stale writes or lost writes.",
         "This is one run. For typical and worst times: --seeds 100",
     ]
-    watched = shown(result(expect=(NO_VIOLATION,)), Look(watched=True), verbose=False)
+    watched = shown(result(injected_crash(), expect=(NO_VIOLATION,)), Look(watched=True), verbose=False)
     assert [line[:2] for line in watched[4:7]] == ["n1", "n2", "n3"]
     assert watched[:3] + watched[9:] == lines
-
-
-def until(at_ns: int) -> tuple[list[Record], list[Record]]:
-    """Return the records of the ten seconds up to and including an instant, and the others."""
-    records = leader_crash()
-    return [r for r in records if r.at_ns <= at_ns], [r for r in records if r.at_ns > at_ns]
 
 
 def test_lanes_fill_the_width_and_fit_into_it() -> None:
@@ -60,7 +54,7 @@ def test_lanes_fill_the_width_and_fit_into_it() -> None:
     n1 campaigns from 1 s, within column 7; leads from 2 s, of which column 14 (from 1.97 s) still has
     candidacy in it; is down from 5 s, in column 35.
     """
-    lines = shown(result())
+    lines = shown(result(injected_crash()))
     lane = next(line for line in lines if line.startswith("n1 "))
 
     assert lane[8:] == "─" * 7 + "?" * 8 + "█" * 20 + "\u00d7" * 36
@@ -95,8 +89,7 @@ def test_header_names_the_run_and_what_was_drawn() -> None:
 
 def test_faults_stand_above_the_lanes_with_their_key() -> None:
     """A fault at 5 s of 10 s is in column 35 of 71."""
-    before, after = until(5 * S)
-    lines = shown(result([*before, FAULTS["crash"].start_record(5 * S, 0, ("n1",)), *after]))
+    lines = shown(result(injected_crash()))
 
     assert next(line for line in lines if line.startswith("faults")) == "faults  " + " " * 35 + "a"
     assert "  a  at 5s: crash n1" in lines
@@ -106,14 +99,15 @@ def test_expectations_are_shown_with_what_was_measured() -> None:
     """Whether it held is a word, not only a colour."""
     expect = (
         NO_VIOLATION,
-        Condition("detail.election.elected.longest", "<", 1.0, "< 1s"),
+        Condition("election_time", "<", 1.0, "< 1s"),
         Condition("detail.latency.p50", "<", 1.0, "< 1s"),
     )
-    lines = [" ".join(line.split()) for line in shown(result(preconditions=(TWO_CHANGES,), expect=expect))]
+    of = result(injected_crash(), preconditions=(TWO_CHANGES,), expect=expect)
+    lines = [" ".join(line.split()) for line in shown(of)]
 
     assert "preconditions leader_changes >= 2 1 FAILED" in lines
     assert "expect detail.violations == 0 0 ok" in lines
-    assert "expect detail.election.elected.longest < 1s 2s FAILED" in lines
+    assert "expect election_time < 1s 2s FAILED" in lines
     assert "expect detail.latency.p50 < 1s not measured UNDECIDED" in lines
 
 
@@ -156,12 +150,8 @@ def test_many_violations_of_a_property_are_one_reason() -> None:
 def test_sections_leave_out_what_was_not_measured() -> None:
     """No client took part: nothing of theirs. The details have their names without `detail.`."""
     found = {section.title.partition(":")[0]: section for section in sections(result().metrics)}
-    elections = {row[0]: row[1:] for row in found["Details"].table}
 
-    assert elections[""] == ("shortest", "longest")
-    assert elections["election.elected"] == ("2s", "2s")
-    assert "election.answered" not in elections
-    assert ("elections", "2") in found["Details"].facts
+    assert ("leaderships", "2") in found["Details"].facts
     assert ("leader_changes", "1") in found["Metrics"].facts
     assert "failed_writes" not in dict(found["Metrics"].facts)
     assert "Clients" not in found
@@ -173,11 +163,11 @@ def test_sections_leave_out_what_was_not_measured() -> None:
 
 def test_unfinished_election_is_shown_as_at_least() -> None:
     """The leader crashed at 5 s and nobody followed until the end at 10 s."""
-    before, after = until(5 * S)
-    found = sections(result([*before, after[-1]]).metrics)[1]
-    (row,) = [row for row in found.table if row[0] == "election.elected"]
+    *records, end = injected_crash()
+    before = [record for record in records if record.at_ns <= 5 * S]
+    headlines = sections(result([*before, end]).metrics)[0]
 
-    assert row[2] == "> 5s"
+    assert ("election_time", "> 5s") in headlines.facts
 
 
 @pytest.mark.parametrize(

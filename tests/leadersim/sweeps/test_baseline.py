@@ -158,8 +158,8 @@ def test_a_baseline_comes_back_as_it_was(tmp_path: Path) -> None:
         ("{}", "leadersim run --save-baseline makes one"),
         ('{"format": "leadersim-baseline", "version": 9}', "version 9"),
         ('{"format": "leadersim-baseline", "version": 2}', "--save-baseline to renew it"),
-        ('{"format": "leadersim-baseline", "version": 4, "configurations": [{}]}', "damaged"),
-        ('{"format": "leadersim-baseline", "version": 4}', "damaged"),
+        ('{"format": "leadersim-baseline", "version": 5, "configurations": [{}]}', "damaged"),
+        ('{"format": "leadersim-baseline", "version": 5}', "damaged"),
     ],
 )
 def test_other_files_are_refused(text: str, message: str, tmp_path: Path) -> None:

@@ -50,9 +50,9 @@ def rows_of_one() -> dict[str, list[Row]]:
     return run_one(from_dict(TOY), 3, Work(b"", (3,), tables=True))
 
 
-@pytest.mark.parametrize("table", ["elections", "leaderships", "outages"])
+@pytest.mark.parametrize("table", ["leader_changes", "leaderships", "outages"])
 def test_rows_are_those_of_the_result(table: str) -> None:
-    """The columns and values of `Result.elections` and so on, computed by pandas there and not here."""
+    """The columns and values of `Result.leader_changes` and so on, computed by pandas there and not here."""
     expected = getattr(run(from_dict(TOY), seed=3), table)
     found = rows_of_one()[table]
 
@@ -198,7 +198,7 @@ def test_left_overs_of_a_killed_client_are_removed(tmp_path: Path) -> None:
     made = plan(TOY, seeds=range(1))
     list(run_sweep(made, made.store(tmp_path, resume=False), jobs=1))
     half = tmp_path / "runs" / ".0000-000000001-000000002.parquet.99.part"
-    orphan = tmp_path / "elections" / part(Span(0, 1, 3))
+    orphan = tmp_path / "leader_changes" / part(Span(0, 1, 3))
     for left in (half, orphan):
         left.write_text("left")
     made.store(tmp_path, resume=True)

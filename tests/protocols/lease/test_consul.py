@@ -66,10 +66,12 @@ def test_a_new_consul_leader_restarts_the_timers() -> None:
 
 
 def test_the_holder_has_no_deadline_of_its_own() -> None:
-    """Its query waits on servers that cannot elect a leader, while no renewal succeeds."""
+    """Its query waits for five minutes on servers that cannot elect a leader, while no renewal succeeds."""
     apart = {"at": "10s", "partition": [["s1"], ["s2"], ["s3"]]}
+    led, stepped_down = changes(apart, duration="4min")
 
-    assert changes(apart, duration="4min") == ([], [])
+    assert led == []
+    assert all(at_s > 5 * 60 for at_s in stepped_down)
 
 
 @pytest.mark.parametrize(("preset", "retries_s"), [("consul-lock", 3 * 1), ("vault", 5 * 2)])

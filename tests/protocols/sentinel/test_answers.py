@@ -62,9 +62,12 @@ def test_a_comparison_says_how_clients_find_the_master() -> None:
     assert "Clients stay with a primary" in str(result)
 
 
-def test_rare_writes_have_a_notice() -> None:
-    assert "30 s on average" in " ".join(from_dict(scenario(rate="2/min")).notices)
-    assert not from_dict(scenario()).notices
+def test_a_failover_does_not_wait_for_a_rare_write() -> None:
+    """The next PING is due within 1 s, and unanswered for 2 s. Agreeing and promoting take less than 2 s."""
+    rare = from_dict(scenario({"power_off": "leader"}, rate="2/min"))
+
+    assert not rare.notices
+    assert 2 <= (leadersim.run(rare).metrics["failover_time"] or 0) < 5
 
 
 def test_a_short_job_has_a_notice() -> None:

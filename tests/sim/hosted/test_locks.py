@@ -50,12 +50,13 @@ def test_a_run_is_the_same_alone_in_a_sequence_and_in_another_process(lock: str)
 def test_failover_follows_the_expiry_of_an_isolated_leaders_lease(lock: str) -> None:
     """The 5 s lease was renewed at most 1.5 s before the partition, and the others poll every 1.5 s."""
     result = leadersim.run(scenario(lock, CUT))
-    (failover,) = result.metrics.facts.failovers
+    (change,) = result.metrics.facts.leader_changes
     successor = next(r.at_ns for r in result.records if type(r) is Led and r.at_ns > 20e9)
 
     assert 5 - 1.5 - 0.01 <= successor / 1e9 - 20 <= 5 + 1.5 + 0.01
-    assert failover.new is not None
-    assert failover.new.node != failover.old.node
+    assert result.metrics["election_time"] == pytest.approx(successor / 1e9 - 20)
+    assert change.new is not None
+    assert change.new.node != change.old.node
 
 
 @pytest.mark.parametrize("lock", LOCKS)

@@ -12,6 +12,6 @@ preconditions: [leader_changes >= 1]
 expect:
   stale_leader_time: 0s
   not_recovered: 0
-  # At most the TTL plus the lessor's 0.5 s scan. Observers see the deletion at the same time as the next leader,
-  # and then read the key.
+  # At most the TTL plus the lessor's 0.5 s scan. When the observers learn of it is not a metric, but the column
+  # announced_s, which tests/scenarios/test_failovers.py checks.
   election_time: [">= 3s", "<= 5.6s"]
