@@ -267,6 +267,6 @@ def test_what_a_file_or_a_link_says_stays_text(browser: Any, tmp_path: Path) -> 
         assert EVIL.lower() in opened.page.locator("main").inner_text().lower()
         assert opened.page.locator("img").count() == 0
         opened.page.get_by_role("button", name="Start from the scenario file").click()
-        opened.headline("2 failovers")
+        opened.headline("Election time after")
         assert opened.page.title() == "Break this cluster"
         assert opened.complaints == []

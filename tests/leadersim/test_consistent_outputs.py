@@ -17,7 +17,7 @@ RUN = ("run", "leader-crash", "--seeds", "8", "--set", "workload.rate=10/s")
 
 @pytest.mark.slow
 def test_everybody_says_the_same_of_the_same_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Two faults, eight runs: median and maximum of each, and the mean time without a leader."""
+    """Two faults, eight runs: median and maximum of the times after each, and the mean downtime."""
     runs, baseline = tmp_path / "runs", tmp_path / "baseline.json"
     assert status([*RUN, "--jobs", "1", "--out", str(runs)]) == 0
     terminal = capsys.readouterr().out
@@ -27,7 +27,9 @@ def test_everybody_says_the_same_of_the_same_runs(tmp_path: Path, capsys: pytest
     notebook = leadersim.distributions(runs).dropna(subset="fault")
     page = leadersim.report(runs)
 
-    assert notebook["fault"].tolist() == [0, 1]
+    assert sorted(zip(notebook["fault"], notebook["metric"], strict=True)) == [
+        (fault, metric) for fault in (0, 1) for metric in ("election_time", "failover_time")
+    ]
     for row, told in zip(notebook.to_dict("records"), configuration["distributions"], strict=False):
         numbers = [row["p50"], row["max"]]
         assert numbers == [told["p50"]["value"], told["max"]["value"]]

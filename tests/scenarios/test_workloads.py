@@ -111,7 +111,7 @@ def test_holder_that_resigns_hands_the_lock_over(protocol: str) -> None:
         described["protocol"]["leadership_transfer"] = True
     result = run(described, seed=2)
 
-    assert (result.metrics["leader_changes"] or 0) >= 3
+    assert len(result.leaderships) > 3
     assert (result.metrics["detail.anomalies"], result.metrics["detail.violations"]) == (0, 0)
     assert 0 < (result.metrics["detail.anomalies.hand_over.mean"] or 0) < 5
 
