@@ -70,6 +70,14 @@ def test_a_failover_does_not_wait_for_a_rare_write() -> None:
     assert 2 <= (leadersim.run(rare).metrics["failover_time"] or 0) < 5
 
 
+@pytest.mark.parametrize("seed", range(4))
+def test_the_wait_for_the_first_health_check_is_no_outage(seed: int) -> None:
+    """The master leads from the start, and the periodic checks may begin a whole interval later."""
+    run = leadersim.run(scenario(), seed=seed, overrides={"workload.health_check": "5s"})
+
+    assert run.metrics["downtime"] == 0
+
+
 def test_a_short_job_has_a_notice() -> None:
     assert "repeats the run" in next(shedlock.notices(shedlock.ShedLockParameters(job_duration=SECOND)))
 
