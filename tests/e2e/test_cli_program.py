@@ -88,7 +88,7 @@ def test_run_prints_answer_verdict_and_with_v_the_rest(toy: Path) -> None:
     done, more = started("run", toy), started("run", toy, "-v")
 
     assert (done.returncode, done.stderr, more.returncode) == (0, "", 0)
-    assert done.stdout.startswith("Failover after process crash of the leader: ")
+    assert done.stdout.startswith("Election time after process crash of the leader: ")
     assert done.stdout.splitlines()[-3].startswith("PASSED ")
     lanes = [line[8:] for line in more.stdout.splitlines() if line[:2] in ("n1", "n2", "n3")]
     assert sum("\u00d7" in lane for lane in lanes) == 1

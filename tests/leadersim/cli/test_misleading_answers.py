@@ -258,7 +258,7 @@ def scenario(folder: Path, text: str) -> Path:
 
 
 def test_clients_that_are_not_served_decide_a_comparison(tmp_path: Path) -> None:
-    """The lease holder keeps its lease without them, so there is no downtime to rank by."""
+    """The holder keeps its lease without them, but they are without a leader for 15 of the 20 s."""
     file = scenario(
         tmp_path,
         "duration: 20s\nprotocol: lock-server\nworkload: {name: database-primary, rate: 5/s}\n"
@@ -266,28 +266,29 @@ def test_clients_that_are_not_served_decide_a_comparison(tmp_path: Path) -> None
     )
     compared = command("compare", file, "--protocol", "lock-server,kubernetes", "--seeds", 2)
 
-    assert "of the clients' requests failed" in command("run", file).out.splitlines()[0]
-    assert "failed requests" in compared.out.splitlines()[0]
+    assert leadersim.run(file).metrics["downtime"] == 15
+    assert "did not recover from isolation of clients" in command("run", file).out.splitlines()[0]
+    assert compared.out.startswith("No ranking")
 
 
 @pytest.mark.parametrize(
-    ("fault", "may_follow"),
+    ("fault", "objection"),
     [
-        ("{at: 25s, crash: servers}", "an outage"),
-        ("{at: 5s, pause: leader, for: 1min}", "split brain"),
+        ("{at: 25s, crash: servers}", "the run ended without a leader"),
+        ("{at: 5s, pause: leader, for: 1min}", "so split brain may follow"),
         ("{at: 5s, crash: leader}", ""),
     ],
 )
 def test_a_scenario_that_ends_before_its_faults_have_played_out(
-    tmp_path: Path, fault: str, may_follow: str
+    tmp_path: Path, fault: str, objection: str
 ) -> None:
-    """The lease outlasts the run, or its old holder has yet to resume. A dead one is harmless."""
+    """The lease outlasts the duration, or its old holder has yet to resume. A dead one is harmless."""
     summary = leadersim.run(
         scenario(tmp_path, f"duration: 30s\nprotocol: kubernetes\nfaults: [{fault}]")
     ).summary
 
-    assert (f"so {may_follow} may follow" in summary.headline) == bool(may_follow)
-    assert bool(summary.objection) == bool(may_follow)
+    assert objection in summary.headline
+    assert bool(summary.objection) == bool(objection)
 
 
 def test_every_fault_that_may_have_prevented_the_recovery_is_named(tmp_path: Path) -> None:

@@ -15,6 +15,7 @@ expect:
   # timeout, and extends the lease by the TTL plus another election timeout. Leaders therefore overlap only with a
   # few seeds, where the next client also loses its connection, and for less than 1 s.
   stale_leader_time: "< 1s"
+  split_brain_time: "< 1s"
   stale_writes: "<= 10"
   detail.violations.stale_write: ">= 0"
   # The next client in the queue may be watching on the partitioned member. It does not use WithRequireLeader, so it
