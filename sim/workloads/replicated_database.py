@@ -143,18 +143,15 @@ class HealthCheckedClient(DatabaseClient):
         self.handlers = {**self.handlers, PrimaryIs: self._on_answer}
 
     def start(self) -> None:
-        """Start the writes and the health checks: one at once, and the others at a random phase."""
+        """Start the writes and the health checks. The first check is at once, and then the phase is random."""
         super().start()
-        self._ask()
+        self._check()
         self._timer.set(self._host.random.randrange(0, self._interval_ns))
 
     def _check(self) -> None:
         self._timer.set(self._interval_ns)
         self._choose()
         self._checks += 1
-        self._ask()
-
-    def _ask(self) -> None:
         for node in dict.fromkeys([*self._world.contenders, *self._world.servers]):
             self._host.send(node, FindPrimary())
 
