@@ -109,7 +109,7 @@ def test_holder_that_resigns_hands_the_lock_over(protocol: str) -> None:
     described = scenario(protocol, "distributed-lock", False, workload=lock, duration="10s")
     result = run(described, seed=2)
 
-    assert (result.metrics["leader_changes"] or 0) >= 3
+    assert len(result.leaderships) > 3
     assert (result.metrics["detail.anomalies"], result.metrics["detail.violations"]) == (0, 0)
     assert 0 < (result.metrics["detail.anomalies.hand_over.mean"] or 0) < 5
 
