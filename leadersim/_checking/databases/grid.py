@@ -177,9 +177,21 @@ class Row:
         """The names in `MEASURES` that it has figures for."""
         return ["outage"] if self.case.name in _IDLE else [*MEASURES]
 
+    def _field(self, measure: str) -> str:
+        """Return the field of the outcomes that gives a measure.
+
+        After a partition with a failover, the client beside the old primary stays cut off whatever the
+        settings are. The time to recovery is therefore that of the failover.
+        """
+        is_failover = self.case.name == "partition" and all(
+            o.is_replaced and o.failover.value for o in self.outcomes
+        )
+        return "failover" if measure == "outage" and is_failover else measure
+
     def distribution(self, measure: str) -> Distribution:
         """Return a field of the outcomes by the number of the run."""
-        by_run = {number: [getattr(outcome, measure)] for number, outcome in enumerate(self.outcomes)}
+        field = self._field(measure)
+        by_run = {number: [getattr(outcome, field)] for number, outcome in enumerate(self.outcomes)}
         return Distribution(self.label, _UNITS[measure], by_run)
 
     def figure(self, measure: str, statistic: str = "max") -> Figure:
@@ -208,7 +220,7 @@ class Row:
         """Yield the run behind each figure. One that gives several is named after the first."""
         figures: dict[int, list[tuple[str, str]]] = {}
         measures = [*self.measures, "failover"] if self.case.name in _TIMED.values() else self.measures
-        for measure in measures:
+        for measure in map(self._field, measures):
             for statistic in ("max", *statistics(len(self.outcomes))[:-1]):
                 value = self.figure(measure, statistic).value
                 numbers = [

@@ -140,8 +140,8 @@ def limits(found: DatabaseAssessment) -> list[str]:
     system = found.system
     lines = [
         "A maximum is that of a few runs at different phases of the timers; a rarer case can be worse.",
-        "An outage lasts as long as any client cannot write. A partition leaves one of the two clients with "
-        f"the old {system.primary_noun}.",
+        "An outage lasts as long as any client cannot write. If a partition leads to a failover, it is the "
+        f"failover time, although one client stays with the old {system.primary_noun}.",
     ]
     if not system.is_synchronous:
         lines.append(
