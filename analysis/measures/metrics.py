@@ -367,6 +367,12 @@ def paused_leaders(facts: Facts) -> Value:
     return 0 if facts.was_stopped else len(facts.timeline.paused_leaders)
 
 
+@metric("detail.at_end.split_brain", unit="count")
+def ends_in_split_brain(facts: Facts) -> Value:
+    """1 if the run ended during split brain, so that split_brain_time is only a lower bound."""
+    return int(facts.timeline.ends_split)
+
+
 @metric("detail.early_faults", unit="count")
 def early_faults(facts: Facts) -> Value:
     """Faults that started before the first effective leader, except those at 0s."""

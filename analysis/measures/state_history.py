@@ -201,11 +201,12 @@ def fault_spans(records: Sequence[Record]) -> list[FaultSpan]:
 def only_fault(
     start: RunStarted, faults: Sequence[FaultSpan], from_ns: int, to_ns: int
 ) -> FaultStarted | None:
-    """Return the last occurrence of the scenario's only fault that was active between two times, if any.
+    """Return the last occurrence of the only fault so far that was active between two times, if any.
 
-    Nothing else can then have disturbed the run. With several faults or with background faults, it is None.
+    Nothing else can then have disturbed the run. It is None if several entries of `faults:` have hit a node
+    by `to_ns`, or if there are background faults.
     """
-    entries = {*range(len(start.faults)), *(span.start.fault for span in faults)}
+    entries = {span.start.fault for span in faults if span.from_ns <= to_ns and not span.start.missed}
     if len(entries) != 1 or start.background_faults:
         return None
     active = (span for span in reversed(faults) if span.from_ns <= to_ns and span.to_ns >= from_ns)

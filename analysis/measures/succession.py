@@ -62,7 +62,10 @@ class Succession:
     def elected(self, led: Led) -> None:
         """Record that a node considers itself leader."""
         old, before = self._incumbent, self.leaders.get(led.node)
-        # A leader may announce itself again, as in Bully. That does not end its leadership.
+        # A leader may announce itself again, as in Bully. That does not end its leadership. Nor does the
+        # restart of one that is still cut off, which leads again at once if it needs no votes.
+        if old is not None and old.node == led.node and self._cluster.is_impaired(led.node):
+            before = old
         new = Leader(led.node, led.term, before.since_ns if before else led.at_ns)
         self.leaders[led.node] = new
         if old is not None and old.node != new.node and self._is_rival(new, old):

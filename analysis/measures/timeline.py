@@ -77,6 +77,7 @@ class Timeline:
         split_brain: There was split brain.
         rivals: The leaders that took part in each interval of `split_brain`, by its start.
         paused_leaders: The leaders that are paused at the end, if they can act alone when they resume.
+        ends_split: Whether there is split brain at the end.
         obstacle: `State.obstacle` at the end.
     """
 
@@ -94,6 +95,7 @@ class Timeline:
     split_brain: Spans = field(default_factory=Spans)
     rivals: dict[int, dict[tuple[int, str], None]] = field(default_factory=dict)
     paused_leaders: tuple[str, ...] = ()
+    ends_split: bool = False
     obstacle: str = ""
 
     def between(self, from_ns: int, to_ns: int) -> Iterator[tuple[Moment, int, int]]:
@@ -295,6 +297,7 @@ class _Scan:
     def finish(self) -> Timeline:
         """Close what is open at the end of the run, and return the timeline."""
         cluster, line = self._cluster, self._line
+        line.ends_split = line.split_brain.since is not None and line.split_brain.since < line.to_ns
         for spans in (
             line.gaps, line.unclaimed, line.electable, line.unobstructed, line.stale_leader, line.split_brain
         ):  # fmt: skip

@@ -230,6 +230,8 @@ def _outcome_in(values: Metrics, condition: Condition) -> Outcome:
         return outcome_of_percentile(
             condition, largest(_by_fault(values, condition.metric), condition.percentile)
         )
+    if condition.metric == "split_brain_time" and values["detail.at_end.split_brain"]:
+        return outcome_of(condition, None, values[condition.metric])
     return outcome_of(condition, values[condition.metric], values.at_least(condition.metric))
 
 

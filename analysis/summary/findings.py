@@ -279,6 +279,8 @@ class _Writer:
         if self._is_one:
             (incidents,) = self._above_zero("split_brain_incidents").values()
             text = f"Split brain for {self._up_to(times)}{f' in {incidents:,} incidents' * (incidents > 1)}."
+        if ongoing := self._above_zero("detail.at_end.split_brain"):
+            text += f" It was still going on at the end{self._in(ongoing)}."
         text = f"{_OVERLAPS.get(self._summary.protocol, '')} {text}".lstrip()
         if is_fenced := self._fencing == "fenced":
             in_all = "" if self._is_one else " in all"

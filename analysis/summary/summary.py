@@ -26,7 +26,8 @@ SUMMARY_METRICS = tuple(
     dict.fromkeys((
         *headlines(), *ANOMALY_NOUNS, "detail.anomalies", "detail.early_faults", "detail.missed_faults",
         "detail.writes.refused", "detail.latency.p50", "detail.latency.p99", "detail.leaderships",
-        "detail.at_end.paused_leaders", "detail.operations.unexplained",
+        "detail.at_end.paused_leaders", "detail.at_end.split_brain",
+        "detail.operations.unexplained",
         "detail.anomalies.staleness.max",
     ))
 )  # fmt: skip
@@ -177,6 +178,9 @@ class Summary:
             return replace(slowest, label=label or slowest.label)
         by_seed = {seed: [Observed(v)] for seed, v in self.values(metric).items() if v or not affected}
         by_seed |= {seed: [Observed(v, True)] for seed, v in self.values(metric + AT_LEAST).items()}
+        if metric == "split_brain_time":
+            ongoing = (seed for seed, value in self.values("detail.at_end.split_brain").items() if value)
+            by_seed |= {seed: [Observed(self.values(metric)[seed], censored=True)] for seed in ongoing}
         return Distribution(label or metric, METRICS[metric].unit, by_seed)
 
     def percentile(self, metric: str, name: str) -> Observed | None:

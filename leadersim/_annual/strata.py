@@ -211,7 +211,7 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
         run = simulate(from_dict(values), number, digest=False)
         metrics = Metrics(run)
         timeline = metrics.facts.timeline
-        is_split = bool(timeline.split_brain) and timeline.split_brain[-1][1] == timeline.to_ns
+        is_split = timeline.ends_split
         # `not_recovered` says that no client is served. An outage may also go on for only some of them.
         is_down = timeline.moments[-1].served < 1
         if not (is_split or is_down):

@@ -20,7 +20,7 @@ RECOVERY_TIMERS = 10
 
 
 class RunEnd:
-    """Ends a run after its planned duration, once it has an effective leader that is not impaired.
+    """Ends a run after its planned duration, once it has an effective leader and no change of leader is due.
 
     Until then the run continues without new faults, for at most `extension_ns`. This lets the last leader
     change and the last outage be measured in full. A random fault may strike just before the end, so the
@@ -41,12 +41,12 @@ class RunEnd:
         self._latest_ns = world.scenario.duration_ns + extension_ns
 
     def check(self, _: Any) -> None:
-        """End the run if it has a sound leader or the wait is over. Otherwise check again later."""
+        """End the run if it has settled or the wait is over. Otherwise check again later."""
         world, state = self._world, self._current_state()
         leaders = state.effective_leaders([node for node in state.leader_terms if self._is_stalled(node)])
         if self._random_faults and world.now <= 2 * world.scenario.duration_ns:
             self._latest_ns = world.now + world.scenario.client_timeout_ns + self._extension_ns
-        if self._has_had_holder or not all(map(state.is_impaired, leaders)):
+        if self._has_had_holder or (leaders and not state.is_change_due()):
             world.stop("duration")
         elif world.now >= self._latest_ns:
             world.stop("duration" if leaders else "no leader")

@@ -28,7 +28,8 @@ class Disk:
 
     __slots__ = (
         "_block", "_fsync", "_generation", "_interrupted", "_kernel", "_lied", "_next", "_once_ns", "_stalls",
-        "_syncing", "_write", "corrupt", "durable", "flawless", "fsyncs", "full", "image", "instant", "lying",
+        "_syncing", "_write", "blocked", "corrupt", "durable", "flawless", "fsyncs", "full", "image", "instant",
+        "lying",
     )  # fmt: skip
 
     def __init__(self, kernel: Kernel, image: Storage) -> None:
@@ -36,6 +37,7 @@ class Disk:
         self._kernel = kernel
         self.image = image
         self.durable: Callable[[int], None] = _ignore  # called with the number of records that became durable
+        self.blocked: Callable[[bool], None] = _ignore  # called when a stall holds an fsync, or lets it go
         self._syncing: list[Any] = []  # the records of the current fsync
         self._next: list[Any] = []  # the records of the next fsync
         self.fsyncs = 0  # completed fsyncs
@@ -105,6 +107,7 @@ class Disk:
             return
         if self._stalls:
             self._interrupted = True
+            self.blocked(True)
             return
         records = self._syncing
         self.fsyncs += 1
@@ -137,6 +140,7 @@ class Disk:
         self._stalls -= 1
         if not self._stalls and self._interrupted:
             self._interrupted = False
+            self.blocked(False)
             self._synced(self._generation)
         self.assess()
 
@@ -168,4 +172,4 @@ class Disk:
 
 
 def _ignore(count: int) -> None:
-    """Do nothing. This is the `durable` callback while no process runs."""
+    """Do nothing. This is the default of the callbacks, and `durable` while no process runs."""

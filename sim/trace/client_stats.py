@@ -11,7 +11,7 @@ from typing import Any
 
 # Values below 1000 are rounded to units, values below 10,000 to tens, and so on.
 _THOUSANDS: list[int] = [10**digits for digits in range(3, 20)]
-_COUNTS = ("client_timeout_ns", "ok", "fail", "info", "good", "attempts", "early", "early_good")
+_COUNTS = ("client_timeout_ns", "ok", "fail", "info", "good", "attempts", "early", "early_good", "lost_later")
 _UNITS: list[int] = [10**digits for digits in range(18)]
 
 
@@ -33,6 +33,7 @@ class OperationTally:
     invocation, an outage lasts from the invocation of a bad one to that of the next good one. Operations
     invoked after `until_ns` are not counted, so that the totals do not depend on how long a run is extended.
     Those invoked before `from_ns`, when the first leader served, are `early`, and have no recorded latency.
+    `lost_later` is the number of lost writes that were confirmed after `until_ns`, and so are not counted.
     """
 
     client_timeout_ns: int
@@ -45,6 +46,7 @@ class OperationTally:
     outages: list[tuple[int, int]] = field(default_factory=list)
     early: int = 0
     early_good: int = 0
+    lost_later: int = 0
     from_ns: float = field(default=0, compare=False)
     until_ns: float = field(default=inf, compare=False)
     _open_since: int = -1
@@ -134,7 +136,7 @@ class OperationTally:
         good, ended = self.good, self.ended
         if ended > self.early:
             good, ended = good - self.early_good, ended - self.early
-        return 1 - max(0, good - lost) / ended if ended else None
+        return 1 - max(0, good - (lost - self.lost_later)) / ended if ended else None
 
     @property
     def ended(self) -> int:

@@ -18,6 +18,7 @@ from collections.abc import Callable, Collection, Container
 
 from sim.trace.records import (
     Crashed,
+    DiskBlocked,
     FaultEnded,
     FaultStarted,
     Followed,
@@ -54,6 +55,7 @@ class State:
         self.live: set[str] = set()
         self.running: set[str] = set()
         self.stopping: dict[str, FaultStarted] = {}  # the nodes that have received SIGTERM and not exited yet
+        self._blocked: set[str] = set()  # the nodes whose save is waiting for a stalled disk
         self.cut: set[tuple[str, str]] = set()
         self.leader_terms: dict[str, int] = {}  # node -> term, for nodes that consider themselves leader
         self.service_leaders: dict[str, int] = {}  # node -> term, for leaders that are only servers
@@ -77,7 +79,9 @@ class State:
 
         A server counts itself. A client of an ensemble only has to reach one server that has a quorum.
         """
-        running = self.running
+        return self._has_quorum_among(self.running, node)
+
+    def _has_quorum_among(self, running: set[str], node: str) -> bool:
         if node not in running:
             return False
         if not self.cut:
@@ -85,16 +89,17 @@ class State:
         reached = [s for s in self.servers if s in running and self._connected(node, s)]
         if node in self._servers or self.start.independent_servers:
             return self._is_majority({*reached}) and self._may_lead(node)
-        return any(map(self.has_quorum, reached))
+        return any(self._has_quorum_among(running, server) for server in reached)
 
     def can_elect(self) -> bool:
         """Return whether some contender runs and reaches the majority that it needs to become leader."""
         if self.obstacle():
             return False
-        candidates = (node for node in self.contenders if self._takes_part(node))
+        working = self.running - self._blocked
+        candidates = (node for node in self.contenders if node in working and self._takes_part(node))
         if self.quorum == "none":
             return any(candidates)
-        return any(map(self.has_quorum, candidates))
+        return any(self._has_quorum_among(working, node) for node in candidates)
 
     def _takes_part(self, node: str) -> bool:
         """Return whether the node runs, and so do all its programs."""
@@ -152,6 +157,12 @@ class State:
             for node in self.leader_terms
             if node not in stalled and self._can_write(node) and self.share_reaching([node]) > 0
         ]
+
+    def is_change_due(self) -> bool:
+        """Return whether no running leader is ready, or only an impaired one without a successor."""
+        ready = [node for node, term in self.leader_terms.items() if (node, term) in self._ready]
+        running = [node for node in ready if node in self.running]
+        return len(running) < 2 and all(map(self.is_impaired, running))
 
     def raise_fence(self, stalled: Container[str] = ()) -> None:
         """Let a fenced store see the token of the newest effective leader, which shuts out the older ones."""
@@ -234,6 +245,7 @@ class State:
     def _crashed(self, record: Crashed) -> None:
         self.live.discard(record.node)
         self.running.discard(record.node)
+        self._blocked.discard(record.node)
         self.stopping.pop(record.node, None)
         self.leader_terms.pop(record.node, None)
         self.service_leaders.pop(record.node, None)
@@ -244,6 +256,12 @@ class State:
     def _resumed(self, record: Resumed) -> None:
         if record.node in self.live:
             self.running.add(record.node)
+
+    def _disk_blocked(self, record: DiskBlocked) -> None:
+        if record.blocked:
+            self._blocked.add(record.node)
+        else:
+            self._blocked.discard(record.node)
 
     def _cut(self, record: LinksCut) -> None:
         self.cut.update(record.links)
@@ -282,6 +300,7 @@ _CHANGES: dict[type, Callable[[State, Record], None]] = {
     Crashed: State._crashed,
     Paused: State._paused,
     Resumed: State._resumed,
+    DiskBlocked: State._disk_blocked,
     LinksCut: State._cut,
     LinksHealed: State._healed,
     Led: State._led,
@@ -292,5 +311,5 @@ _CHANGES: dict[type, Callable[[State, Record], None]] = {
     ServiceLed: State._service_led,
     ServiceFollowed: State._service_followed,
 }
-DISTURBANCES = frozenset(_CHANGES) - {Led, Served, Followed, ServiceLed, ServiceFollowed}
+DISTURBANCES = frozenset(_CHANGES) - {DiskBlocked, Led, Served, Followed, ServiceLed, ServiceFollowed}
 """The kinds of record that can change whether a node is impaired."""

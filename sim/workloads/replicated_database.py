@@ -65,6 +65,7 @@ class LostWrites(AnomalyChecker):
                     detail = f"confirmed until {times[-1] / SECOND:.1f} s"
                     self.count("updates_lost", node, node, term, detail, len(times), times[0])
                     self.measure("lost_write_period", times[-1] - times[0])
+                    self.world.tally.lost_later += sum(at_ns > self.world.tally.until_ns for at_ns in times)
 
     def _final_position(self) -> Position:
         """Return the position of the final primary or, without one, that of the newest confirmed write."""

@@ -295,6 +295,7 @@ def _unplaced() -> list[str]:
         "early_faults",
         "missed_faults",
         "at_end.paused_leaders",
+        "at_end.split_brain",
         "anomalies",
         "violations",
         "violations.assumptions_broken",

@@ -1,0 +1,79 @@
+"""What the end of a run, a stalled disk and a second fault do to the three results."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import leadersim
+
+SENTINEL = {"name": "redis-sentinel", "down_after_milliseconds": "5s"}
+CUT_OFF = {"partition": [["leader"], ["others"]]}
+
+
+def run(protocol: Any, duration: str, *faults: dict[str, Any], **keys: Any) -> leadersim.Result:
+    """Run a scenario with seed 1."""
+    return leadersim.run({"duration": duration, "protocol": protocol, "faults": list(faults), **keys})
+
+
+def test_a_successor_that_no_client_uses_does_not_extend_the_run() -> None:
+    """The clients stay with the old master, so all that they write from 20 s on is lost."""
+    result = run(SENTINEL, "60s", {"at": "20s", **CUT_OFF}, workload="database-primary")
+
+    assert result.records[-1].at_ns == 60e9
+    assert result.metrics["split_brain_time"] == pytest.approx(60 - result.leader_changes.elected_at_s[0])
+
+
+def test_writes_that_are_lost_during_the_extension_are_not_failures_of_earlier_requests() -> None:
+    """The partition begins 1 s before the end, and the replica is promoted about 6 s later."""
+    workload = {"name": "database-primary", "rate": "10/s", "arrival": "steady"}
+    metrics = run(SENTINEL, "20s", {"at": "19s", **CUT_OFF}, workload=workload).metrics
+
+    assert (metrics["lost_writes"] or 0) >= 50
+    assert metrics["failed_writes"] == pytest.approx(1 / 20, abs=0.01)
+
+
+@pytest.mark.parametrize(
+    ("limit", "status"), [("< 5s", "inconclusive"), ("< 0.5s", "fail"), ("> 0.5s", "pass")]
+)
+def test_split_brain_that_goes_on_at_the_end_is_a_lower_bound(limit: str, status: str) -> None:
+    """The old holder resumes 1 s before the end, and would go on for its renew deadline of 10 s."""
+    pause = {"at": "30s", "pause": "leader", "for": "29s"}
+    result = run("kubernetes", "60s", pause, expect={"split_brain_time": limit})
+
+    assert result.verdict.status == status
+    assert result.summary.percentile("split_brain_time", "max") == (1, True)
+
+
+@pytest.mark.parametrize(("protocol", "servers"), [("kubernetes", "servers"), ("etcd-cluster", "followers")])
+def test_a_stalled_disk_blocks_the_election(protocol: str, servers: str) -> None:
+    """The election takes at most as long as detecting the crash, plus one round after the stall."""
+    stall = {"at": "20s", "disk": {"of": servers, "stall": True}, "for": "60s"}
+    metrics = run(protocol, "120s", stall, {"at": "21s", "crash": "leader"}).metrics
+
+    assert (metrics["failover_time"] or 0) >= 59
+    assert (metrics["election_time"] or 0) < (25 if protocol == "kubernetes" else 5)
+
+
+def test_a_fault_after_a_change_does_not_take_its_assumed_onset() -> None:
+    slow = {"at": "8s", "degrade": {"from": "leader", "latency": "20s"}, "for": "20s"}
+    protocol = {"name": "lock-server", "ttl": "6s"}
+
+    alone = run(protocol, "40s", slow).metrics["election_time"]
+    followed = run(protocol, "40s", slow, {"at": "35s", "pause": "a follower", "for": "1ms"})
+
+    assert alone is not None
+    assert followed.metrics["election_time"] == alone
+
+
+@pytest.mark.parametrize("protocol", [SENTINEL, "bully"])
+def test_restarting_an_isolated_leader_does_not_end_its_replacement(protocol: Any) -> None:
+    """It leads again at once, but reaches nobody, so the others go on as if nothing had happened."""
+    isolation = {"at": "10s", "isolate": "leader", "for": "20s"}
+    restart = {"at": "10.2s", "crash": "leader", "restart_after": "50ms"}
+
+    alone = run(protocol, "20s", isolation).metrics["election_time"]
+    restarted = run(protocol, "20s", isolation, restart)
+
+    assert restarted.leader_changes.election_s.tolist() == [alone]
