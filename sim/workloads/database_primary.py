@@ -114,6 +114,13 @@ class Primary(Application):
         self._waiting: defaultdict[Any, deque[Request]] = defaultdict(deque)
         self.handlers[Request] = self.on_request
 
+    def start(self, term: int) -> None:
+        """Drop the commands of an earlier term, which are not retried and would block their keys for good.
+
+        A leader may begin a new term without stepping down, as in Bully.
+        """
+        self.stop()
+
     def stop(self) -> None:
         """Drop the queued commands. Their clients will retry at another node."""
         super().stop()
