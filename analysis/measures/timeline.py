@@ -155,7 +155,8 @@ def _with_marks(records: Sequence[Record]) -> Sequence[Record]:
             if record.until_ns < end.at_ns or getattr(end, "reason", "") == "duration":
                 marks.append(_Mark(record.until_ns, (record.node, record.term), -1))
         elif type(record) is Followed and record.reason in RELEASED:
-            deadlines = record.at_ns + start.acquire_bound_ns, record.at_ns + start.recovery_bound_ns
+            bounds = start.client_timeout_ns, start.acquire_bound_ns, start.recovery_bound_ns
+            deadlines = [record.at_ns + bound_ns for bound_ns in bounds]
             marks += [_Mark(at_ns) for at_ns in deadlines if at_ns <= end.at_ns]
     return sorted([*records, *marks], key=_AT) if marks else records
 
@@ -253,6 +254,8 @@ class _Scan:
         released_ns, cluster = self._succession.released_ns, self._cluster
         if released_ns is None or not cluster.can_elect():
             return False
+        if cluster.start.clients:  # they need a holder, and wait no longer than this for one
+            return at_ns - released_ns < cluster.start.client_timeout_ns
         if any(map(cluster.is_impaired, cluster.contenders)):  # that waiter may be holding up the others
             return at_ns - released_ns < cluster.start.acquire_bound_ns
         return at_ns - released_ns < cluster.start.recovery_bound_ns
