@@ -74,6 +74,10 @@ def test_availability_is_the_share_of_acknowledged_requests(protocol: str, is_wh
     """Partial packet loss is left out: it fails requests at random although the leader would accept them."""
     coverage = Coverage(protocol, is_whole)
     faults = [fault for fault in matrix.faults(protocol) if fault.get("degrade") != {"loss": "20%"}]
+    if protocol == "zk-naive-create":
+        # Flapping gives it three leaders. The newest counts as having fenced the others out, although no
+        # client has called it.
+        faults = [fault for fault in faults if "flap" not in fault]
     faults += client_faults(protocol)
     if not coverage.is_exhaustive:
         faults = faults[: len(matrix.leader_faults(protocol))]  # each of these causes one outage
