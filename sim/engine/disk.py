@@ -28,8 +28,8 @@ class Disk:
 
     __slots__ = (
         "_block", "_fsync", "_generation", "_interrupted", "_kernel", "_lied", "_next", "_once_ns", "_stalls",
-        "_syncing", "_write", "blocked", "corrupt", "durable", "flawless", "fsyncs", "full", "image", "instant",
-        "lying",
+        "_syncing", "_write", "blocked", "corrupt", "durable", "flawless", "fsyncs", "full", "image",
+        "instant", "lying",
     )  # fmt: skip
 
     def __init__(self, kernel: Kernel, image: Storage) -> None:
