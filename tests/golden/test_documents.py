@@ -151,6 +151,8 @@ def test_no_block_escapes(page: Path) -> None:
     """Each block is of a kind that this module checks."""
     for fence, language, content in FENCED.findall(FILE.sub("", page.read_text("utf-8"))):
         assert fence == "```", f"an indented or nested block is not checked:\n{content}"
+        if (page.stem, language) == ("measure", "text"):  # the drawing of the three results
+            continue
         assert re.fullmatch(r"console|python|pycon|yaml|sh|\{\w+\}.*", language), f"not checked:\n{content}"
         assert not language.startswith("{code"), f"not checked:\n{content}"
         if language == "console":

@@ -329,15 +329,14 @@ def test_the_start_of_the_only_fault_is_an_assumed_onset() -> None:
         pytest.param([replace(DISK, at_ns=41)], 40, None, id="after the loss"),
         pytest.param([replace(DISK, missed=True)], 40, None, id="missed"),
         pytest.param([replace(DISK, intermittent=True)], 40, None, id="intermittent"),
-        pytest.param([DISK, fault(55, 1, "disk", "c")], 40, None, id="a second fault"),
+        pytest.param([DISK, fault(35, 1, "disk", "c")], 40, None, id="a second fault"),
+        pytest.param([DISK, fault(55, 1, "disk", "c")], 40, 10, id="a second fault after the loss"),
     ],
 )
 def test_the_limits_of_an_assumed_onset(events: list[Record], lost: int, expected: int | None) -> None:
     assert onset(*events, lost=lost) == (None if expected is None else (expected, events[0].action))
 
 
-def test_no_onset_is_assumed_if_the_scenario_has_other_faults() -> None:
-    """Even if they never strike, so that all seeds of a scenario are measured alike."""
-    assert onset(DISK, faults=("slow disk",)) == (10, "disk")
-    assert onset(DISK, faults=("slow disk", "crash")) is None
+def test_background_faults_prevent_an_assumed_onset_but_faults_that_never_strike_do_not() -> None:
+    assert onset(DISK, faults=("slow disk", "crash")) == (10, "disk")
     assert onset(DISK, background_faults=True) is None

@@ -233,7 +233,8 @@ def test_the_crash_of_a_replaced_leader_is_the_cause_of_the_outage_of_its_client
 
 
 def test_a_fault_that_adds_to_an_outage_is_not_its_cause() -> None:
-    (outage,) = outages(UNRELATED, Stalled(30, "a", 1, 20, 30), *pause_fault(30, 40, "a"))
+    second = replace(UNRELATED, fault=UNRELATED.fault + 1)
+    (outage,) = outages(UNRELATED, second, Stalled(30, "a", 1, 20, 30), *pause_fault(30, 40, "a"))
 
     assert (outage.from_ns, outage.to_ns, outage.cause) == (20, 40, "unknown")
 

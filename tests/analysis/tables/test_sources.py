@@ -151,8 +151,8 @@ def test_damage_is_named_with_its_file(folder: Path, swept: Path, tmp_path: Path
 
     assert problem("".join(lines[:-1])) == f"{damaged}: truncated: the last record is not run_ended"
     assert problem("".join([*lines[:5], lines[5][:-9]])).startswith(f"{damaged}:6: not a record: ")
-    assert problem(lines[0].replace("2", "1")) == (
-        f"{damaged}:1: trace version 1; this leadersim reads version 2. "
+    assert problem(lines[0].replace("3", "1")) == (
+        f"{damaged}:1: trace version 1; this leadersim reads version 3. "
         "Run the scenario again with --out to renew it"
     )
     assert problem("".join([lines[0], *lines[2:]])) == f"{damaged}: the first record is not run_started"

@@ -84,11 +84,20 @@ def test_a_run_goes_on_while_its_effective_leader_is_impaired() -> None:
 
 
 def test_a_leader_that_stays_impaired_and_effective_is_not_the_lack_of_a_leader() -> None:
-    """Every node leads its own side of the partition, and reaches the store."""
-    apart = {"at": "4s", "partition": [["n1"], ["n2"], ["n3"]]}
-    reason, at_s, result = ended(apart, protocol={"name": "bully", "nodes": 3}, workload=WITH_STORE)
+    """It has lost its followers, but still reaches the store."""
+    reason, at_s, result = ended(
+        {"at": "4s", "crash": "followers"}, protocol={"name": "raft"}, workload=WITH_STORE
+    )
 
     assert (reason, at_s) == ("duration", 5 + result.records[0].recovery_bound_ns / SECOND)
+
+
+def test_impaired_rivals_do_not_extend_their_split_brain() -> None:
+    """Every node leads its own side of the partition, and reaches the store."""
+    apart = {"at": "4s", "partition": [["n1"], ["n2"], ["n3"]]}
+    reason, at_s, _ = ended(apart, protocol={"name": "bully", "nodes": 3}, workload=WITH_STORE)
+
+    assert (reason, at_s) == ("duration", 5)
 
 
 AT_RANDOM = {"rate": "100/s", "until": "100ms"}
