@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from analysis.measures.distribution import Observed
 from analysis.measures.election_phases import Campaigns, Phases
-from analysis.measures.state_history import FaultSpan, cause_name, only_fault, started
+from analysis.measures.state_history import FaultHistory, FaultSpan, started
 from analysis.measures.succession import Impairment, Leader, Replacement
 from analysis.measures.timeline import Timeline
 from protocols.api import SECOND
@@ -36,6 +36,8 @@ TIMES = {
     "handover_time": Times("failover", planned=True),
 }
 """The metrics of leader changes. In a run each is the longest; its percentiles are over single changes."""
+_IMPAIRING = ("crash", "pause", "partition", "daemon")
+"""The categories of faults that can impair a leader for as long as they last."""
 
 
 class Onset(NamedTuple):
@@ -95,9 +97,10 @@ def leader_changes(
     if not line.replacements:
         return
     start, campaigns = started(records), Campaigns(records, line)
+    history = FaultHistory(start, faults)
     for replacement in line.replacements:
         old, new, lost_ns = replacement
-        onset = _onset(start, line, faults, replacement)
+        onset = _onset(start, line, history, replacement)
         from_ns = _last_effective_ns(line, old, onset.at_ns if onset else lost_ns)
         if (onset.at_ns if onset else from_ns) > start.duration_ns:
             continue
@@ -107,7 +110,7 @@ def leader_changes(
             old,
             new,
             onset,
-            cause_name(onset.fault if onset else None, faults, lost_ns),
+            history.cause(onset.fault if onset else None, lost_ns),
             from_ns,
             to_ns,
             recovered=effective_ns is not None,
@@ -150,18 +153,19 @@ def _first_effective_ns(line: Timeline, leader: Leader) -> int | None:
 
 
 def _onset(
-    start: RunStarted, line: Timeline, faults: Sequence[FaultSpan], replacement: Replacement
+    start: RunStarted, line: Timeline, history: FaultHistory, replacement: Replacement
 ) -> Onset | None:
     """Return the onset by the first rule that applies, or None if it is unknown."""
-    old, _, lost_ns = replacement
-    during = [span for span in faults if old.since_ns <= span.from_ns <= lost_ns and not span.start.missed]
+    old, new, lost_ns = replacement
+    during = history.started(old.since_ns, lost_ns)
 
     # 1. A fault had impaired the leader.
     impairment = line.impairments.latest(old.node, lost_ns)
     if impairment and not _still_counts(impairment, replacement, during, start):
         impairment = None
     if impairment and impairment.fault:
-        return Onset(max(impairment.from_ns, old.since_ns), impairment.fault)
+        onset = Onset(max(impairment.from_ns, old.since_ns), impairment.fault)
+        return _without_short_prelude(onset, impairment, old, new.since_ns if new else line.to_ns, during)
 
     # 2. The leader had been asked to leave, or one of its programs had been restarted.
     recent = [span for span in during if lost_ns - span.from_ns <= start.recovery_bound_ns]
@@ -173,9 +177,34 @@ def _onset(
     if recent and impairment is None:
         span = recent[-1]
         is_in_effect = span.to_ns == span.from_ns or span.to_ns >= lost_ns
-        if is_in_effect and not span.start.intermittent and only_fault(start, faults, span.from_ns, lost_ns):
+        if is_in_effect and not span.start.intermittent and history.only(span.from_ns, lost_ns):
             return Onset(span.from_ns, span.start, assumed=True)
     return None
+
+
+def _without_short_prelude(
+    onset: Onset, impairment: Impairment, old: Leader, elected_ns: int, faults: Sequence[FaultSpan]
+) -> Onset | None:
+    """Return the onset of an impairment that a second fault may have kept up after the first had ended.
+
+    As in `_still_counts`, the first explains an election for as long after its end as it lasted. If it was
+    too short for that, the onset is the start of the second, or unknown if there are several candidates.
+    """
+    first = next((span for span in faults if span.start is onset.fault), None)
+    if first is None or not impairment.lasts_until(first.to_ns + 1):
+        return onset
+    if elected_ns - first.to_ns <= first.to_ns - onset.at_ns:
+        return onset
+    overlapping = [span for span in faults if onset.at_ns <= span.from_ns <= first.to_ns < span.to_ns]
+    candidates = [span for span in overlapping if span.start.category in _IMPAIRING]
+    if not candidates:  # the leader stayed down by itself, as after a full disk
+        return onset
+    if len(candidates) > 1:
+        candidates = [span for span in candidates if old.node in span.start.targets]
+    if len(candidates) != 1 or candidates[0].start.intermittent:
+        return None
+    second = Onset(candidates[0].from_ns, candidates[0].start)
+    return _without_short_prelude(second, impairment, old, elected_ns, faults)
 
 
 def _still_counts(

@@ -7,12 +7,14 @@ lock that was released on purpose can be acquired. Outages are never merged.
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import dropwhile
+from operator import attrgetter
 
 from analysis.measures.leader_changes import LeaderChange
-from analysis.measures.state_history import FaultSpan, cause_name, only_fault
+from analysis.measures.state_history import FaultHistory, FaultSpan
 from analysis.measures.timeline import Interval, Timeline
 from sim.trace.records import FaultStarted, RunStarted
 
@@ -42,17 +44,24 @@ def outages(
     """Yield the outages that began within the scenario's `duration`, in time order."""
     # A stall is dated from the start of its write, which may be that much earlier than the fault.
     margin_ns = start.client_timeout_ns
+    history = FaultHistory(start, faults)
     for from_ns, end_ns in _unserved(line):
         if from_ns > start.duration_ns:
             return
         to_ns = line.to_ns if end_ns is None else end_ns
         latest_ns = min(to_ns, from_ns + margin_ns)
-        during = [change for change in changes if change.from_ns <= latest_ns and change.to_ns >= from_ns]
-        causes = [change.fault for change in during if change.fault]
-        causes += [fault for at_ns, fault in line.setbacks if from_ns <= at_ns <= latest_ns]
-        fault = next(iter(causes), None)
+        first = bisect_left(changes, from_ns, key=attrgetter("to_ns"))
+        during = changes[first : bisect_right(changes, latest_ns, lo=first, key=attrgetter("from_ns"))]
+        is_within = any(to_ns <= change.to_ns + margin_ns for change in during)
+        fault = next((change.fault for change in during if change.fault), None)
+        fault = fault or line.first_setback(from_ns, latest_ns)
         if fault is None and not during:
-            fault = only_fault(start, faults, from_ns - start.recovery_bound_ns, latest_ns)
+            fault = history.only(from_ns - start.recovery_bound_ns, latest_ns)
+        if fault and during and not is_within:
+            # It has outlasted the change, which another fault that began in the meantime may explain.
+            meanwhile = history.started(from_ns, during[-1].to_ns)
+            if any(span.start.fault != fault.fault for span in meanwhile):
+                fault = None
         yield Outage(
             from_ns,
             to_ns,
@@ -60,8 +69,8 @@ def outages(
             unserved=line.downtime_ns(from_ns, to_ns) / (to_ns - from_ns) if to_ns > from_ns else 1.0,
             downtime_ns=line.downtime_ns(from_ns, min(to_ns, start.duration_ns)),
             fault=fault,
-            cause=cause_name(fault, faults, latest_ns),
-            leader_change=any(to_ns <= change.to_ns + margin_ns for change in during),
+            cause=history.cause(fault, latest_ns),
+            leader_change=is_within,
         )
 
 

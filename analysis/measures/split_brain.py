@@ -6,9 +6,10 @@ from bisect import bisect_right
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from operator import attrgetter
 
 from analysis.measures.leader_changes import LeaderChange
-from analysis.measures.state_history import FaultSpan, cause_name, only_fault
+from analysis.measures.state_history import FaultHistory, FaultSpan
 from analysis.measures.timeline import Timeline
 from sim.trace.records import Crashed, FaultStarted, Followed, Led, Record, RunStarted, WriteJudged
 
@@ -122,10 +123,11 @@ def split_brain(
         earlier = range(bisect_right(starts, write.at_ns) - 1, -1, -1)
         index = next((i for i in earlier if (write.term, write.node) in line.rivals[starts[i]]), -1)
         counts[index, write.accepted] += 1
+    history = FaultHistory(start, faults)
     for index, (since, to) in enumerate(line.split_brain):
         terms, nodes = zip(*sorted(line.rivals[since]), strict=True)
-        fault = _fault_of(nodes, since, line, changes) or only_fault(start, faults, since, since)
-        cause = cause_name(fault, faults, since)
+        fault = _fault_of(nodes, since, line, changes) or history.only(since, since)
+        cause = history.cause(fault, since)
         yield SplitBrain(since, to, nodes, terms, fault, cause, counts[index, True], counts[index, False])
 
 
@@ -137,6 +139,8 @@ def _fault_of(
         impairment = line.impairments.latest(node, since_ns)
         if impairment and impairment.fault and impairment.lasts_until(since_ns):
             return impairment.fault
-    earlier = (c for c in reversed(changes) if c.new and c.new.since_ns <= since_ns and c.old.node in nodes)
-    change = next(earlier, None)
-    return change.fault if change and change.new and change.new.node in nodes else None
+    for index in reversed(range(bisect_right(changes, since_ns, key=attrgetter("from_ns")))):
+        change = changes[index]
+        if change.new and change.new.since_ns <= since_ns and change.old.node in nodes:
+            return change.fault if change.new.node in nodes else None
+    return None

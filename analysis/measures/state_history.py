@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
+from math import inf
 from operator import attrgetter
 
 from sim.trace.cluster_state import State
@@ -198,25 +200,34 @@ def fault_spans(records: Sequence[Record]) -> list[FaultSpan]:
     return sorted(occurrences, key=lambda span: (span.from_ns, span.start.fault))
 
 
-def only_fault(
-    start: RunStarted, faults: Sequence[FaultSpan], from_ns: int, to_ns: int
-) -> FaultStarted | None:
-    """Return the last occurrence of the only fault so far that was active between two times, if any.
+class FaultHistory:
+    """The occurrences of faults that hit a node, for looking them up by time."""
 
-    Nothing else can then have disturbed the run. It is None if several entries of `faults:` have hit a node
-    by `to_ns`, or if there are background faults.
-    """
-    entries = {span.start.fault for span in faults if span.from_ns <= to_ns and not span.start.missed}
-    if len(entries) != 1 or start.background_faults:
-        return None
-    active = (span for span in reversed(faults) if span.from_ns <= to_ns and span.to_ns >= from_ns)
-    return next((span.start for span in active if not span.start.missed), None)
+    def __init__(self, start: RunStarted, faults: Sequence[FaultSpan]) -> None:
+        self._spans = [span for span in faults if not span.start.missed]
+        self._starts_ns = [span.from_ns for span in self._spans]
+        # From this time on, more than one thing may have disturbed the run.
+        others = (span.from_ns for span in self._spans if span.start.fault != self._spans[0].start.fault)
+        self._several_ns = 0 if start.background_faults else next(others, inf)
 
+    def started(self, from_ns: int, to_ns: int) -> list[FaultSpan]:
+        """Return those that started between two times, inclusive, in order."""
+        return self._spans[bisect_left(self._starts_ns, from_ns) : bisect_right(self._starts_ns, to_ns)]
 
-def cause_name(fault: FaultStarted | None, faults: Sequence[FaultSpan], at_ns: int) -> str:
-    """Return the action of a fault. Without one, return "none" if none had hit by `at_ns`, or "unknown"."""
-    if fault is not None:
-        return fault.action
-    # Until the first fault, the run is identical to the fault-free run of its seed.
-    has_hit = any(span.from_ns <= at_ns and not span.start.missed for span in faults)
-    return "unknown" if has_hit else "none"
+    def only(self, from_ns: int, to_ns: int) -> FaultStarted | None:
+        """Return the latest occurrence of the only fault so far, if it was active between two times.
+
+        Nothing else can then have disturbed the run. It is None if several entries of `faults:` have hit a
+        node by `to_ns`, or if there are background faults.
+        """
+        count = bisect_right(self._starts_ns, to_ns)
+        if not count or to_ns >= self._several_ns or self._spans[count - 1].to_ns < from_ns:
+            return None
+        return self._spans[count - 1].start
+
+    def cause(self, fault: FaultStarted | None, at_ns: int) -> str:
+        """Return the action of a fault. Without one, return "none" if none had hit by then, or "unknown"."""
+        if fault is not None:
+            return fault.action
+        # Until the first fault, the run is identical to the fault-free run of its seed.
+        return "unknown" if self._starts_ns and self._starts_ns[0] <= at_ns else "none"

@@ -5,8 +5,10 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import defaultdict
 from dataclasses import dataclass
+from operator import attrgetter
 from typing import NamedTuple
 
 from protocols.api import RELEASED
@@ -153,5 +155,8 @@ class Impairments:
 
     def latest(self, node: str, at_ns: int) -> Impairment | None:
         """Return the last impairment of a node that had begun by `at_ns`, other than its own exit."""
-        spans = reversed(self._by_node[node])
-        return next((span for span in spans if span.from_ns <= at_ns and not span.is_exit), None)
+        spans = self._by_node[node]
+        for index in reversed(range(bisect_right(spans, at_ns, key=attrgetter("from_ns")))):
+            if not spans[index].is_exit:
+                return spans[index]
+        return None

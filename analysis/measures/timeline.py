@@ -11,11 +11,11 @@ A state holds from one instant to the next, so a state that begins and ends with
 
 from __future__ import annotations
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
-from operator import attrgetter
+from operator import attrgetter, itemgetter
 from typing import NamedTuple
 
 from analysis.measures.state_history import instants, started
@@ -112,6 +112,13 @@ class Timeline:
         """Return the position in `moments` of the one that holds at a time."""
         return bisect_right(self.moments, at_ns, key=_AT) - 1
 
+    def first_setback(self, from_ns: int, to_ns: int) -> FaultStarted | None:
+        """Return the first of `setbacks` between two times, inclusive, if there is any."""
+        index = bisect_left(self.setbacks, from_ns, key=itemgetter(0))
+        if index < len(self.setbacks) and self.setbacks[index][0] <= to_ns:
+            return self.setbacks[index][1]
+        return None
+
     def downtime_ns(self, from_ns: int, to_ns: int) -> int:
         """Return for how long the average client was not served between two times."""
         parts = self.between(from_ns, to_ns)
@@ -130,36 +137,41 @@ def timeline(records: Sequence[Record]) -> Timeline:
     """
     scan = _Scan(State(started(records)), Timeline(records[-1].at_ns))
     for at_ns, simultaneous in instants(_with_marks(records)):
-        if any([scan.apply(record) for record in simultaneous]) or at_ns == 0:
+        changed = [scan.apply(record) for record in simultaneous]
+        if any(changed) or at_ns == 0:
             scan.evaluate(at_ns)
     return scan.finish()
 
 
-class _Mark(NamedTuple):
-    """A time at which the state may change without a trace event.
-
-    The stalled writes of `leader`, a node and its term, go up or down by `step`. Or a free lock is overdue.
-    """
+class _Stall(NamedTuple):
+    """The number of stalled writes of a leadership goes up or down by `step`."""
 
     at_ns: int
-    leader: tuple[str, int] = ("", 0)
-    step: int = 0
+    node: str
+    term: int
+    step: int
+
+
+class _Deadline(NamedTuple):
+    """A time at which a released lock may become overdue."""
+
+    at_ns: int
 
 
 def _with_marks(records: Sequence[Record]) -> Sequence[Record]:
     """Insert the start and end of each stall, and the deadlines for the acquisition of each released lock."""
     start, end = started(records), records[-1]
-    marks = []
+    marks: list[_Stall | _Deadline] = []
     for record in records:
         if type(record) is Stalled:
-            marks.append(_Mark(record.since_ns, (record.node, record.term), 1))
+            marks.append(_Stall(record.since_ns, record.node, record.term, 1))
             # Unless the run ended with an effective leader, its end has only cut the stall short.
             if record.until_ns < end.at_ns or getattr(end, "reason", "") == "duration":
-                marks.append(_Mark(record.until_ns, (record.node, record.term), -1))
+                marks.append(_Stall(record.until_ns, record.node, record.term, -1))
         elif type(record) is Followed and record.reason in RELEASED:
             bounds = start.client_timeout_ns, start.acquire_bound_ns, start.recovery_bound_ns
             deadlines = [record.at_ns + bound_ns for bound_ns in bounds]
-            marks += [_Mark(at_ns) for at_ns in deadlines if at_ns <= end.at_ns]
+            marks += [_Deadline(at_ns) for at_ns in deadlines if at_ns <= end.at_ns]
     return sorted([*records, *marks], key=_AT) if marks else records
 
 
@@ -177,8 +189,9 @@ class _Scan:
     def apply(self, record: Record) -> bool:
         """Apply one event, and return whether it can change the timeline."""
         kind = type(record)
-        if kind is _Mark:
-            self._stalls[record.leader] += record.step
+        if kind is _Stall:
+            self._stalls[record.node, record.term] += record.step
+        if kind is _Stall or kind is _Deadline:
             return True
         if kind is Led:
             self._elected(record)

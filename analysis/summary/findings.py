@@ -447,7 +447,9 @@ class _Writer:
         blocked = [row["blocked_s"] for row in changes if row["blocked_s"] and not row["planned"]]
         if not blocked:
             return ""
-        most = self._up_to({0: max(blocked)})
+        most = _seconds(max(blocked))
+        if len(blocked) > 1:
+            most = f"up to {most}"
         return f" Nobody could be elected for {most}, which only the failover time includes."
 
     def untimed_changes(self) -> Iterator[Finding]:

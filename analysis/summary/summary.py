@@ -211,7 +211,7 @@ class Summary:
                 distributions += [row for row in rows if row.runs]
             elif fault["action"] not in _REPAIRS:
                 distributions.append(
-                    Distribution(f"leader change after {fault['name']}", "seconds", fault=index)
+                    Distribution(f"timed leader change after {fault['name']}", "seconds", fault=index)
                 )
         untimed = Distribution("downtime of an untimed leader change", "seconds")
         for row in self._rows["leader_changes"]:

@@ -59,7 +59,7 @@ def year(
     trusted: Trusted = True,
     watched: ProgressBar = progress,
 ) -> Year:
-    """Estimate the failovers, downtime, split brain and anomalies of a year, like `leadersim year`.
+    """Estimate the leader changes, downtime, split brain and anomalies of a year, like `leadersim year`.
 
     Every fault of the scenario must state its frequency, as `rate: 24/year` or `seen: 4 in 18 months`. Faults
     are assumed to arrive independently, as Poisson processes. Only the incidents are simulated, by stratified
@@ -101,7 +101,7 @@ def year(
         ...     "faults": [{"rate": "12/year", "crash": "leader", "restart_after": "1min"}],
         ... }
         >>> estimate = leadersim.year(scenario, max_incidents=30, jobs=1)
-        >>> round(estimate.figures["failovers"].mean)
+        >>> round(estimate.figures["leader_changes"].mean)
         12
     """
     runner = IncidentRunner(jobs, scheduler, None if out is None else Path(out), resume)
@@ -115,7 +115,7 @@ class Year:
 
     `print` shows them as the command does. The figures are yearly totals of the metrics `outages`, `downtime`
     (seconds), `split_brain_incidents`, `split_brain_time` (seconds), `not_recovered` and `recovery_timeouts`,
-    of `leader_changes` (as `failovers`), of the incidents with `violations` of invariants, and of each
+    of `leader_changes`, of the incidents with `violations` of invariants, and of each
     anomaly that the workload measures, such as `stale_writes`. An anomaly that is not measured has no figure.
 
     Attributes:

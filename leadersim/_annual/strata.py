@@ -46,8 +46,8 @@ PLAIN_RUN = ("liveness", "stop_when", "stop_after_faults", "preconditions", "exp
 """The scenario keys that apply only to an ordinary run, and are removed from incidents."""
 ANYONE = ("a contender", "each contender")
 AFTER_ANOMALIES = (
-    "split_brain_incidents", "split_brain_time", "not_recovered", "recovery_timeouts", "outages", "failovers",
-    "downtime",
+    "split_brain_incidents", "split_brain_time", "not_recovered", "recovery_timeouts", "outages",
+    "leader_changes", "downtime",
 )  # fmt: skip
 """The figures that every incident has and that are less severe than anomalies, the most severe first."""
 
@@ -280,7 +280,7 @@ def figures_of(metrics: Metrics, since_ns: int) -> Row:
         "not_recovered": metrics["not_recovered"],
         "recovery_timeouts": metrics["recovery_timeouts"],
         "outages": len(outages),
-        "failovers": len(changes),
+        "leader_changes": len(changes),
         "downtime": sum(facts.timeline.downtime_ns(each.from_ns, each.to_ns) for each in ended) / SECOND,
     }
 

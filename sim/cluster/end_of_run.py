@@ -37,7 +37,7 @@ class RunEnd:
         self._state: State | None = None
         self._seen = 0
         self._random_faults: Counter[int] = Counter()  # the occurrences in progress, by index
-        self._has_had_holder = False  # whether a sound leader has come and gone between two checks
+        self._was_released = False  # whether a lock was held and released again during the extension
         self._latest_ns = world.scenario.duration_ns + extension_ns
 
     def check(self, _: Any) -> None:
@@ -46,7 +46,7 @@ class RunEnd:
         leaders = state.effective_leaders([node for node in state.leader_terms if self._is_stalled(node)])
         if self._random_faults and world.now <= 2 * world.scenario.duration_ns:
             self._latest_ns = world.now + world.scenario.client_timeout_ns + self._extension_ns
-        if self._has_had_holder or (leaders and not state.is_change_due()):
+        if self._was_released or (leaders and not state.is_change_due()):
             world.stop("duration")
         elif world.now >= self._latest_ns:
             world.stop("duration" if leaders else "no leader")
@@ -60,7 +60,7 @@ class RunEnd:
             self._state = State(events[0])
         for record in events[self._seen :]:
             if type(record) in (Led, Followed):
-                self._has_had_holder = self._is_late_release(record, self._state)
+                self._was_released = self._is_late_release(record, self._state)
             if self._state.apply(record):
                 self._state.raise_fence()
             if type(record) is FaultStarted and record.random and self._ends_by_itself(record):

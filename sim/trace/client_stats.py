@@ -32,7 +32,7 @@ class OperationTally:
     An operation is *good* if it succeeded within `client_timeout_ns`. With operations in order of
     invocation, an outage lasts from the invocation of a bad one to that of the next good one. Operations
     invoked after `until_ns` are not counted, so that the totals do not depend on how long a run is extended.
-    Those invoked before `from_ns`, when the first leader served, are `early`, and have no recorded latency.
+    Those invoked before `from_ns`, when the first leader was ready, are `early`. They have no latency.
     `lost_later` is the number of lost writes that were confirmed after `until_ns`, and so are not counted.
     """
 
@@ -125,7 +125,7 @@ class OperationTally:
         return cls(**counts, latencies=latencies, outages=outages)
 
     def served(self, at_ns: int) -> None:
-        """Record that a leader has served. Only the first time counts."""
+        """Record that a leader is ready. Only the first time counts."""
         self.from_ns = min(self.from_ns, at_ns)
 
     def failed_fraction(self, lost: int = 0) -> float | None:

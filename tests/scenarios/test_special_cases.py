@@ -77,3 +77,31 @@ def test_restarting_an_isolated_leader_does_not_end_its_replacement(protocol: An
     restarted = run(protocol, "20s", isolation, restart)
 
     assert restarted.leader_changes.election_s.tolist() == [alone]
+
+
+@pytest.mark.parametrize("at", ["29.9s", "30s"])
+def test_a_short_fault_just_before_a_crash_does_not_take_its_place(at: str) -> None:
+    blip, crash = {"at": at, "pause": "servers", "for": "200ms"}, {"at": "30s", "crash": "leader"}
+
+    (change,) = run("kubernetes", "60s", blip, crash).leader_changes.itertuples()
+
+    assert (change.cause, change.onset_s) == ("crash", 30)
+
+
+def test_a_long_fault_before_a_crash_keeps_the_onset() -> None:
+    """The lease has not been renewed since the isolation began, and expires about 15 s after that."""
+    isolation = {"at": "30s", "isolate": "leader", "for": "9.5s"}
+
+    (change,) = run(
+        "kubernetes", "60s", isolation, {"at": "39s", "crash": "leader"}
+    ).leader_changes.itertuples()
+
+    assert (change.cause, change.onset_s) == ("isolate", 30)
+
+
+def test_a_long_outage_is_not_blamed_on_the_short_failover_that_began_it() -> None:
+    faults = {"at": "2s", "crash": "leader"}, {"at": "2.1s", "isolate": "c1", "for": "5s"}
+
+    (outage,) = run("raft", "10s", *faults, workload="database-primary").outages.itertuples()
+
+    assert (outage.to_s, outage.cause) == (7.1, "unknown")

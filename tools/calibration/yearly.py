@@ -27,7 +27,7 @@ from leadersim._sweeps.pools import cores
 from protocols.api import SECOND
 from sim.run import simulate
 
-COMPARED = ("failovers", "downtime", "split_brain_incidents", "split_brain_time", "stale_writes")
+COMPARED = ("leader_changes", "downtime", "split_brain_incidents", "split_brain_time", "stale_writes")
 WORLD_H = 5
 SETTLED_NS = 60 * SECOND
 _COMMON = {

@@ -287,7 +287,7 @@ def _excerpts(
 ) -> Iterator[tuple[str, int, tuple[int, int, int], str]]:
     """Yield (node, term, (at, from, to), title) for each election and the first stale write.
 
-    An election's excerpt runs from the winner's candidacy until it has served, plus a margin.
+    An election's excerpt runs from the winner's candidacy until it is ready, plus a margin.
     """
     campaigned: dict[tuple[str, int], int] = {}
     served: dict[tuple[str, int], int] = {}

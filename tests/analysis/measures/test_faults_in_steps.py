@@ -28,7 +28,8 @@ def changes(protocol: Any, duration: str, *faults: Fault) -> list[Any]:
 
 
 def test_a_later_step_is_timed_like_the_same_fault_on_its_own() -> None:
-    (late,) = changes("raft", "4s", LateKill("leader", at="1s"))
+    late_kill: Any = LateKill  # its constructor takes keys as a scenario writes them
+    (late,) = changes("raft", "4s", late_kill("leader", at="1s"))
     (plain,) = changes("raft", "4s", Crash("leader", at="3s"))
 
     assert (late.cause, late.onset.at_ns) == ("late_kill", 3_000_000_000)

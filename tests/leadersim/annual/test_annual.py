@@ -154,7 +154,8 @@ class Toy(Year):
                 values = {name: 0.0 for name in self.incidents.figures}
                 sample.add(
                     fraction,
-                    values | {"downtime": harm, "split_brain_time": float(hit), "failovers": float(rare)},
+                    values
+                    | {"downtime": harm, "split_brain_time": float(hit), "leader_changes": float(rare)},
                 )
 
 
@@ -178,7 +179,7 @@ def test_intervals_hold_as_often_as_they_say() -> None:
     truth = {
         "split_brain_time": each * hit,
         "downtime": each * harm + 2 * each * 0.02 * 10,
-        "failovers": 2 * each * 0.02,
+        "leader_changes": 2 * each * 0.02,
     }
     held: Counter[str] = Counter()
     for seed in range(200):
@@ -327,8 +328,8 @@ def test_the_tail_of_an_fsync_histogram_becomes_elections() -> None:
     with first_round_only():
         estimate = leadersim.year({**loaded.as_dict(), "faults": ()}, jobs=1)
 
-    assert estimate.figures["failovers"].mean == pytest.approx(189, rel=0.1)
-    assert estimate.figures["failovers"].causes["slow fsync"] > 0.95
+    assert estimate.figures["leader_changes"].mean == pytest.approx(189, rel=0.1)
+    assert estimate.figures["leader_changes"].causes["slow fsync"] > 0.95
 
 
 @pytest.mark.slow

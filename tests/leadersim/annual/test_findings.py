@@ -54,7 +54,7 @@ def test_stalled_store_is_downtime_without_a_failover() -> None:
     """Half a year's worth of a 30 s pause is 15 s."""
     stalled = year("kubernetes", {**PAUSE, "pause": "r1", "for": "30s"}, workload=STORE)
 
-    assert stalled.figures["failovers"].mean == 0
+    assert stalled.figures["leader_changes"].mean == 0
     assert stalled.figures["downtime"].mean == pytest.approx(15, rel=0.1)
     assert stalled.summary.headline.startswith("Downtime 15 s a year")
 
