@@ -692,7 +692,9 @@ class ProtocolSpec:
             "to_elect": only for becoming leader, as with a lease. "none": for neither, as in Bully. In the
             last two cases, two running leaders are split brain. A replicated log implies "to_serve".
         servers_needed: A function from the parameters to the number of servers that a leader needs, if that
-            is not a majority. For example, a database with replicas needs only one.
+            is not a majority.
+        standby_servers: Whether the servers are a primary and its standbys, if there are several. A leader
+            then needs no majority, but the one that has reported `Host.lead`.
         failsafe: A function from the parameters to whether a leader needs no server while it reaches all
             other contenders, as in Patroni's failsafe mode.
         replication: Whether the contenders are a primary and its replicas, which store the clients' writes
@@ -750,6 +752,7 @@ class ProtocolSpec:
     independent_servers: bool = False
     quorum: Quorum = "to_elect"
     servers_needed: Callable[[Any], int] | None = None
+    standby_servers: bool = False
     failsafe: Callable[[Any], bool] = lambda parameters: False
     replication: bool = False
     monitors: Callable[[Any], int] | None = None

@@ -201,11 +201,16 @@ def handover_time(facts: Facts) -> Measurement:
     return _longest(change.observed("handover_time") for change in facts.leader_changes)
 
 
-@metric("acquire_time", unit="seconds")
+@metric("acquire_time", unit="seconds", censored=True)
 def acquire_time(facts: Facts) -> Measurement:
     """Longest time from the deliberate release of a lock to its next holder; this is not a leader change."""
-    waits_ns = [acquired - released for released, acquired in facts.timeline.releases if acquired is not None]
-    return max(waits_ns) / SECOND if waits_ns else None
+    waits = []
+    for at_ns, due_ns, acquired_ns in facts.timeline.releases:
+        if acquired_ns is not None:
+            waits.append(Observed((acquired_ns - at_ns) / SECOND))
+        elif due_ns < facts.duration_ns:
+            waits.append(Observed((facts.duration_ns - at_ns) / SECOND, censored=True))
+    return _longest(waits)
 
 
 @metric("startup_time", unit="seconds", censored=True)

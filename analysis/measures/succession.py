@@ -7,13 +7,15 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
+from collections.abc import Sequence
 from dataclasses import dataclass
 from operator import attrgetter
 from typing import NamedTuple
 
+from analysis.measures.state_history import started
 from protocols.api import RELEASED
 from sim.trace.cluster_state import State
-from sim.trace.records import FaultStarted, Led
+from sim.trace.records import FaultStarted, Followed, Led, Record
 
 
 class Leader(NamedTuple):
@@ -33,10 +35,34 @@ class Replacement(NamedTuple):
 
 
 class Release(NamedTuple):
-    """A lock was released on purpose. `acquired_ns` is None if nobody acquired it again."""
+    """A holder gave up its lock on purpose.
+
+    Attributes:
+        due_ns: The time by which the next holder normally has it.
+        acquired_ns: When the next holder did, or None if there was none.
+    """
 
     at_ns: int
-    acquired_ns: int | None = None
+    due_ns: int
+    acquired_ns: int | None
+
+
+def possible_releases(records: Sequence[Record]) -> dict[tuple[int, str], Release]:
+    """Return a `Release` for each event with which a leader gave up on purpose, by its time and node."""
+    start, led = started(records), [record for record in records if type(record) is Led]
+    releases, since_ns, count = {}, {}, 0
+    for record in records:
+        if type(record) is Led:
+            since_ns[record.node] = record.at_ns
+            count += 1
+        elif type(record) is Followed and record.reason in RELEASED:
+            due_ns = record.at_ns + start.acquire_bound_ns
+            if start.schedule_ns:  # the next run is due a whole number of intervals after this one began
+                due_ns = record.at_ns + start.client_timeout_ns
+                due_ns += (since_ns[record.node] - record.at_ns) % start.schedule_ns
+            acquired_ns = led[count].at_ns if count < len(led) else None
+            releases[record.at_ns, record.node] = Release(record.at_ns, due_ns, acquired_ns)
+    return releases
 
 
 class Succession:
@@ -54,12 +80,9 @@ class Succession:
         self._incumbent: Leader | None = None  # whom the next election replaces
         self._stepped_down_ns: int | None = None  # when the incumbent did
 
-    @property
-    def released_ns(self) -> int | None:
-        """Since when the lock has been free on purpose, or None if it is not."""
-        if self.releases and self.releases[-1].acquired_ns is None:
-            return self.releases[-1].at_ns
-        return None
+    def is_free(self, at_ns: int) -> bool:
+        """Return whether the lock has been released, and its next holder is not overdue."""
+        return self._incumbent is None and bool(self.releases) and at_ns < self.releases[-1].due_ns
 
     def elected(self, led: Led) -> None:
         """Record that a node considers itself leader."""
@@ -74,8 +97,6 @@ class Succession:
             return
         if old is not None and before is None:
             self.replacements.append(Replacement(old, new, self._lost_ns(led.at_ns)))
-        if self.released_ns is not None:
-            self.releases[-1] = Release(self.released_ns, led.at_ns)
         self._appoint(new)
 
     def _is_rival(self, new: Leader, old: Leader) -> bool:
@@ -84,19 +105,30 @@ class Succession:
             return False
         return new.term <= old.term or is_impaired(new.node)
 
-    def stepped_down(self, at_ns: int, node: str, reason: str) -> None:
-        """Record that a node no longer considers itself leader."""
+    def stepped_down(self, at_ns: int, node: str, release: Release | None) -> None:
+        """Record that a node no longer considers itself leader. With `release`, it gave up on purpose."""
         leader, cluster = self.leaders.pop(node, None), self._cluster
         if leader is None or leader is not self._incumbent:
             return
         rivals = [rival for rival in self.leaders.values() if not cluster.is_impaired(rival.node)]
         if rivals and cluster.quorum != "to_serve":  # a split brain ends without an election
             self._appoint(rivals[-1])
-        elif reason in RELEASED and not cluster.is_impaired(node):
+        elif release and self._has_freed_the_lock(node, release):
             self._appoint(None)
-            self.releases.append(Release(at_ns))
+            self.releases.append(release)
         else:
             self._stepped_down_ns = at_ns
+
+    def _has_freed_the_lock(self, node: str, release: Release) -> bool:
+        """Return whether a release is an ordinary one. That of an impaired holder may never arrive.
+
+        Nobody waits between two runs of a scheduled job, so there it is if the next run begins on time.
+        """
+        cluster = self._cluster
+        if not cluster.is_impaired(node):
+            return True
+        is_on_time = release.acquired_ns is not None and release.acquired_ns <= release.due_ns
+        return bool(cluster.start.schedule_ns) and is_on_time and node not in cluster.stopping
 
     def finish(self, at_ns: int, effective: tuple[Leader, ...]) -> None:
         """Record the replacement that is still due at the end of the run, if any."""

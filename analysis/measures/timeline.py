@@ -1,7 +1,7 @@
 """Replay a trace to find which clients were served, and when there was a stale leader or split brain.
 
 `sim.trace.cluster_state` defines an *effective* and an *impaired* leader. A client is *served* while it
-reaches an effective leader, or while a lock that was released on purpose can be acquired.
+reaches an effective leader, or while a lock that was released on purpose is not overdue.
 
 *Split brain* is two running leaders, of which the older can act without anyone's consent. A *stale leader* is
 any node, paused or running, that still considers itself leader after a successor was elected.
@@ -13,14 +13,20 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections import Counter
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from operator import attrgetter, itemgetter
 from typing import NamedTuple
 
 from analysis.measures.state_history import instants, started
-from analysis.measures.succession import Impairments, Leader, Release, Replacement, Succession
-from protocols.api import RELEASED
+from analysis.measures.succession import (
+    Impairments,
+    Leader,
+    Release,
+    Replacement,
+    Succession,
+    possible_releases,
+)
 from sim.trace.cluster_state import DISTURBANCES, State
 from sim.trace.records import Crashed, FaultContinued, FaultStarted, Followed, Led, Record, Stalled
 
@@ -135,8 +141,9 @@ def timeline(records: Sequence[Record]) -> Timeline:
     Raises:
         ValueError: The records do not begin with RunStarted.
     """
-    scan = _Scan(State(started(records)), Timeline(records[-1].at_ns))
-    for at_ns, simultaneous in instants(_with_marks(records)):
+    releases = possible_releases(records)
+    scan = _Scan(State(started(records)), Timeline(records[-1].at_ns), releases)
+    for at_ns, simultaneous in instants(_with_marks(records, releases.values())):
         changed = [scan.apply(record) for record in simultaneous]
         if any(changed) or at_ns == 0:
             scan.evaluate(at_ns)
@@ -153,33 +160,31 @@ class _Stall(NamedTuple):
 
 
 class _Deadline(NamedTuple):
-    """A time at which a released lock may become overdue."""
+    """A time at which a released lock becomes overdue unless it was acquired."""
 
     at_ns: int
 
 
-def _with_marks(records: Sequence[Record]) -> Sequence[Record]:
-    """Insert the start and end of each stall, and the deadlines for the acquisition of each released lock."""
-    start, end = started(records), records[-1]
-    marks: list[_Stall | _Deadline] = []
+def _with_marks(records: Sequence[Record], releases: Iterable[Release]) -> Sequence[Record]:
+    """Insert the start and end of each stall, and the deadline for the acquisition of each released lock."""
+    end = records[-1]
+    marks: list[_Stall | _Deadline] = [
+        _Deadline(each.due_ns) for each in releases if each.due_ns <= end.at_ns
+    ]
     for record in records:
         if type(record) is Stalled:
             marks.append(_Stall(record.since_ns, record.node, record.term, 1))
             # Unless the run ended with an effective leader, its end has only cut the stall short.
             if record.until_ns < end.at_ns or getattr(end, "reason", "") == "duration":
                 marks.append(_Stall(record.until_ns, record.node, record.term, -1))
-        elif type(record) is Followed and record.reason in RELEASED:
-            bounds = start.client_timeout_ns, start.acquire_bound_ns, start.recovery_bound_ns
-            deadlines = [record.at_ns + bound_ns for bound_ns in bounds]
-            marks += [_Deadline(at_ns) for at_ns in deadlines if at_ns <= end.at_ns]
     return sorted([*records, *marks], key=_AT) if marks else records
 
 
 class _Scan:
     """Applies trace events to the state of the cluster, and extends a `Timeline`."""
 
-    def __init__(self, cluster: State, line: Timeline) -> None:
-        self._cluster, self._line = cluster, line
+    def __init__(self, cluster: State, line: Timeline, releases: Mapping[tuple[int, str], Release]) -> None:
+        self._cluster, self._line, self._releases = cluster, line, releases
         self._succession = Succession(cluster)
         self._stalls: Counter[tuple[str, int]] = Counter()  # stalled writes by (node, term)
         self._stale: set[str] = set()
@@ -197,7 +202,8 @@ class _Scan:
             self._elected(record)
         elif kind is Followed or kind is Crashed:
             self._stale.discard(record.node)
-            self._succession.stepped_down(record.at_ns, record.node, getattr(record, "reason", ""))
+            release = self._releases.get((record.at_ns, record.node))
+            self._succession.stepped_down(record.at_ns, record.node, release)
         elif kind is FaultStarted and not record.missed:
             self._faults.append(record)
             self._acting = record.at_ns, record
@@ -275,18 +281,9 @@ class _Scan:
             line.rivals.setdefault(line.split_brain.since, {}).update(dict.fromkeys(leaders))
 
     def _served(self, at_ns: int, effective: Collection[str]) -> float:
-        return 1.0 if self._is_free(at_ns) else self._cluster.share_reaching(effective)
-
-    def _is_free(self, at_ns: int) -> bool:
-        """Return whether the lock was released, can be acquired, and is not overdue."""
-        released_ns, cluster = self._succession.released_ns, self._cluster
-        if released_ns is None or not cluster.can_elect():
-            return False
-        if cluster.start.clients:  # they need a holder, and wait no longer than this for one
-            return at_ns - released_ns < cluster.start.client_timeout_ns
-        if any(map(cluster.is_impaired, cluster.contenders)):  # that waiter may be holding up the others
-            return at_ns - released_ns < cluster.start.acquire_bound_ns
-        return at_ns - released_ns < cluster.start.recovery_bound_ns
+        if self._succession.is_free(at_ns) and self._cluster.can_elect():
+            return 1.0
+        return self._cluster.share_reaching(effective)
 
     def _is_obstructed(self, leaders: Sequence[tuple[int, str]]) -> bool:
         """Return whether something other than the protocol may be why there is no effective leader.

@@ -5,6 +5,7 @@ A transfer or membership change is a message from the node to itself, so a pause
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any, Self
 
 from pydantic import Field, model_validator
@@ -14,6 +15,7 @@ from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault
 from sim.schema.base import Model, validation_error
 from sim.schema.selectors import Nodes, Targets
+from sim.trace.records import FaultStarted
 
 
 class Campaign(Fault):
@@ -81,13 +83,24 @@ class Members(Fault):
             )
         return self
 
+    def record(self, on: ActiveFault) -> FaultStarted:
+        """Return the trace event. It is planned only if the node that gets the command loses its vote."""
+        record = super().record(on)
+        _, learners, removed = self._parts(on)
+        if any(node in learners or node in removed for node in on.groups[0]):
+            return record
+        return replace(record, past="changed the membership", planned=False)
+
     def begin(self, on: ActiveFault) -> None:
         """Send the command to the nodes of `of`."""
+        _send(on, api.ChangeMembers(*self._parts(on)))
+
+    def _parts(self, on: ActiveFault) -> list[Nodes]:
+        """Return the new voters, the new learners and the nodes that are removed."""
         change, groups = self.members, iter(on.groups[1:])
-        parts: list[Nodes] = [
+        return [
             () if part is None else next(groups) for part in (change.voters, change.learners, change.remove)
         ]
-        _send(on, api.ChangeMembers(*parts))
 
 
 def _send(on: ActiveFault, command: Any) -> None:

@@ -87,7 +87,7 @@ class State:
         if not self.cut:
             return self._is_majority(running) and self._may_lead(node)
         reached = [s for s in self.servers if s in running and self._connected(node, s)]
-        if node in self._servers or self.start.independent_servers:
+        if node in self._servers or self.start.independent_servers or self.start.standby_servers:
             return self._is_majority({*reached}) and self._may_lead(node)
         return any(self._has_quorum_among(running, server) for server in reached)
 
@@ -125,6 +125,8 @@ class State:
         return ""
 
     def _is_majority(self, nodes: set[str]) -> bool:
+        if self.start.standby_servers:
+            return not nodes.isdisjoint(self.service_leaders)
         if self.start.servers_needed:
             return len(nodes & self._servers) >= self.start.servers_needed
         return all(len(nodes & voters) > len(voters) // 2 for voters in self._voters)
@@ -217,6 +219,8 @@ class State:
         """Return whether cut links, and not failed servers, keep a running node from a majority."""
         if self.has_quorum(node):
             return False
+        if self.start.standby_servers:
+            return not self.running.isdisjoint(self.service_leaders)
         if node not in self._servers and not self.start.independent_servers:
             return any(map(self.has_quorum, self.servers))
         return not self._is_majority(self._connected_servers(node))
@@ -311,5 +315,5 @@ _CHANGES: dict[type, Callable[[State, Record], None]] = {
     ServiceLed: State._service_led,
     ServiceFollowed: State._service_followed,
 }
-DISTURBANCES = frozenset(_CHANGES) - {DiskBlocked, Led, Served, Followed, ServiceLed, ServiceFollowed}
+DISTURBANCES = frozenset(_CHANGES) - {DiskBlocked, Led, Served, Followed}
 """The kinds of record that can change whether a node is impaired."""

@@ -105,3 +105,47 @@ def test_a_long_outage_is_not_blamed_on_the_short_failover_that_began_it() -> No
     (outage,) = run("raft", "10s", *faults, workload="database-primary").outages.itertuples()
 
     assert (outage.to_s, outage.cause) == (7.1, "unknown")
+
+
+LOCK = {"name": "distributed-lock", "hold": ["1s", "1s"]}
+
+
+@pytest.mark.parametrize("ttl", ["5s", "20s"])
+def test_a_released_lock_that_nobody_can_acquire_is_down_whatever_its_ttl(ttl: str) -> None:
+    """Every reply takes longer than a Redlock client waits for it, for 50 s."""
+    slow = {"at": "5s", "degrade": {"from": "servers", "latency": "100ms"}, "for": "50s"}
+
+    metrics = run({"name": "redlock", "ttl": ttl}, "60s", slow, workload=LOCK).metrics
+
+    assert 45 < (metrics["downtime"] or 0) < 55
+
+
+def test_a_standby_database_grants_no_lease_before_it_is_promoted() -> None:
+    protocol = {"name": "database-row", "replicas": 1}
+    cut = {"at": "55s", "partition": [["contenders"], ["s1"]], "for": "60s"}
+
+    (change,) = run(protocol, "130s", cut).leader_changes.itertuples()
+
+    assert (change.assumed, change.blocked_s) == (False, 60)
+
+
+@pytest.mark.parametrize(("lock_at_most_for", "missed"), [("30s", 0), ("150s", 2)])
+def test_a_lost_unlock_costs_only_the_runs_that_it_blocks(lock_at_most_for: str, missed: int) -> None:
+    """The run at 60 s ends at 70 s, while its node is cut off. The next runs are due at 120 s and 180 s."""
+    protocol = {"name": "shedlock", "job_duration": "10s", "lock_at_most_for": lock_at_most_for}
+    cut = {"at": "69s", "partition": [["leader"], ["s1"]], "for": "200s"}
+
+    metrics = run(protocol, "300s", cut).metrics
+
+    assert metrics["detail.anomalies.jobs_missed"] == missed
+    assert (metrics["leader_changes"], bool(metrics["downtime"])) == ((1, True) if missed else (0, False))
+
+
+@pytest.mark.parametrize(("removed", "planned"), [("leader", True), ("a follower", False)])
+def test_a_membership_change_is_a_handover_only_if_it_removes_the_leader(removed: str, planned: bool) -> None:
+    """A removed follower hears no heartbeats, campaigns, and deposes the leader."""
+    protocol = {"name": "raft", "nodes": 3, "membership": "single"}
+
+    changes = run(protocol, "3s", {"at": "1s", "members": {"remove": removed}}).leader_changes
+
+    assert (changes.cause[0], changes.planned[0]) == ("members", planned)

@@ -162,32 +162,30 @@ RELEASED = Followed(40, "a", 1, "released")
 
 
 def test_a_released_lock_is_available() -> None:
-    metrics = measured(RELEASED, *elected(47, "b", 2))
+    metrics = measured(RELEASED, *elected(44, "b", 2))
 
-    assert (metrics["outages"], metrics["downtime"], metrics["acquire_time"]) == (0, 0, 7e-9)
+    assert (metrics["outages"], metrics["downtime"], metrics["acquire_time"]) == (0, 0, 4e-9)
     assert (metrics["leadership_lost"], metrics["leader_changes"]) == (0, 0)
 
 
 @pytest.mark.parametrize(
     ("events", "expected"),
     [
-        pytest.param([RELEASED, *elected(40 + RECOVERY, "b", 2)], [], id="at the recovery bound"),
         pytest.param([RELEASED, *elected(42, "b", 2), Paused(43, "b")], [(43, END)], id="acquired again"),
-        pytest.param([RELEASED], [(40 + RECOVERY, END)], id="beyond the recovery bound"),
-        pytest.param(
-            [*crash(39, "c"), RELEASED, *elected(40 + BOUND, "b", 2)], [], id="at the acquire bound"
-        ),
-        pytest.param(
-            [*crash(39, "c"), RELEASED, *elected(47, "b", 2)], [(40 + BOUND, 47)], id="beyond that bound"
-        ),
+        pytest.param([RELEASED], [(40 + BOUND, END)], id="never acquired"),
+        pytest.param([RELEASED, *elected(40 + BOUND, "b", 2)], [], id="at the acquire bound"),
+        pytest.param([RELEASED, *elected(47, "b", 2)], [(40 + BOUND, 47)], id="beyond that bound"),
         pytest.param([RELEASED, *crash(42, "b"), *crash(42, "c")], [(42, END)], id="without a majority"),
     ],
 )
 def test_a_released_lock_is_available_only_for_a_while(
     events: list[Record], expected: list[tuple[int, int]]
 ) -> None:
-    """The shorter acquire bound applies while a contender is impaired."""
     assert [(outage.from_ns, outage.to_ns) for outage in outages(*events)] == expected
+
+
+def test_the_wait_for_a_lock_that_is_never_acquired_again_is_censored() -> None:
+    assert measured(RELEASED).at_least("acquire_time") == (END - 40) / 1e9
 
 
 # Causes ------------------------------------------------------------------------------------------
