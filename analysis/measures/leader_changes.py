@@ -174,7 +174,8 @@ def _onset(
             return Onset(fault.at_ns, fault)
 
     # 3. Only one fault can be the cause, and it has not been undone.
-    if recent and impairment is None:
+    was_stable = history.has_hit(line.replacements[0].lost_ns)  # no leader was lost even without it
+    if recent and impairment is None and was_stable:
         span = recent[-1]
         is_in_effect = span.to_ns == span.from_ns or span.to_ns >= lost_ns
         if is_in_effect and not span.start.intermittent and history.only(span.from_ns, lost_ns):

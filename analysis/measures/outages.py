@@ -45,6 +45,7 @@ def outages(
     # A stall is dated from the start of its write, which may be that much earlier than the fault.
     margin_ns = start.client_timeout_ns
     history = FaultHistory(start, faults)
+    was_healthy = True  # whether the run was free of outages until the first fault
     for from_ns, end_ns in _unserved(line):
         if from_ns > start.duration_ns:
             return
@@ -55,7 +56,8 @@ def outages(
         is_within = any(to_ns <= change.to_ns + margin_ns for change in during)
         fault = next((change.fault for change in during if change.fault), None)
         fault = fault or line.first_setback(from_ns, latest_ns)
-        if fault is None and not during:
+        was_healthy = was_healthy and history.has_hit(latest_ns)
+        if fault is None and not during and was_healthy:
             fault = history.only(from_ns - start.recovery_bound_ns, latest_ns)
         if fault and during and not is_within:
             # It has outlasted the change, which another fault that began in the meantime may explain.

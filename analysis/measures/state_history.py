@@ -214,6 +214,10 @@ class FaultHistory:
         """Return those that started between two times, inclusive, in order."""
         return self._spans[bisect_left(self._starts_ns, from_ns) : bisect_right(self._starts_ns, to_ns)]
 
+    def has_hit(self, at_ns: int) -> bool:
+        """Return whether any fault had hit a node by then."""
+        return bool(self._starts_ns) and self._starts_ns[0] <= at_ns
+
     def only(self, from_ns: int, to_ns: int) -> FaultStarted | None:
         """Return the latest occurrence of the only fault so far, if it was active between two times.
 
@@ -230,4 +234,4 @@ class FaultHistory:
         if fault is not None:
             return fault.action
         # Until the first fault, the run is identical to the fault-free run of its seed.
-        return "unknown" if self._starts_ns and self._starts_ns[0] <= at_ns else "none"
+        return "unknown" if self.has_hit(at_ns) else "none"

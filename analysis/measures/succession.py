@@ -7,15 +7,19 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from operator import attrgetter
+from statistics import median_low
 from typing import NamedTuple
 
 from analysis.measures.state_history import started
 from protocols.api import RELEASED
 from sim.trace.cluster_state import State
 from sim.trace.records import FaultStarted, Followed, Led, Record
+
+USUAL_WAITS = 3
+"""How many times the usual wait for a released lock is allowed, in addition to the acquire bound."""
 
 
 class Leader(NamedTuple):
@@ -49,20 +53,46 @@ class Release(NamedTuple):
 
 def possible_releases(records: Sequence[Record]) -> dict[tuple[int, str], Release]:
     """Return a `Release` for each event with which a leader gave up on purpose, by its time and node."""
-    start, led = started(records), [record for record in records if type(record) is Led]
-    releases, since_ns, count = {}, {}, 0
+    start, waits = started(records), list(_waits(records))
+    allowed_ns = start.acquire_bound_ns
+    if not start.clients:  # they would not wait any longer
+        allowed_ns += USUAL_WAITS * _usual_wait_ns(records, waits)
+    releases = {}
+    for held_ns, released, acquired_ns in waits:
+        due_ns = released.at_ns + allowed_ns
+        if start.schedule_ns:  # the next run is due a whole number of intervals after this one began
+            due_ns = released.at_ns + (held_ns - released.at_ns) % start.schedule_ns + start.client_timeout_ns
+        releases[released.at_ns, released.node] = Release(released.at_ns, due_ns, acquired_ns)
+    return releases
+
+
+class _Wait(NamedTuple):
+    """When a holder had acquired its lock, its release, and when the next holder acquired it."""
+
+    held_ns: int
+    released: Followed
+    acquired_ns: int | None
+
+
+def _waits(records: Sequence[Record]) -> Iterator[_Wait]:
+    held_ns: dict[str, int] = {}
+    waiting: list[_Wait] = []
     for record in records:
         if type(record) is Led:
-            since_ns[record.node] = record.at_ns
-            count += 1
+            held_ns[record.node] = record.at_ns
+            yield from (wait._replace(acquired_ns=record.at_ns) for wait in waiting)
+            waiting = []
         elif type(record) is Followed and record.reason in RELEASED:
-            due_ns = record.at_ns + start.acquire_bound_ns
-            if start.schedule_ns:  # the next run is due a whole number of intervals after this one began
-                due_ns = record.at_ns + start.client_timeout_ns
-                due_ns += (since_ns[record.node] - record.at_ns) % start.schedule_ns
-            acquired_ns = led[count].at_ns if count < len(led) else None
-            releases[record.at_ns, record.node] = Release(record.at_ns, due_ns, acquired_ns)
-    return releases
+            waiting.append(_Wait(held_ns[record.node], record, None))
+    yield from waiting
+
+
+def _usual_wait_ns(records: Sequence[Record], waits: Sequence[_Wait]) -> int:
+    """Return the median wait before the first fault, which shows what the network and the disks cost."""
+    hits = (record.at_ns for record in records if type(record) is FaultStarted and not record.missed)
+    first_ns = next(hits, records[-1].at_ns)
+    usual = [end - released.at_ns for _, released, end in waits if end is not None and end <= first_ns]
+    return median_low(usual) if usual else 0
 
 
 class Succession:

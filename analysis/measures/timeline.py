@@ -281,7 +281,8 @@ class _Scan:
             line.rivals.setdefault(line.split_brain.since, {}).update(dict.fromkeys(leaders))
 
     def _served(self, at_ns: int, effective: Collection[str]) -> float:
-        if self._succession.is_free(at_ns) and self._cluster.can_elect():
+        # Between two runs of a scheduled job, nobody tries to acquire the lock.
+        if self._succession.is_free(at_ns) and (self._cluster.start.schedule_ns or self._cluster.can_elect()):
             return 1.0
         return self._cluster.share_reaching(effective)
 

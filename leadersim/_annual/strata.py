@@ -112,6 +112,8 @@ class Incidents:
             )
         values = _without_faults(scenario)
         start_ns, quiet = _settle(values)
+        # Processes that start late miss the first run of a scheduled job.
+        start_ns += topology_of(scenario).start_record.schedule_ns
         warm_up: tuple[dict[str, Any], ...] = ()
         if "session_lifetime" in scenario.protocol.spec.guarantees:
             warm_up, start_ns = _handover(values, start_ns)

@@ -149,3 +149,38 @@ def test_a_membership_change_is_a_handover_only_if_it_removes_the_leader(removed
     changes = run(protocol, "3s", {"at": "1s", "members": {"remove": removed}}).leader_changes
 
     assert (changes.cause[0], changes.planned[0]) == ("members", planned)
+
+
+@pytest.mark.parametrize("protocol", ["etcd-election", "consul-lock"])
+def test_ordinary_acquisitions_over_a_slow_network_are_not_downtime(protocol: str) -> None:
+    workload, network = {"name": "distributed-lock", "retry": "1s"}, {"latency": "110ms"}
+    harmless = {"at": "20s", "pause": "a follower", "for": "10ms"}
+
+    assert run(protocol, "40s", harmless, workload=workload, network=network).metrics["downtime"] == 0
+
+
+def test_the_only_fault_is_not_blamed_for_what_also_happened_before_it() -> None:
+    """Heartbeats are so rare that followers keep timing out."""
+    protocol = {"name": "raft", "nodes": 3, "heartbeat_interval": "149ms"}
+    harmless = {"at": "15s", "clock": {"of": "a follower", "rate": "0%"}}
+
+    result = run(protocol, "30s", harmless, network={"latency": {"uniform": ["1ms", "40ms"]}})
+
+    assert set(result.leader_changes.cause) == {"none", "unknown"}
+
+
+def test_a_database_that_is_down_between_two_runs_of_a_job_costs_nothing() -> None:
+    down = {"at": "20s", "crash": "s1", "restart_after": "20s"}
+
+    assert run({"name": "shedlock", "job_duration": "10s"}, "130s", down).metrics["downtime"] == 0
+
+
+@pytest.mark.slow
+def test_a_year_of_an_hourly_job_misses_the_runs_at_which_its_database_is_down() -> None:
+    """Twelve outages of half an hour each meet six of the hourly runs."""
+    protocol = {"name": "shedlock", "interval": "1h", "job_duration": "1min"}
+    faults = [{"rate": "12/year", "crash": "s1", "restart_after": "30min"}]
+
+    year = leadersim.year({"duration": "1h", "protocol": protocol, "faults": faults}, jobs=1)
+
+    assert year.figures["jobs_missed"].mean == pytest.approx(6, rel=0.25)

@@ -101,7 +101,9 @@ def test_a_stale_leader_that_cannot_act_does_not_take_over_again(stale: list[Rec
 def test_the_acquisition_of_a_released_lock_replaces_nobody(reason: str) -> None:
     line = replayed(Followed(20, "a", 1, reason), *B_IS_ELECTED, Followed(40, "b", 2, reason))
 
-    assert (line.replacements, line.releases) == ([], [Release(20, 25, 30), Release(40, 45, None)])
+    allowed = 5 + 3 * 10  # the acquire bound, and three times the usual wait
+    assert line.replacements == []
+    assert line.releases == [Release(20, 20 + allowed, 30), Release(40, 40 + allowed, None)]
 
 
 def test_a_holder_that_releases_its_lock_because_it_is_stopped_is_replaced() -> None:
