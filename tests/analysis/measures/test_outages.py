@@ -173,8 +173,14 @@ def test_a_released_lock_is_available() -> None:
     [
         pytest.param([RELEASED, *elected(42, "b", 2), Paused(43, "b")], [(43, END)], id="acquired again"),
         pytest.param([RELEASED], [(40 + BOUND, END)], id="never acquired"),
-        pytest.param([*crash(39, "c"), RELEASED, *elected(40 + BOUND, "b", 2)], [], id="at the acquire bound"),
-        pytest.param([*crash(39, "c"), RELEASED, *elected(47, "b", 2)], [(40 + BOUND, 47)], id="beyond that bound"),
+        pytest.param(
+            [fault(39, 0, "disk", "c"), RELEASED, *elected(40 + BOUND, "b", 2)], [], id="at the acquire bound"
+        ),
+        pytest.param(
+            [fault(39, 0, "disk", "c"), RELEASED, *elected(47, "b", 2)],
+            [(40 + BOUND, 47)],
+            id="beyond that bound",
+        ),
         pytest.param([RELEASED, *elected(47, "b", 2)], [], id="as long as is usual without a fault"),
         pytest.param([RELEASED, *crash(42, "b"), *crash(42, "c")], [(42, END)], id="without a majority"),
     ],
