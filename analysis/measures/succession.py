@@ -60,7 +60,8 @@ def possible_releases(records: Sequence[Record]) -> dict[tuple[int, str], Releas
     releases = {}
     for held_ns, released, acquired_ns in waits:
         due_ns = released.at_ns + allowed_ns
-        if start.schedule_ns:  # the next run is due a whole number of intervals after this one began
+        if start.schedule_ns and not start.clients:
+            # The next run is due a whole number of intervals after this one began.
             due_ns = released.at_ns + (held_ns - released.at_ns) % start.schedule_ns + start.client_timeout_ns
         releases[released.at_ns, released.node] = Release(released.at_ns, due_ns, acquired_ns)
     return releases
