@@ -311,6 +311,9 @@ class _Writer:
             for obstacle, runs in Counter(obstacles.values()).most_common(1):
                 text += f" {f'In {runs:,} of them: ' * (runs < len(rows))}{obstacle}"
             sentences["did not recover"] = text
+        elif later := lost.keys() - never:
+            text = f"The cluster did not recover{self._in(later)} from an outage that began after `duration`."
+            sentences["did not recover"] = text
         if late_runs := timeouts.keys() - lost.keys():
             sentences["recovered too late"] = f"No leader within the recovery bound{self._in(late_runs)}."
         if sentences:

@@ -97,11 +97,12 @@ def findings(results: Sequence[Result]) -> set[str]:
     """Return the words for everything in these runs that an operator must be told."""
     found = {words for result in results for metric, words in HARM.items() if result.metrics[metric]}
     for result in filter(has_no_leader_at_the_end, results):
-        has_served = any(type(record) is Served for record in result.records)
-        # A leader that is cut off in the instant of its election has served, but for no time.
+        # A leader that is elected without reaching anybody is ready, but has served no client.
         either = f"{screens.NOT_RECOVERED}|{screens.NEVER_LED}"
-        is_instant = all(record.at_ns == 0 for record in result.records if type(record) is Served)
-        found.add(screens.NEVER_LED if not has_served else either if is_instant else screens.NOT_RECOVERED)
+        if not any(type(record) is Served for record in result.records):
+            found.add(screens.NEVER_LED)
+        else:
+            found.add(either if result.metrics["startup_time"] is None else screens.NOT_RECOVERED)
     return found
 
 
@@ -125,7 +126,11 @@ def other_size(written: Written) -> int:
 
 def tune(path: Path, written: Written, seeds: int, *more: str) -> screens.Screen:
     """Run `tune` over the scenario's number of nodes and another."""
-    sizes = f"protocol.nodes={written['protocol']['nodes']},{other_size(written)}"
+    if "replicas" in written["protocol"] and "nodes" not in written["protocol"]:  # Sentinel counts these
+        count = written["protocol"]["replicas"]
+        sizes = f"protocol.replicas={count},{count + 1}"
+    else:
+        sizes = f"protocol.nodes={written['protocol']['nodes']},{other_size(written)}"
     return command("tune", path, "--vary", sizes, "--seeds", seeds, *more)
 
 
@@ -151,7 +156,7 @@ def test_generator_covers_every_protocol_workload_and_fault_kind() -> None:
 
     assert {written["protocol"]["name"] for written in scenarios} == set(generated.PROTOCOLS)
     assert {written.get("workload", {}).get("name") for written in scenarios} == set(generated.WORKLOADS)
-    assert {written["protocol"]["nodes"] for written in scenarios} == {1, 2, 3, 5}
+    assert {written["protocol"].get("nodes", 3) for written in scenarios} == {1, 2, 3, 5}
     assert set(FAULTS) - kinds == set()
 
 

@@ -16,6 +16,7 @@ preconditions: [detail.leaderships >= 1]
 expect:
   # The follower's term deposes the leader only once, when it receives messages again at 13 s.
   detail.highest_term: ">= 33"
-  leader_changes: 0..1
+  # The first winner of that election may be replaced before it commits anything, within the same outage.
+  outages: 0..1
   longest_outage: < 2s
 liveness: {heal_at: 14s, within: 4s}
