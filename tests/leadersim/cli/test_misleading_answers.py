@@ -274,7 +274,7 @@ def test_clients_that_are_not_served_decide_a_comparison(tmp_path: Path) -> None
 @pytest.mark.parametrize(
     ("fault", "objection"),
     [
-        ("{at: 25s, crash: servers}", "the run ended without a leader"),
+        ("{at: 25s, crash: servers}", "did not recover"),
         ("{at: 5s, pause: leader, for: 1min}", "so split brain may follow"),
         ("{at: 5s, crash: leader}", ""),
     ],
